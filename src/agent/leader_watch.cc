@@ -51,7 +51,7 @@ void LeaderWatch::heard() {
     refused_ = false;
     heard_at_ = now;
     set(ha::Pulse::heard);
-    if (!looks_) look_at(now + limit() / 2);
+    look_at(now + limit() / 2);
 }
 
 void LeaderWatch::ended(const Status& how) {
@@ -59,7 +59,6 @@ void LeaderWatch::ended(const Status& how) {
     const bool nobody_there = !how && how.error().code == ErrorCode::unavailable && !connected_;
     if (mute) {
         look_.reset();
-        looks_ = false;
         set(ha::Pulse::heard);
     }
     refused_ = nobody_there;
@@ -71,13 +70,11 @@ void LeaderWatch::ended(const Status& how) {
 
 void LeaderWatch::look_at(Instant when) {
     look_due_ = when;
-    looks_ = true;
     look_ = clock_.call_at(when, scope_.bind([this] { look(); }));
 }
 
 void LeaderWatch::look() {
     const Instant now = clock_.now();
-    looks_ = false;
     // Signs of life may have come meanwhile and not have been read yet.
     if (now - look_due_ > kHeldUp) heard_at_ = now;
     const Duration silence = now - heard_at_;

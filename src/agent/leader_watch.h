@@ -47,11 +47,10 @@ class LeaderWatch {
     std::unique_ptr<Listening> listening_;
     bool connected_ = false;
     bool refused_ = false;  // the latest connection
-    bool looks_ = false;    // a timer tells when the silence has lasted too long
     ha::Pulse pulse_ = ha::Pulse::heard;
     Instant heard_at_;
     Duration longest_gap_{};  // between two signs, lately
-    Timer look_;
+    Timer look_;              // rings only when a sign of life is overdue
     Instant look_due_;
     Timer again_;
     Scope scope_;

@@ -33,7 +33,9 @@ class BootTimers::Calls : public std::enable_shared_from_this<Calls> {
 
     void cancel(const Key& key) {
         // Taken out before it is destroyed: what it owns may cancel other calls.
-        auto node = calls_.extract(key);
+        const auto node = calls_.extract(key);
+        // Most timers are deadlines that are not reached. Their alarms would wake an idle process in vain.
+        if (node && !calls_.empty() && key < calls_.begin()->first) set_alarm();
     }
 
     void wait() {

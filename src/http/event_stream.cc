@@ -33,7 +33,9 @@ asio::awaitable<void> EventStream::serve(std::shared_ptr<ServerExchange> exchang
     std::string text = "retry: 1000\n\n";
     while (!exchange->gone()) {
         text += next_(last_id);
-        if (text.empty() && !co_await news->wait_for(options_.heartbeat)) text = ":\n\n";
+        // All readers get their comments at the same moments, so the process wakes once for all of them.
+        const Duration pause = options_.heartbeat - boottime_now().time_since_epoch() % options_.heartbeat;
+        if (text.empty() && !co_await news->wait_for(pause)) text = ":\n\n";
         if (!text.empty() && !co_await exchange->write(text)) co_return;
         text.clear();
     }

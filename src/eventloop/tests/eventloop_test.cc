@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -66,6 +67,13 @@ TEST(BootTimers, DestroyingATimerCancelsIt) {
     gone.reset();
     ASSERT_TRUE(loop.run_until([&] { return later; }, 5s));
     EXPECT_FALSE(called);
+}
+
+TEST(BootTimers, ACancelledTimerDoesNotWakeTheLoop) {
+    EventLoop loop;
+    const Timer kept = loop.clock().call_at(loop.clock().now() + 1h, [] {});
+    loop.clock().call_at(loop.clock().now() + 5ms, [] {}).reset();
+    EXPECT_EQ(loop.context().run_for(30ms), 0u);
 }
 
 TEST(BootTimers, ACallMayCancelTheNextOneAndAskForMore) {
