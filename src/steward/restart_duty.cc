@@ -11,6 +11,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kLongestRestart = 10min;  // the checkpoint before it, and recovery
 constexpr Duration kSettles = 5s;
+constexpr std::string_view kRestartFailed = "restart failed";  // the answer of an agent that has tried it
 
 }  // namespace
 
@@ -39,6 +40,12 @@ Async<Report> RestartDuty::attend(News& news) {
     tools_.log.info("restarts", fmt::format("{} restarts: {}", step.member, step.rule));
     const auto done = co_await agent_.call_member("POST", now->member(step.member)->api_url, "restart",
                                                   R"({"restart_pending":true})", kLongestRestart);
+    if (!done && !done.error().message.starts_with(kRestartFailed)) {
+        // The member was busy, or did not answer. That says nothing about the parameters.
+        settled_ = after(kSettles);
+        co_return Report{fmt::format("{} is asked to restart again: {}", step.member, done.error().message),
+                         kSettles};
+    }
     if (!done) {
         failure_ = {now->config.parameters, fmt::format("{} cannot restart with the changed parameters: {}",
                                                         step.member, done.error().message)};
