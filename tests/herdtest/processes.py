@@ -1,5 +1,6 @@
 """Processes by pid: who descends from whom, and ending them all."""
 import os
+import pathlib
 import signal
 import time
 
@@ -35,7 +36,8 @@ def parent(pid):
 
 
 def cpu_seconds(pid):
-    return sum(map(int, _fields(pid)[11:13])) / os.sysconf("SC_CLK_TCK")
+    """The scheduler's count for all threads. The ticks of /proc/PID/stat are too coarse for an idle process."""
+    return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
 
 
 def memory_mib(pid):

@@ -1,6 +1,7 @@
 """`pgherd writes` beside a fault, and its report."""
 import json
 import os
+import re
 import signal
 import subprocess
 
@@ -25,6 +26,16 @@ class Writer:
         log.close()
         wait_for("the first acknowledged writes", lambda: os.path.getsize(self.log_file) > 0, 30)
         return self
+
+    def _counts(self):
+        """How many writes had been acknowledged, for each second so far."""
+        with open(self.log_file) as log:
+            return re.findall(r" s: (\d+) acknowledged", log.read())
+
+    def wait_for_a_write(self, deadline=60):
+        """Waits for a write that is acknowledged after this call."""
+        known = len(self._counts())
+        wait_for("an acknowledged write", lambda: len(set(self._counts()[known:])) > 1, deadline)
 
     def finish(self, deadline=60):
         """Ends the writing and gives the report."""

@@ -1,0 +1,56 @@
+"""Rounds of random faults beside a client that writes all the time, and what must hold after each round."""
+import contextlib
+import subprocess
+import time
+
+from . import paths
+from .cluster import Cluster
+from .faults import FAULTS
+from .waiting import wait_for
+
+TTL = 5
+
+
+def make_cluster(failover="quorum"):
+    return Cluster(dcs={"ttl": TTL, "synchronous_mode": "quorum", "failsafe_mode": True, "pgherd": {"failover": failover}})
+
+
+def check(report):
+    """Every acknowledged write is there once, and nothing else but writes whose outcome the client does not know."""
+    assert report["checked"], report
+    assert report["lost"] == 0 and report["duplicated"] == 0, report
+    assert report["rows"] == report["acknowledged"] + report["unknown_present"], report
+
+
+def verify_all(cluster):
+    """What an earlier round has written must have outlived all later ones."""
+    for writer in cluster.writers:
+        done = cluster.client.command([paths.PGHERD, "writes", "--dsn", cluster.dsn(), "--verify", writer.report_file])
+        subprocess.run(done, check=True, capture_output=True)
+
+
+def wait_for_voters(cluster):
+    wait_for("two voters", lambda: sum(bool(row.get("quorum_standby")) for row in cluster.statuses().values()) == 2, 60)
+
+
+def strike(cluster, dice, count):
+    """Up to `count` faults at a time, each on another member, and the first one often on the leader."""
+    leader = cluster.wait_healthy(180)
+    victims = dice.sample(cluster.members, len(cluster.members))
+    if dice.random() < 0.7:
+        victims.sort(key=lambda member: member is not leader)
+    chosen = [(dice.choice(FAULTS), victim) for victim in victims[:dice.randint(1, count)]]
+    writer = cluster.writes()
+    time.sleep(dice.uniform(0.2, 1 + TTL))
+    with contextlib.ExitStack() as under_way:
+        for fault, victim in chosen:
+            with contextlib.suppress(OSError, ValueError):  # the first fault may have ended what the second one aims at
+                under_way.enter_context(fault(cluster, victim))
+            time.sleep(dice.uniform(0, 1))
+        time.sleep(dice.uniform(0, 3 * TTL))
+    new = cluster.wait_healthy(180)
+    writer.wait_for_a_write()
+    report = writer.finish()
+    check(report)
+    names = " + ".join(f"{fault.__name__}({victim.name})" for fault, victim in chosen)
+    return f"{names}: {leader.name} -> {new.name}, longest gap {report['longest_gap_s']:.2f} s, {report['acknowledged']} writes"

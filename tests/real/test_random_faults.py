@@ -1,0 +1,17 @@
+"""Random faults, one or two at a time. The seed is fixed; `./dev bench faults` hunts with new ones, for as long as you like."""
+import contextlib
+import random
+
+from herdtest import rounds
+
+SEED = 17
+ROUNDS = 6
+
+
+def test_every_acknowledged_write_outlives_random_faults_and_the_cluster_comes_back_by_itself():
+    dice = random.Random(SEED)
+    with contextlib.closing(rounds.make_cluster()) as cluster:
+        cluster.start()
+        for _ in range(ROUNDS):
+            print(rounds.strike(cluster, dice, 2))
+        rounds.verify_all(cluster)
