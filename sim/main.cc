@@ -216,8 +216,8 @@ int main(int argc, char** argv) {
     seeds.otherwise = "100; 300 with --mutations";
     parser.option("--first", "N", arguments.first, "the first of them").otherwise = "1";
     parser.option("--seed", "N", arguments.seed, "run this seed alone");
-    parser.option("--members", "N", arguments.members, "members of the cluster, at most 5").otherwise =
-        "drawn from the seed";
+    parser.option("--members", "N", arguments.members, "members of the cluster, at most 7").otherwise =
+        "2 to 5, drawn from the seed";
     parser
         .option("--failover", "POLICY", arguments.failover, "lease or quorum, where commits are synchronous")
         .otherwise = "drawn from the seed";
@@ -233,8 +233,8 @@ int main(int argc, char** argv) {
     parser.flag("--remember", arguments.remember, "with --mutations: write sim/mutations.txt anew");
     parser.flag("--keep-going", arguments.keep_going, "do not stop at the first violation");
     if (const auto code = parser.read(std::vector<std::string>(argv + 1, argv + argc))) return *code;
-    if (arguments.members < 0 || arguments.members > 5) {
-        fmt::print(stderr, "pgherd-sim: --members: expected 0 to 5\n");
+    if (arguments.members < 0 || arguments.members > 7) {
+        fmt::print(stderr, "pgherd-sim: --members: expected 0 to 7\n");
         return 2;
     }
     if (!arguments.scenario.empty()) return run_scenarios(arguments);

@@ -116,7 +116,6 @@ def test_members_show_each_other_certificates_of_the_authority_that_is_chosen_fo
 
 
 def test_a_backup_brings_back_what_was_there(charm):
-    pytest.importorskip("herdtest.s3")
     uri = charm.juju.secret(charm.juju.data("database:4")["secret-user"])["content"]["uris"]
     server = charm.start_s3()
     authorities = server.pop("tls-ca-chain")

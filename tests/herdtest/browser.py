@@ -10,6 +10,10 @@ import time
 
 from .waiting import wait_for
 
+# The browser talks to the page's server only, and not to its makers.
+OFFLINE = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
+           "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+
 
 class Browser:
     """One page. `errors` has what the page has complained about, `bytes` what came over the network."""
@@ -19,8 +23,10 @@ class Browser:
         ours_in, theirs_out = os.pipe()
         theirs_in, ours_out = os.pipe()
         self.pipe, self.out = ours_in, ours_out
-        words = ["chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--remote-debugging-pipe",
+        words = ["chromium", "--headless=new", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--remote-debugging-pipe", *OFFLINE,
                  f"--user-data-dir={self.profile}", f"--window-size={width},{height}", "about:blank"]
+        if os.geteuid() == 0:
+            words.append("--no-sandbox")  # Chromium does not start as root otherwise
         # The browser reads from descriptor 3 and writes to 4.
         self.process = subprocess.Popen(["bash", "-c", f'exec "$@" 3<&{theirs_in} 4>&{theirs_out}', "-", *words],
                                         pass_fds=(theirs_in, theirs_out), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -1,6 +1,5 @@
-"""The page of an agent in a real browser. It runs where Chromium is installed (`apt install chromium`)."""
+"""The page of an agent in a real browser."""
 import os
-import shutil
 import time
 
 import pytest
@@ -10,7 +9,6 @@ from herdtest.cluster import Cluster
 from herdtest.member import PASSWORDS
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
 PICTURES = os.environ.get("PICTURES")  # a directory for screenshots
 
 

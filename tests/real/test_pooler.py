@@ -13,8 +13,6 @@ from herdtest import paths, processes
 from herdtest.local import LocalHerd, kill
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.skipif(not os.path.exists("/usr/sbin/pgbouncer"), reason="PgBouncer is not installed: ./dev install")
-
 
 @pytest.fixture(scope="module")
 def herd():
