@@ -7,6 +7,9 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from herdtest import paths  # noqa: E402
 
+if "POSTGRES_BIN" in os.environ:  # `pgherd up` takes the first PostgreSQL on the path
+    os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
+
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: takes more than a minute")
