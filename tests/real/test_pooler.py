@@ -1,7 +1,9 @@
 """What clients of the pooler notice when the primary changes: of a planned switchover nothing but a pause."""
 import concurrent.futures
+import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -156,19 +158,31 @@ def looks_up_passwords(herd, name):
     return None
 
 
+@contextlib.contextmanager
+def slow_logins(herd, name):
+    """Each login takes three seconds, until the server starts again. The agent may have the settings read again at any time, so the file keeps this one meanwhile."""
+    file = pathlib.Path(herd.directory, name, "data", "postgresql.auto.conf")
+    before = file.read_text()
+    file.write_text(before + "pre_auth_delay = 3\n")
+    try:
+        processes.send(herd.postmaster(name), signal.SIGHUP)
+        wait_for("slow logins", lambda: herd.psql(herd.dsn(members=[name]), "show pre_auth_delay") == "3s", 30)
+        yield
+    finally:
+        file.write_text(before)
+
+
 def test_new_clients_are_let_in_although_a_login_that_looks_up_passwords_was_broken_off(herd):
     leader = herd.wait_healthy()
     other = next(name for name in herd.ports if name != leader)
     dsn = herd.dsn("pooler_port", [other], "sslmode=disable")  # libpq tries again with TLS otherwise
-    herd.psql(herd.dsn(members=[leader]), "alter system set pre_auth_delay = 3")
-    herd.psql(herd.dsn(members=[leader]), "select pg_reload_conf()")
-    herd.psql(herd.dsn(members=[leader]), "alter system reset pre_auth_delay")  # for the next start
-    console(herd, other, "PAUSE")
-    console(herd, other, "RESUME")  # without any connection to the server
     with concurrent.futures.ThreadPoolExecutor() as clients:
-        # The first login serves all of them, and the second one is for nobody.
-        answers = [clients.submit(herd.psql, dsn, "select 1") for _ in range(3)]
-        wait_for("a login for nobody", lambda: looks_up_passwords(herd, other) == (0, 1, 1), 30)
+        with slow_logins(herd, leader):
+            console(herd, other, "PAUSE")
+            console(herd, other, "RESUME")  # without any connection to the server
+            # The first login serves all of them, and the second one is for nobody.
+            answers = [clients.submit(herd.psql, dsn, "select 1") for _ in range(3)]
+            wait_for("a login for nobody", lambda: looks_up_passwords(herd, other) == (0, 1, 1), 30)
         dead = herd.postmaster(leader)
         kill([dead])
         processes.wait_gone([dead])
