@@ -40,12 +40,9 @@ Async<Report> RestartDuty::attend(News& news) {
     tools_.log.info("restarts", fmt::format("{} restarts: {}", step.member, step.rule));
     const auto done = co_await agent_.call_member("POST", now->member(step.member)->api_url, "restart",
                                                   R"({"restart_pending":true})", kLongestRestart);
-    if (!done && !done.error().message.starts_with(kRestartFailed)) {
-        // The member was busy, or did not answer. That says nothing about the parameters.
-        settled_ = after(kSettles);
-        co_return Report{fmt::format("{} is asked to restart again: {}", step.member, done.error().message),
-                         kSettles};
-    }
+    // A member that was busy, or did not answer, has not tried the parameters. It is asked again.
+    if (!done && !done.error().message.starts_with(kRestartFailed))
+        co_return fail(fmt::format("cannot restart {} now: {}", step.member, done.error().message));
     if (!done) {
         failure_ = {now->config.parameters, fmt::format("{} cannot restart with the changed parameters: {}",
                                                         step.member, done.error().message)};
