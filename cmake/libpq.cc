@@ -76,11 +76,17 @@ FORWARD(int, PQpipelineSync, (PGconn * c), (c))
 FORWARD(char*, PQresultErrorField, (const PGresult* r, int code), (r, code))
 FORWARD(char*, PQresultErrorMessage, (const PGresult* r), (r))
 FORWARD(ExecStatusType, PQresultStatus, (const PGresult* r), (r))
+FORWARD(int, PQsendPrepare, (PGconn * c, const char* name, const char* query, int count, const Oid* types),
+        (c, name, query, count, types))
 FORWARD(int, PQsendQuery, (PGconn * c, const char* query), (c, query))
 FORWARD(int, PQsendQueryParams,
         (PGconn * c, const char* command, int count, const Oid* types, const char* const* values,
          const int* lengths, const int* formats, int result_format),
         (c, command, count, types, values, lengths, formats, result_format))
+FORWARD(int, PQsendQueryPrepared,
+        (PGconn * c, const char* name, int count, const char* const* values, const int* lengths,
+         const int* formats, int result_format),
+        (c, name, count, values, lengths, formats, result_format))
 FORWARD(PGVerbosity, PQsetErrorVerbosity, (PGconn * c, PGVerbosity verbosity), (c, verbosity))
 FORWARD(PQnoticeProcessor, PQsetNoticeProcessor, (PGconn * c, PQnoticeProcessor processor, void* data),
         (c, processor, data))

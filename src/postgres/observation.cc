@@ -144,9 +144,9 @@ std::string_view observation_query() {
  'loaded', extract(epoch FROM pg_conf_load_time()),
  'restore_command', current_setting('restore_command'),
  'pending', (SELECT json_object_agg(name, current_setting(name)) FROM pg_settings WHERE pending_restart),
- 'settings', (SELECT json_object_agg(name, current_setting(name)) FROM pg_settings WHERE name IN (
+ 'settings', (SELECT json_object_agg(name, current_setting(name)) FROM unnest(ARRAY[
   'max_connections','max_wal_senders','max_replication_slots','max_worker_processes','max_prepared_transactions','max_locks_per_transaction',
-  'wal_level','track_commit_timestamp','wal_log_hints','hot_standby','listen_addresses','port','cluster_name')))
+  'wal_level','track_commit_timestamp','wal_log_hints','hot_standby','listen_addresses','port','cluster_name']) name))
  FROM (SELECT pg_is_in_recovery() AS standby, pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
   WHERE backend_type = 'startup' AND wait_event IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')) AS has_read_own) r)";
 }

@@ -178,10 +178,10 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     if (!session || !session->ok()) {
         PGHERD_CO_TRY(session, co_await connect_local(deadline));
     }
-    auto answer = co_await session->query(std::string(observation_query()), deadline);
+    auto answer = co_await session->query_prepared(std::string(observation_query()), deadline);
     if (!answer && !session->ok() && boottime_now() < deadline) {  // it was of an earlier postmaster
         PGHERD_CO_TRY(session, co_await connect_local(deadline));
-        answer = co_await session->query(std::string(observation_query()), deadline);
+        answer = co_await session->query_prepared(std::string(observation_query()), deadline);
     }
     if (!answer) co_return std::unexpected(std::move(answer).error());
     std::string text = answer->at(0, "json_build_object");

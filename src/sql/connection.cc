@@ -325,6 +325,22 @@ Async<Table> Connection::query(std::string sql, std::vector<std::string> paramet
     co_return co_await take_results(deadline);
 }
 
+Async<Table> Connection::query_prepared(std::string sql, Instant deadline) {
+    const auto known = std::ranges::find(prepared_, sql);
+    const std::string name = fmt::format("pgherd_{}", known - prepared_.begin());
+    if (known == prepared_.end()) {
+        PGHERD_CO_CHECK(begin_query());
+        if (!PQsendPrepare(connection_, name.c_str(), sql.c_str(), 0, nullptr))
+            co_return std::unexpected(failure("ask PostgreSQL"));
+        PGHERD_CO_CHECK(co_await take_results(deadline));
+        prepared_.push_back(std::move(sql));
+    }
+    PGHERD_CO_CHECK(begin_query());
+    if (!PQsendQueryPrepared(connection_, name.c_str(), 0, nullptr, nullptr, nullptr, 0))
+        co_return std::unexpected(failure("ask PostgreSQL"));
+    co_return co_await take_results(deadline);
+}
+
 // A transaction ends after its command is complete, so only the end of all results acknowledges it.
 Async<Table> Connection::take_results(Instant deadline) {
     PGHERD_CO_CHECK(co_await send_all(deadline));

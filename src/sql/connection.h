@@ -63,6 +63,8 @@ class Connection {
     Async<Table> query(std::string sql, Instant deadline);
     // The same for one statement with parameters, $1 and so on.
     Async<Table> query(std::string sql, std::vector<std::string> parameters, Instant deadline);
+    // The same for one statement that is asked again and again. The server plans it only once in a session.
+    Async<Table> query_prepared(std::string sql, Instant deadline);
     // What the server said about the latest query, if that has failed.
     const ServerError& server_error() const { return server_error_; }
     // Whether the server answers at all. It runs no statement for this, and no transaction.
@@ -99,6 +101,7 @@ class Connection {
     bool knows_server_ends_ = false;
     Descriptor postmaster_end_;
     std::optional<asio::posix::stream_descriptor> guard_end_;
+    std::vector<std::string> prepared_;  // the server knows each statement by its place here
     ServerError server_error_;
     bool ok_ = false;
 };
