@@ -317,6 +317,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::int64_t control_changed_ = 0;     // when pg_control was written that was read last, in ns
     std::unique_ptr<Connection> session_;  // for observe
     bool session_in_use_ = false;
+    std::unique_ptr<Connection> slot_session_;  // for sync_slots, as long as slots keep moving
+    Instant slot_session_until_;
     std::optional<WallTime> has_read_own_wal_;  // `sessions_since` of the server that has
     Timeline seen_timeline_;                    // on which this server has streamed last
     struct Identified {

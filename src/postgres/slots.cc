@@ -16,6 +16,9 @@ namespace pgherd::postgres {
 
 namespace {
 
+// While clients write, a standby moves its slots on in every loop. A login costs far more than that.
+constexpr Duration kSlotSessionKept = std::chrono::seconds(30);
+
 Async<bool> in_recovery(Connection& session, Instant deadline) {
     PGHERD_CO_TRY(const Table answer,
                   co_await session.query("SELECT pg_catalog.pg_is_in_recovery() AS standby", deadline));
@@ -106,9 +109,13 @@ Async<void> Instance::sync_slots(std::map<std::string, Lsn> wanted) {
     std::set<std::string> ours = noted;
     for (const auto& [name, unused] : wanted) ours.insert(name);
     PGHERD_CO_CHECK(note(ours));
+    if (boottime_now() >= slot_session_until_) slot_session_.reset();
     if (changes.empty()) co_return Status{};
     const Instant deadline = after(std::chrono::seconds(10));
-    PGHERD_CO_TRY(const auto session, co_await connect_local(deadline));
+    auto session = std::move(slot_session_);
+    if (!session || !co_await session->ping(deadline)) {
+        PGHERD_CO_TRY(session, co_await connect_local(deadline));
+    }
     Status result;
     for (const SlotChange& change : changes) {
         auto done = co_await session->query(change.statement, deadline);
@@ -118,6 +125,8 @@ Async<void> Instance::sync_slots(std::map<std::string, Lsn> wanted) {
             result =
                 std::unexpected(with_context(std::move(done).error(), "cannot keep the replication slots"));
     }
+    slot_session_ = std::move(session);
+    slot_session_until_ = after(kSlotSessionKept);
     PGHERD_CO_CHECK(note(ours));
     co_return result;
 }

@@ -105,6 +105,29 @@ TEST_F(LocalPostgresTest, BootstrapsAPrimaryAndObservesIt) {
     EXPECT_FALSE(alive(pid));
 }
 
+TEST_F(LocalPostgresTest, MovesSlotsOnInOneSessionAndReplacesItWhenItWasEnded) {
+    Member one(loop_, root_.path(), "one");
+    ASSERT_DONE(one.bootstrap());
+    const auto keep = [&](Lsn to) {
+        return one.act([&](Done<void> done) { one.postgres().sync_slots({{"two", to}}, std::move(done)); });
+    };
+    // Gives the process of the session that has done it.
+    const auto move_on = [&] {
+        one.sql("CREATE TABLE t (n int); DROP TABLE t");
+        const Lsn reached = one.observe().position;
+        EXPECT_TRUE(keep(reached));
+        EXPECT_EQ(one.observe().slots.at(0).restart_lsn, reached);
+        return one.sql(
+            "SELECT pid FROM pg_stat_activity WHERE query LIKE 'SELECT pg_replication_slot_advance%'");
+    };
+    ASSERT_DONE(keep({}));
+    const std::string session = move_on();
+    ASSERT_NE(session, "");
+    EXPECT_EQ(move_on(), session);
+    ASSERT_EQ(one.sql(fmt::format("SELECT pg_terminate_backend({}, 10000)", session)), "t");
+    EXPECT_NE(move_on(), session);
+}
+
 TEST_F(LocalPostgresTest, DoesNotLoseAServerToWrongSettings) {
     Member one(loop_, root_.path(), "one");
     auto& parameters = one.instance().dynamic.parameters;
