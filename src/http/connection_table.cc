@@ -1,5 +1,7 @@
 #include "http/connection_table.h"
 
+#include <algorithm>
+
 namespace pgherd {
 
 Instant ConnectionTable::deadline(ConnectionPhase phase, Instant now) const {
@@ -35,6 +37,16 @@ void ConnectionTable::abort(TabledConnection& connection) {
 void ConnectionTable::abort_overdue(Instant now) {
     for (List& waiting : lists_)
         while (!waiting.empty() && waiting.front()->deadline_ <= now) abort(*waiting.front());
+}
+
+Instant ConnectionTable::earliest_deadline(Instant now) const {
+    Instant earliest = Instant::max();
+    for (std::size_t phase = 0; phase < kConnectionPhases; ++phase) {
+        const List& waiting = lists_[phase];
+        earliest = std::min(earliest, waiting.empty() ? deadline(static_cast<ConnectionPhase>(phase), now)
+                                                      : waiting.front()->deadline_);
+    }
+    return earliest;
 }
 
 bool ConnectionTable::abort_oldest(std::initializer_list<ConnectionPhase> phases) {

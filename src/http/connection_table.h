@@ -41,6 +41,8 @@ class ConnectionTable {
     void remove(TabledConnection& connection);
 
     void abort_overdue(Instant now);
+    // No connection can be overdue before this time, whatever phase it enters meanwhile.
+    Instant earliest_deadline(Instant now) const;
     // Ends the connection that has been in the first of these phases for the longest; if there is none, in
     // the next phase, and so on. Gives false when there is none at all.
     bool abort_oldest(std::initializer_list<ConnectionPhase> phases);

@@ -18,8 +18,8 @@ namespace pgherd {
 
 namespace {
 
-constexpr Duration kSweep = std::chrono::seconds(1);
-constexpr std::size_t kReservedDescriptors = 256;  // for the store, PostgreSQL, files
+constexpr Duration kSweep = std::chrono::seconds(1);  // at least, between two looks for overdue connections
+constexpr std::size_t kReservedDescriptors = 256;     // for the store, PostgreSQL, files
 constexpr std::uint64_t kAnySize = 0;
 constexpr std::initializer_list<ConnectionPhase> kExpendable{ConnectionPhase::idle, ConnectionPhase::idle_tls,
                                                              ConnectionPhase::reading};
@@ -108,7 +108,9 @@ void HttpServer::Core::admit(StreamSocket socket) {
 }
 
 void HttpServer::Core::sweep_later() {
-    sweep = loop.clock().call_at(loop.clock().now() + kSweep, [weak = weak_from_this()] {
+    const Instant now = loop.clock().now();
+    const Instant when = std::max(now + kSweep, setting->table.earliest_deadline(now));
+    sweep = loop.clock().call_at(when, [weak = weak_from_this()] {
         const auto self = weak.lock();
         if (!self) return;
         self->setting->table.abort_overdue(self->loop.clock().now());
