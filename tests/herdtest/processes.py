@@ -1,4 +1,5 @@
 """Processes by pid: who descends from whom, and ending them all."""
+import contextlib
 import os
 import pathlib
 import signal
@@ -38,6 +39,15 @@ def parent(pid):
 def cpu_seconds(pid):
     """The scheduler's count for all threads. The ticks of /proc/PID/stat are too coarse for an idle process."""
     return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+
+
+def cpu_seconds_of_all(pids):
+    """Children of these processes that have ended count, too."""
+    total = 0.0
+    for pid in pids:
+        with contextlib.suppress(OSError):
+            total += cpu_seconds(pid) + sum(map(int, _fields(pid)[13:15])) / os.sysconf("SC_CLK_TCK")
+    return total
 
 
 def memory_mib(pid):
