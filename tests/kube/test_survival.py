@@ -16,6 +16,8 @@ from testbed.waiting import wait_for
 
 # Longer than Patroni's ttl, so that an outage is no short one; KUBE_OUTAGE=300 for the whole five minutes.
 OUTAGE = float(os.environ.get("KUBE_OUTAGE", "60"))
+# Failover by quorum leaves a new leader alone for the length of a lease, and the test before may just have made one.
+TTL = 8
 
 
 @pytest.fixture(scope="module")
@@ -33,15 +35,15 @@ def pg(kube, namespace, tmp_path_factory, record_table):
 class Harm:
     """One fault: a writer before, during and after it."""
 
-    def __init__(self, pg, what, record, patience=180):
-        self.pg, self.what, self.record, self.patience = pg, what, record, patience
+    def __init__(self, pg, what, record, patience=180, after=1):
+        self.pg, self.what, self.record, self.patience, self.after = pg, what, record, patience, after
         self.since, self.note = None, ""
 
     def __enter__(self):
         self.leader = self.pg.wait_whole()
         self.timeline = self.pg.timeline()
         self.writer = self.pg.writer()
-        time.sleep(1)  # some writes before the fault
+        time.sleep(self.after)  # some writes before the fault
         self.begun = self.since = time.monotonic()
         return self
 
@@ -148,7 +150,7 @@ def memory_group_of(node, container):
 
 
 def test_the_primarys_node_loses_power(pg, kube, harm):
-    with harm("node killed") as fault:
+    with harm("node killed", after=TTL) as fault:
         node = pg.node_of(fault.leader)
         node.kill()
         fault.wait_other_leader()
@@ -160,7 +162,7 @@ def test_the_primarys_node_loses_power(pg, kube, harm):
 
 @pytest.mark.parametrize("how", ["cut", "cut_in", "cut_out"])
 def test_the_primarys_node_is_cut_off(pg, kube, harm, how):
-    with harm({"cut": "node cut off", "cut_in": "node hears nobody", "cut_out": "nobody hears the node"}[how]) as fault:
+    with harm({"cut": "node cut off", "cut_in": "node hears nobody", "cut_out": "nobody hears the node"}[how], after=TTL) as fault:
         node = pg.node_of(fault.leader)
         getattr(node, how)()
         fault.wait_other_leader()
