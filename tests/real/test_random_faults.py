@@ -5,13 +5,13 @@ import random
 from herdtest import rounds
 
 SEED = 17
-ROUNDS = 6
+ROUNDS = 36  # about ten minutes
 
 
 def test_every_acknowledged_write_outlives_random_faults_and_the_cluster_comes_back_by_itself():
     dice = random.Random(SEED)
     with contextlib.closing(rounds.make_cluster()) as cluster:
         cluster.start()
-        for _ in range(ROUNDS):
-            print(rounds.strike(cluster, dice, 2))
+        for number in range(1, ROUNDS + 1):
+            print(f"{number:2} of {ROUNDS}: {rounds.strike(cluster, dice, 2)}", flush=True)
         rounds.verify_all(cluster)
