@@ -92,6 +92,7 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
                    Done<void> done) {
     PGHERD_ASSERT(!running_ && !ended_, "two operations of PostgreSQL at once");
     running_ = ha::RunningOperation{operation, clock_.now(), rule, as_primary};
+    fenced_ = false;
     progress_.clear();
     log_.write({LogLevel::info,
                 "operation-begins",
@@ -118,6 +119,8 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
 }
 
 void Instance::fence(std::string_view rule) {
+    // Killed processes stay for as long as their disk hangs. To ask again would not end them sooner.
+    if (std::exchange(fenced_, true) && state_.postmaster == Postmaster::stopping) return;
     log_.warning("fence", fmt::format("the guard is told to end PostgreSQL at once ({})", rule));
     postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
 }

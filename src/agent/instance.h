@@ -62,6 +62,7 @@ class Instance {
     PostgresState state_;
     bool observed_ = false;
     bool wal_stands_still_ = false;
+    bool fenced_ = false;  // during the operation that is running
     bool observing_ = false;
     bool observe_again_ = false;
     std::optional<ha::RunningOperation> running_;

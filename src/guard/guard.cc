@@ -374,6 +374,8 @@ Status Guard::arm(const Order& order) {
         const Duration left = to_instant(order.deadline) - boottime_now();
         if (left <= Duration{}) {
             as_primary_ = as_primary;
+            // A restart may be between its stop and its start. It must not start without a deadline.
+            if (deadline_ == kNever) set_deadline(kDisarmed);
             if (!runs_primary()) return fail(ErrorCode::invalid, "cannot arm: the deadline has passed");
             set_deadline(kDisarmed);
             end_primary("PostgreSQL was killed: the agent wants no primary here");

@@ -9,6 +9,12 @@ bool writes_unasked(const Facts& f) {
     return f.may_write && !f.paused && !f.stopping;
 }
 
+// A server that stops for a restart comes back. If the restart began in a pause, no deadline of the guard
+// prevents that.
+bool writes_or_comes_back(const Facts& f) {
+    return writes_unasked(f) || (f.makes_a_primary && !f.paused);
+}
+
 bool recovers_too_long(const Facts& f) {
     // primary_start_timeout 0 means to fail over at once after a crash. A restart that a user has asked for
     // is no crash.
@@ -21,7 +27,8 @@ bool recovers_too_long(const Facts& f) {
 constexpr Rule kAuthority[] = {
     {"another-leads",
      "PostgreSQL runs here as a primary, but another member has the lock. It is stopped at once.",
-     "The lease and the guard", true, [](const Facts& f) { return writes_unasked(f) && f.another_leads; },
+     "The lease and the guard", true,
+     [](const Facts& f) { return writes_or_comes_back(f) && f.another_leads; },
      [](const Facts& f, Decision& d) {
          say(d, "{} has the lock, so the primary here is stopped at once.", f.leader.text());
          act(d, Stop{StopKind::immediate});
@@ -31,7 +38,9 @@ constexpr Rule kAuthority[] = {
      "This member has lost the lock, and PostgreSQL is a primary or is about to become one. It is stopped at "
      "once.",
      "The lease and the guard", true,
-     [](const Facts& f) { return writes_unasked(f) && !f.entitled && (f.memory.led || f.makes_a_primary); },
+     [](const Facts& f) {
+         return writes_or_comes_back(f) && !f.entitled && (f.memory.led || f.makes_a_primary);
+     },
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
     {"demote-before-the-lease-ends",

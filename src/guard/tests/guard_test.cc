@@ -165,6 +165,14 @@ TEST_F(GuardTest, RefusesADeadlineThatHasPassed) {
     EXPECT_NE(ask(client_->arm(in(-1ms), true)).error, 0);
 }
 
+TEST_F(GuardTest, StartsNoPrimaryWithoutADeadlineAfterItWasToldToEndOne) {
+    StartOrder primary = kSleeper;
+    primary.as_primary = true;
+    EXPECT_EQ(ask(client_->arm(kNever, true)).error, 0);
+    ask(client_->arm(in(-1ms), true));
+    EXPECT_NE(ask(client_->start(primary)).error, 0);
+}
+
 TEST_F(GuardTest, KillsThePrimaryAtTheDeadline) {
     const std::int64_t deadline = in(1s);
     ask(client_->arm(deadline, true));
