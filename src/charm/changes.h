@@ -70,6 +70,7 @@ struct Changes {
     std::vector<ChangedSecret> changed_secrets;
     std::vector<Grant> grants;
     std::vector<BagChange> bags;
+    std::vector<std::string> notes;  // for Juju's log
     UnitStatus status;
     std::string version;  // of the workload; empty = not known
     bool again = false;   // something is under way that another hook has to finish

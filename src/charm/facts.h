@@ -75,6 +75,7 @@ struct Question {
     enum class About {
         secret,          // whether there is one of this label, and who may read it
         secret_content,  // … and what is in it
+        foreign_secret,  // what is in a secret of somebody else; the label is its address
         new_key,         // a private key and the request for its certificate, as the content of this secret
         authority,       // the one that signs for the members, as it has to be from now on
         certificate,     // this unit's, by that authority
@@ -105,6 +106,7 @@ struct Facts {
     std::vector<Relation> relations;  // without the one that is breaking
     bool has_data = false;            // something lies on this unit's volume
     bool look_closely = false;        // also at what seldom changes by itself
+    bool secret_changed = false;      // Juju says that a secret of somebody else has a new content
     std::set<Viewer> due;             // this unit's certificates that have to be renewed
     std::optional<std::string>
         mark;                        // what the container was given last; nothing: its Pebble does not answer
@@ -112,7 +114,7 @@ struct Facts {
     bool watch_fails = false;        // so far; once it does not, Juju runs a hook
     std::optional<Cluster> cluster;  // nothing: the agent does not answer
 
-    // Answers. An empty one: there is no such secret.
+    // Answers. An empty one: there is no such secret, or this application may not read it.
     std::map<std::string, std::optional<SecretSeen>> secrets;
     std::map<std::string, Bag> contents;
     std::optional<Authority> authority;

@@ -33,6 +33,7 @@ Status run_hook(World& world) {
     for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));
     for (const Grant& grant : changes.grants) PGHERD_CHECK(world.grant(grant));
     for (const BagChange& change : changes.bags) PGHERD_CHECK(world.write(change));
+    for (const std::string& text : changes.notes) world.note(text);
     PGHERD_CHECK(world.set_status(changes.status, changes.version));
     if (changes.again) world.look_again();
     return {};

@@ -34,6 +34,7 @@ std::string_view type_name(Type type) {
         case Type::number: return "int";
         case Type::decimal: return "float";
         case Type::flag: return "boolean";
+        case Type::secret: return "secret";
         case Type::text: break;
     }
     return "string";

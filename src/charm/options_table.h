@@ -5,7 +5,7 @@
 
 namespace pgherd::charm {
 
-enum class Type { text, number, decimal, flag };
+enum class Type { text, number, decimal, flag, secret };
 
 struct Option {
     std::string_view name;
@@ -36,6 +36,9 @@ inline constexpr Option kOptions[] = {
 
     {"pooler_enable", kFlag, "false", "", "-", false,
      "Applications are sent through PgBouncer, which holds them while the primary changes."},
+    {"system-users", Type::secret, "", "", "-", false,
+     "A secret with passwords for the users operator, replication, rewind, monitoring and patroni. Its keys "
+     "are their names."},
 
     {"connection_authentication_timeout", kNumber, "60", "1..600"},
     {"connection_statement_timeout", kNumber, "0", "0..2147483647"},

@@ -9,6 +9,7 @@
 #include "charm/delivery.h"
 #include "charm/offers.h"
 #include "charm/status.h"
+#include "charm/system_users.h"
 #include "charm/tls.h"
 
 namespace pgherd::charm {
@@ -136,13 +137,16 @@ void settle_configuration(const Facts& facts, const Clients& clients, const Json
 Changes reconcile(const Facts& facts) {
     Changes changes;
     Clients clients;
+    std::string trouble;
     const auto first = wanted_configuration(facts, {}, {});  // of a new cluster
     if (facts.peers) {
         if (facts.leader) {
             settle_passwords(facts, changes);
+            trouble = settle_system_users(facts, changes);
             settle_memory(facts, changes);
             settle_services(facts, changes);
             clients = serve_clients(facts, changes);
+            if (trouble.empty()) trouble = clients.trouble;
         }
         if (first) {
             settle_container(facts, *first, changes);
@@ -152,7 +156,7 @@ Changes reconcile(const Facts& facts) {
     request_certificates(facts, changes);
     make_offers(facts, changes);
     if (facts.cluster) changes.version = facts.cluster->version;
-    changes.status = unit_status(facts, first ? "" : first.error().message, clients.trouble);
+    changes.status = unit_status(facts, first ? "" : first.error().message, trouble);
     settle_watch(facts, changes);
     return changes;
 }

@@ -10,6 +10,8 @@
 #include "certificates/certificate.h"
 #include "charm/backup_table.h"
 #include "charm/delivery.h"
+#include "charm/options.h"
+#include "charm/system_users.h"
 #include "charm/tls.h"
 #include "document/fields.h"
 
@@ -21,8 +23,6 @@ using namespace std::chrono_literals;
 constexpr Duration kLongestBackup = std::chrono::hours(24);
 constexpr Duration kBetweenLooks = 500ms;
 constexpr Duration kStewardSilence = 30s;
-constexpr std::array<std::string_view, 5> kUsers{"operator", "replication", "rewind", "monitoring",
-                                                 "patroni"};
 
 // What one action has at hand. Each action gives its results, or an error whose text people get.
 struct Call {
@@ -65,7 +65,8 @@ Result<Results> get_primary(Call& call) {
 
 Result<std::string> system_user(const Call& call) {
     std::string user = call.text("username").empty() ? "operator" : call.text("username");
-    if (std::ranges::find(kUsers, std::string_view(user)) != kUsers.end()) return user;
+    if (std::ranges::find(charm::kSystemUsers, std::string_view(user)) != charm::kSystemUsers.end())
+        return user;
     return fail(
         fmt::format("The action can be run only for system users: operator, replication, rewind, monitoring, "
                     "patroni; not for {}",
@@ -92,6 +93,12 @@ Result<Results> set_password(Call& call) {
     if (!facts.leader) return fail("The action can be run only on leader unit");
     if (!facts.peers || !facts.cluster || !facts.cluster->leader())
         return fail("Not all members healthy or finished initial sync.");
+    if (const std::string chosen = charm::Options(facts.config).text(charm::kSystemUsersOption);
+        !chosen.empty()) {
+        PGHERD_CHECK(call.world.answer({charm::Question::About::foreign_secret, chosen}, facts));
+        if (facts.contents[chosen].contains(user))
+            return fail("This password comes from the secret of the option system-users. Change it there.");
+    }
     PGHERD_TRY(const Json content, members_passwords(call, facts));
     const std::string label = charm::members_secret(facts);
     PGHERD_CHECK(call.world.answer({charm::Question::About::secret, label}, facts));

@@ -113,6 +113,7 @@ Result<charm::Facts> HookWorld::gather() {
     facts.address = own_address();
     facts.seed = random_seed();
     facts.look_closely = std::ranges::find(kCloseLooks, variable("JUJU_HOOK_NAME")) != kCloseLooks.end();
+    facts.secret_changed = variable("JUJU_HOOK_NAME") == "secret-changed";
     std::error_code unknown;  // what cannot be seen may be there
     facts.has_data = std::filesystem::exists(kVolume, unknown) || unknown;
     struct sysinfo machine{};
@@ -228,6 +229,15 @@ Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
     if (question.about == About::secret_content) {
         PGHERD_TRY(const Json content, tools_.ask({"secret-get", "--refresh", "--label", question.label}));
         facts.contents[question.label] = to_bag(content);
+        return {};
+    }
+    if (question.about == About::foreign_secret) {
+        // Somebody else has written the address, and the tool must not take it for an option.
+        const Result<Json> content = question.label.starts_with("secret:")
+                                         ? tools_.ask({"secret-get", "--refresh", question.label})
+                                         : invalid("the address of a secret must begin with \"secret:\"");
+        if (!content) note(content.error().message);
+        facts.contents[question.label] = content ? to_bag(*content) : charm::Bag{};
         return {};
     }
     if (question.about == About::new_key) {

@@ -60,6 +60,12 @@ class Juju:
         del state["relations"][key]
         self._write("state.json", state)
 
+    def put_secret(self, name, content, granted=True):
+        """A person or another application makes a secret, or changes it. Gives its address."""
+        secret = {"label": name, "owner": "other", "content": content, "access": [self.app] if granted else []}
+        self.change(secrets={**self.state["secrets"], name: secret})
+        return f"secret:{name}"
+
     def _environment(self, unit, **more):
         return {"JUJU_DOUBLE": self.folder, "JUJU_CONTEXT_ID": f"{unit}-x", "JUJU_UNIT_NAME": unit, "JUJU_MODEL_NAME": self.model,
                 "JUJU_MODEL_UUID": "0b54a7b2-6d0c-4a3f-8c53-0d8a0f1f0b1a", "JUJU_CHARM_DIR": self.folder,

@@ -76,6 +76,26 @@ def test_actions_answer_as_people_know_them(charm):
     assert charm.juju.action("pgherd/0", "pre-refresh-check") == ({"result": "Charm is ready for refresh"}, None)
 
 
+def test_people_choose_the_passwords_of_system_users_in_a_secret(charm):
+    def opens(password):
+        return charm.psql(f"postgresql://operator:{password}@x/postgres", "select 1").returncode == 0
+    usual, chosen = charm.juju.state["config"], {"operator": "chosen-at-first", "patroni": "chosen-for-agents"}
+    charm.juju.change(config={**usual, "system-users": charm.juju.put_secret("users", chosen, granted=False)})
+    charm.hook("pgherd/0", "config-changed")
+    assert charm.juju.status("pgherd/0") == ("blocked", "Password update for system users failed.")
+    charm.juju.put_secret("users", chosen)
+    charm.hook("pgherd/0", "update-status")
+    charm.until("the chosen password", lambda: opens("chosen-at-first") and charm.is_active())
+    charm.juju.put_secret("users", {"operator": "chosen-later"})
+    charm.hook("pgherd/0", "secret-changed")
+    charm.until("the changed password", lambda: opens("chosen-later"))
+    assert not opens("chosen-at-first")
+    assert "system-users" in charm.juju.action("pgherd/0", "set-password")[1]
+    charm.juju.change(config=usual)
+    charm.hook("pgherd/0", "config-changed")
+    assert charm.juju.action("pgherd/0", "get-password")[0] == {"password": "chosen-later"}
+
+
 def test_clients_can_verify_the_server_once_an_authority_has_signed(charm, tmp_path):
     uri = charm.juju.secret(charm.juju.data("database:4")["secret-user"])["content"]["uris"]
     tls = charm.juju.data("database:4")["secret-tls"]

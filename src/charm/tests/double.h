@@ -32,8 +32,10 @@ class Double {
     struct Unit {
         std::optional<std::string> mark = "";  // of its container; nothing: it does not answer
         std::string watched;
-        std::string trusted;      // by its programs
-        std::string authorities;  // of the members that it verifies
+        std::string trusted;          // by its programs
+        std::string authorities;      // of the members that it verifies
+        std::string password;         // of the superuser
+        bool secret_changed = false;  // Juju says so until a hook has ended well
         UnitStatus status;
         bool has_member = false;
     };
@@ -49,6 +51,7 @@ class Double {
     Bag peers;
     std::map<int, Relation> relations;
     std::map<std::string, StoredSecret> secrets;  // by label
+    std::map<std::string, Bag> foreign_secrets;   // that the application may read, by address
     bool trusted = true;
     bool services = false;
     std::optional<JsonObject> configuration;  // of the cluster, once there is one
@@ -57,6 +60,12 @@ class Double {
     int year = 0;
     bool again = false;  // a hook wants another one
     bool busy = false;   // the cluster refuses the next change of its configuration
+
+    // A unit that leads only later hears of it, too. That stands for the close look of `leader-elected`.
+    void change_foreign_secret(const std::string& address, Bag content) {
+        foreign_secrets[address] = std::move(content);
+        for (auto& [name, unit] : units) unit.secret_changed = true;
+    }
 
     // What agents and stewards do when they are left alone.
     void let_cluster_work() {
@@ -88,6 +97,8 @@ class Double {
             out += fmt::format("{}: {} {}, trusts {}, and members of {}\n", name, unit.status.word,
                                unit.status.text, join(split(trim(unit.trusted), '\n'), " "),
                                trim(unit.authorities));
+        for (const auto& [name, unit] : units)
+            out += fmt::format("{} has the password {}\n", name, unit.password);
         for (const auto& [id, relation] : relations)
             for (const auto& [key, value] : relation.own)
                 out += fmt::format("{} {}: {}\n", relation.key(), key,
@@ -143,6 +154,7 @@ class Double {
 
         void commit() {
             for (const auto& change : buffered_) change();
+            if (around_.leader == unit_) around_.units.at(unit_).secret_changed = false;
         }
 
         Result<Facts> gather() override {
@@ -165,6 +177,7 @@ class Double {
             }
             facts.look_closely = closely_;
             const Unit& unit = around_.units.at(unit_);
+            facts.secret_changed = unit.secret_changed;
             facts.mark = unit.mark;
             facts.watched = unit.watched;
             facts.watch_fails = !unit.has_member || !around_.configuration;
@@ -185,6 +198,9 @@ class Double {
                 case Question::About::secret_content:
                     if (!known) return fail(ErrorCode::not_found, "secret not found");
                     facts.contents[question.label] = secret->second.content;
+                    break;
+                case Question::About::foreign_secret:
+                    facts.contents[question.label] = around_.foreign_secrets[question.label];
                     break;
                 case Question::About::new_key:
                     facts.contents[question.label] = {{"key", "k"}, {"csr", "csr of " + unit_}};
@@ -226,6 +242,8 @@ class Double {
                     unit.trusted = file.text;
                 else if (file.path == kAuthorities)
                     unit.authorities = file.text;
+                else if (file.path.ends_with("/superuser-password"))
+                    unit.password = trim(file.text);
             return {};
         }
         Status watch(const std::string& question) override {

@@ -32,12 +32,21 @@ const std::vector<Wish>& wishes() {
         [](Double& now) { now.relations[4] = client(4, "shop", "shop"); },
         [](Double& now) { now.units["pgherd/1"] = {}; },
         [](Double& now) { now.relations[8] = authorities(8, R"(["A"])"); },
-        [](Double& now) { now.config["memory_work_mem"] = 8192; },
+        [](Double& now) {
+            now.config["memory_work_mem"] = 8192;
+            now.config["system-users"] = "secret:users";
+        },
         [](Double& now) { now.relations[5] = client(5, "reports", "shop"); },
         [](Double& now) { now.units["pgherd/2"] = {}; },
         [](Double& now) { now.trusted = true; },
-        [](Double& now) { now.relations[6] = client(6, "tools", "oth*"); },
-        [](Double& now) { now.year = 15; },
+        [](Double& now) {
+            now.relations[6] = client(6, "tools", "oth*");
+            now.foreign_secrets["secret:users"] = {{"operator", "first"}};
+        },
+        [](Double& now) {
+            now.year = 15;
+            now.change_foreign_secret("secret:users", {{"operator", "second"}});
+        },
         [](Double& now) { now.relations[9] = authorities(9, R"(["B"])"); },
         [](Double& now) { now.relations.erase(4); },
         [](Double& now) { now.relations.erase(8); },
@@ -118,10 +127,20 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
     EXPECT_NE(expected.find("readable opens"), std::string::npos) << expected;
     EXPECT_NE(expected.find("pgherd/1: active Standby, trusts B, and members of ca 1\n"), std::string::npos)
         << expected;
+    EXPECT_TRUE(expected.contains("pgherd/1 has the password second\n")) << expected;
     const char* asked = std::getenv("HISTORIES");
     const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 10'000;
     for (std::uint64_t seed = 1; seed <= count; ++seed)
         ASSERT_EQ(random_order(seed), expected) << "history " << seed;
+}
+
+TEST(Hooks, GiveANewClusterTheChosenPasswordsFromTheStart) {
+    Double now;
+    now.config["system-users"] = "secret:users";
+    now.foreign_secrets["secret:users"] = {{"operator", "chosen"}};
+    settle(now);
+    EXPECT_EQ(now.units.at("pgherd/0").password, "chosen");
+    EXPECT_EQ(now.peers.at("passwords"), "1");
 }
 
 TEST(Hooks, AreRepeatedWhenTheClusterWasBusy) {

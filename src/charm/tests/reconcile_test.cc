@@ -69,6 +69,7 @@ Facts read_facts(const std::string& yaml) {
     facts.has_data = flag_in(entry, "has_data");
     facts.look_closely = flag_in(entry, "look_closely");
     if (flag_in(entry, "certificate_due")) facts.due.insert(Viewer::client);
+    facts.secret_changed = flag_in(entry, "secret_changed");
     facts.refused = flag_in(entry, "refused");
     facts.services = flag_in(entry, "services");
     facts.empty_store = flag_in(entry, "empty_store");
@@ -107,6 +108,7 @@ std::string_view name_of(Question::About about) {
     switch (about) {
         case Question::About::secret: return "the secret";
         case Question::About::secret_content: return "the content of";
+        case Question::About::foreign_secret: return "the foreign";
         case Question::About::new_key: return "a new key for";
         case Question::About::authority: return "the authority in";
         case Question::About::certificate: return "a certificate by";
@@ -150,6 +152,7 @@ std::string describe(const Changes& changes) {
         for (const auto& [key, value] : change.values)
             out += fmt::format("tell {}{}: {} = {}\n", change.relation,
                                change.application ? "" : " as a unit", key, value);
+    for (const std::string& text : changes.notes) out += fmt::format("note {}\n", text);
     out += fmt::format("{}: {}\n", changes.status.word, changes.status.text);
     return out + (changes.again ? "look again\n" : "");
 }
