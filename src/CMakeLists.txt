@@ -15,10 +15,10 @@ pgherd_module(NAME supervise LAYER 2 DEPS base document THIRD_PARTY yaml crypt)
 pgherd_module(NAME cluster_document LAYER 2 DEPS base document model)
 pgherd_module(NAME workload LAYER 2 DEPS base cluster_document document model codec supervise)
 pgherd_module(NAME care LAYER 2 DEPS base cluster_document document)
-pgherd_module(NAME rollout LAYER 2 DEPS base)
+pgherd_module(NAME rollout LAYER 2 DEPS base document)
 pgherd_module(NAME story LAYER 2 DEPS base document)
 pgherd_module(NAME scram LAYER 2 DEPS base cluster_document THIRD_PARTY openssl)
-pgherd_module(NAME charm LAYER 2 DEPS base cluster_document document scram)
+pgherd_module(NAME charm LAYER 2 DEPS base cluster_document document rollout scram)
 # 3 ports
 pgherd_module(NAME ports LAYER 3 DEPS base)
 pgherd_module(NAME page LAYER 3 DEPS base ports)
@@ -55,7 +55,7 @@ pgherd_module(NAME steward LAYER 5
   DEPS base care certificates cluster_document command_line document metrics model codec scram supervise workload ports eventloop http member_client sql postgres
        THIRD_PARTY asio)
 pgherd_module(NAME juju LAYER 5
-  DEPS base certificates charm document model ports process eventloop http supervise pebble_client kube_api THIRD_PARTY asio)
+  DEPS base certificates charm document rollout model ports process eventloop http supervise pebble_client kube_api THIRD_PARTY asio)
 # 6 program
 pgherd_module(NAME app LAYER 6
   DEPS base certificates cluster_document command_line model codec ports agent story page guard scram workload ctl local writes exporter steward container supervisor pebble_cli eventloop http member_client store_sqlite store_etcd

@@ -61,3 +61,9 @@ pre-refresh-check:
 
 pre-upgrade-check:
   description: The same as pre-refresh-check.
+
+resume-refresh:
+  description: Lets a refresh go on that has paused because of the option pause-after-unit-refresh.
+
+resume-upgrade:
+  description: The same as resume-refresh.

@@ -184,6 +184,9 @@ std::string troubles_mark(const AgentState& state) {
     for (const auto& [name, duty] : state.steward_duties)
         if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
             troubles += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
+    // A rollout that waits needs a person, too (rollout/pause.h).
+    if (const auto pods = number_in(object_or_empty(state.seen.config.document, "rollout"), "waits_after"))
+        troubles += fmt::format("rollout: {}\n", pods);
     return troubles.empty() ? std::string() : fmt::format("{:016x}", hash_of(troubles));
 }
 

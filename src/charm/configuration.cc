@@ -10,6 +10,7 @@
 #include "charm/trust.h"
 #include "cluster_document/cluster_document.h"
 #include "document/fields.h"
+#include "rollout/pause.h"
 
 namespace pgherd::charm {
 namespace {
@@ -112,6 +113,11 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");
     const auto lag = parse_int(options.text("durability_maximum_lag_on_failover"));
     if (lag) wanted["maximum_lag_on_failover"] = *lag;
+    if (const std::string pause = options.text("pause-after-unit-refresh"); !pause.empty()) {
+        JsonObject section = object_or_empty(live, rollout::kSection);
+        section[rollout::kPauseAfter] = pause;
+        wanted[rollout::kSection] = std::move(section);
+    }
     return wanted;
 }
 

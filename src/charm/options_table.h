@@ -36,6 +36,8 @@ inline constexpr Option kOptions[] = {
 
     {"pooler_enable", kFlag, "false", "", "-", false,
      "Applications are sent through PgBouncer, which holds them while the primary changes."},
+    {"pause-after-unit-refresh", kText, "first", "all|first|none", "-", false,
+     "After which units a refresh waits for the action resume-refresh."},
     {"system-users", Type::secret, "", "", "-", false,
      "A secret with passwords for the users operator, replication, rewind, monitoring and patroni. Its keys "
      "are their names."},

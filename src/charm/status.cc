@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "rollout/pause.h"
+
 namespace pgherd::charm {
 namespace {
 
@@ -43,6 +45,12 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
     const Member* member = facts.cluster->find(facts.member());
     if (!member) return waiting("awaiting for member to start");
     if (std::string text = trouble_of(*facts.cluster); !text.empty()) return blocked(std::move(text));
+    if (const int pods = rollout::read_progress(facts.cluster->configuration).waits_after;
+        pods > 0 && facts.leader)
+        return blocked(
+            fmt::format("Refreshing. Check that the refreshed units ({} of {}) are healthy & run "
+                        "`resume-refresh` on leader. To rollback, `juju refresh` to the previous revision",
+                        pods, facts.units));
     return member_status(*facts.cluster, *member);
 }
 

@@ -23,6 +23,7 @@
 #include "kube_api/objects.h"
 #include "kube_api/stream.h"
 #include "member_client/member_client.h"
+#include "rollout/pause.h"
 #include "rollout/rollout.h"
 
 namespace pgherd::container {
@@ -137,7 +138,13 @@ class Rollout {
             log_.warning("services", kept.error().message);
         auto facts = co_await gather(cluster);
         if (!facts) co_return std::unexpected(std::move(facts).error());
-        const rollout::Step step = rollout::next_step(*facts);
+        const auto configuration = co_await ask("GET", "config", "", kCallLimit);
+        if (!configuration) co_return std::unexpected(configuration.error());
+        const rollout::Progress noted = rollout::read_progress(*configuration);
+        const rollout::Progress progress = rollout::advance(noted, *facts);
+        // The note comes before the step, which may remove the pod by which a rollback is known.
+        if (progress != noted) co_return co_await note(rollout::progress_patch(noted, progress));
+        const rollout::Step step = rollout::next_step(*facts, progress);
         if (!step.finished || step.why != said_) say(step.why);
         if (const auto* replace = std::get_if<rollout::Replace>(&step.what))
             co_return co_await evict(replace->pod);
@@ -162,7 +169,7 @@ class Rollout {
         facts.wanted = static_cast<int>(number_in(object_or_empty(*set, "spec"), "replicas", 0));
         facts.paused = cluster.paused;
         const JsonObject& status = object_or_empty(*set, "status");
-        const std::string revision = text_in(status, "updateRevision");
+        facts.revision = text_in(status, "updateRevision");
         // The controller has not looked at the newest template yet.
         if (number_in(status, "observedGeneration", 0) !=
             number_in(object_or_empty(*set, "metadata"), "generation", 0))
@@ -172,8 +179,8 @@ class Rollout {
             const JsonObject& metadata = object_or_empty(entry.get_object(), "metadata");
             const std::string name = text_in(metadata, "name");
             rollout::PodFacts pod{.name = MemberName(name)};
-            pod.updated =
-                text_in(object_or_empty(metadata, "labels"), "controller-revision-hash") == revision;
+            pod.revision = text_in(object_or_empty(metadata, "labels"), "controller-revision-hash");
+            pod.updated = pod.revision == facts.revision;
             pod.leaving = metadata.contains("deletionTimestamp");
             if (const auto member = cluster.members.find(name); member != cluster.members.end()) {
                 pod.leads = member->second.leads();
@@ -185,6 +192,13 @@ class Rollout {
         }
         std::ranges::sort(facts.pods, {}, &rollout::PodFacts::name);
         co_return facts;
+    }
+
+    Async<bool> note(JsonObject patch) {
+        auto done = co_await ask("PATCH", "config", to_text(patch), kCallLimit);
+        if (!done)
+            co_return std::unexpected(with_context(std::move(done).error(), "cannot note the progress"));
+        co_return false;
     }
 
     // Through the eviction API, so that a PodDisruptionBudget has its say.

@@ -14,6 +14,7 @@
 #include "charm/system_users.h"
 #include "charm/tls.h"
 #include "document/fields.h"
+#include "rollout/pause.h"
 
 namespace pgherd::juju {
 namespace {
@@ -220,6 +221,16 @@ Result<Results> check_before_refresh(Call& call) {
     return Results{{"result", "Charm is ready for refresh"}};
 }
 
+Result<Results> resume_refresh(Call& call) {
+    PGHERD_TRY(const JsonObject configuration, call.world.agent().get(fmt::format("{}/config", kAgent)));
+    const rollout::Progress noted = rollout::read_progress(configuration);
+    if (noted.revision.empty()) return fail("No refresh in progress");
+    if (noted.waits_after == 0)
+        return fail("The refresh is not paused. A unit is being refreshed, or is not healthy yet.");
+    PGHERD_CHECK(call.world.configure(rollout::progress_patch(noted, rollout::resume(noted))));
+    return Results{{"result", "Refresh resumed"}};
+}
+
 // In clear, or as base64.
 Result<std::string> private_key(const Call& call) {
     const std::string text = call.text("private-key");
@@ -250,7 +261,7 @@ struct Action {
     std::string_view name;
     Result<Results> (*run)(Call& call);
 };
-constexpr std::array<Action, 10> kActions{{{"get-primary", get_primary},
+constexpr std::array<Action, 12> kActions{{{"get-primary", get_primary},
                                            {"get-password", get_password},
                                            {"set-password", set_password},
                                            {"promote-to-primary", promote},
@@ -258,6 +269,8 @@ constexpr std::array<Action, 10> kActions{{{"get-primary", get_primary},
                                            {"create-backup", create_backup},
                                            {"list-backups", list_backups},
                                            {"restore", restore},
+                                           {"resume-refresh", resume_refresh},
+                                           {"resume-upgrade", resume_refresh},
                                            {"pre-refresh-check", check_before_refresh},
                                            {"pre-upgrade-check", check_before_refresh}}};
 

@@ -48,14 +48,14 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
             {text_in(object, "name"), text_in(object, "role"), text_in(object, "state")});
         if (cluster.leader() == &cluster.members.back()) primary = address_of(object);
     }
-    if (auto configuration = get(fmt::format("{}/config", kAgent)))
-        cluster.configuration = std::move(*configuration);
     if (const auto own = get(fmt::format("{}/patroni", kAgent))) {
         if (const auto version = number_in(*own, "server_version"); version > 0)
             cluster.version = fmt::format("{}.{}", version / kVersionUnit, version % kVersionUnit);
-        // Read before the troubles: if they change meanwhile, another hook looks again.
+        // Read before the troubles and the configuration: if they change meanwhile, another hook looks again.
         cluster.troubles_mark = text_in(*own, "troubles");
     }
+    if (auto configuration = get(fmt::format("{}/config", kAgent)))
+        cluster.configuration = std::move(*configuration);
     const bool leads = cluster.leader() && cluster.leader()->name == member;
     const auto duties = get(fmt::format("{}/steward", kAgent));
     if (duties) read_troubles(*duties, leads, cluster);

@@ -19,8 +19,9 @@ struct PodFacts {
     bool updated = false;  // it is as the StatefulSet wants it
     bool leaving = false;  // it is being deleted
     bool leads = false;
-    bool well = false;      // leads, or streams without much lag, and is ready
-    bool can_lead = false;  // a switchover to it would be accepted
+    bool well = false;          // leads, or streams without much lag, and is ready
+    bool can_lead = false;      // a switchover to it would be accepted
+    std::string revision = {};  // of the template that it was made from
     bool operator==(const PodFacts&) const = default;
 };
 
@@ -28,6 +29,7 @@ struct Facts {
     int wanted = 0;  // pods
     bool paused = false;
     std::vector<PodFacts> pods;  // by name
+    std::string revision = {};   // of the template that all pods are to have
 };
 
 struct Nothing {

@@ -96,6 +96,20 @@ def test_people_choose_the_passwords_of_system_users_in_a_secret(charm):
     assert charm.juju.action("pgherd/0", "get-password")[0] == {"password": "chosen-later"}
 
 
+def test_a_refresh_that_waits_is_shown_until_somebody_resumes_it(charm):
+    def note(**progress):  # as the primary's pod does on Kubernetes
+        password = charm.juju.action("pgherd/0", "get-password", username="patroni")[0]["password"]
+        done = charm.containers["pgherd/0"].run(["curl", "-sf", "-K-", "-XPATCH", "-d", json.dumps({"rollout": progress}), "http://127.0.0.1:8008/config"],
+                                                input=f"user = pgherd:{password}")
+        return json.loads(done.stdout)["rollout"]
+    assert charm.juju.action("pgherd/0", "resume-refresh")[1] == "No refresh in progress"
+    note(revision="b", waits_after=1)
+    charm.until("the status", lambda: "`resume-refresh`" in charm.juju.status("pgherd/0")[1])
+    assert charm.juju.action("pgherd/0", "resume-refresh") == ({"result": "Refresh resumed"}, None)
+    charm.until("its end", charm.is_active)
+    assert note(revision=None) == {"pause_after": "first", "resumed_after": 1}
+
+
 def test_clients_can_verify_the_server_once_an_authority_has_signed(charm, tmp_path):
     uri = charm.juju.secret(charm.juju.data("database:4")["secret-user"])["content"]["uris"]
     tls = charm.juju.data("database:4")["secret-tls"]

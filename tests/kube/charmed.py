@@ -3,6 +3,7 @@
 A hook's `dispatch` runs on this machine, but in the network of its pod and with the pod's credentials and volume."""
 import contextlib
 import glob
+import json
 import os
 import re
 import subprocess
@@ -27,6 +28,7 @@ class Charm(Deployment):
     def __init__(self, kube, namespace, folder, app="pgherd"):
         self.kube, self.namespace, self.folder, self.app = kube, namespace, str(folder), app
         self.writers = 0
+        self.refreshes = 0
         super().__init__(Juju(DISPATCH, app, namespace, self._run))
 
     # --- Kubernetes ----------------------------------------------------------------------------------------------------------
@@ -90,9 +92,10 @@ class Charm(Deployment):
         self.juju.change(units=[f"{self.app}/{number}" for number in range(units)])
 
     def refresh(self):
-        """Juju changes the pods' template, and each new pod runs `upgrade-charm`."""
+        """Juju changes the pods' template, and each new pod runs `upgrade-charm`. A rollback gets a new template, too."""
+        self.refreshes += 1
         self.kubectl("patch", "statefulset", self.app, "--patch",
-                     '{"spec": {"template": {"metadata": {"annotations": {"charm.juju.is/modified-version": "2"}}}}}')
+                     json.dumps({"spec": {"template": {"metadata": {"annotations": {"charm.juju.is/modified-version": str(self.refreshes)}}}}}))
 
     def story(self):
         parts = [str(self.statuses()), str(self.juju.state["relations"]), str(self.juju.log()[-20:]),

@@ -63,13 +63,23 @@ def test_no_write_is_lost_with_the_primary(charm):
         charm.until("another pod", lambda: len(set(charm.pods()) - set(pods)) == 1 and charm.is_active(), 180)
 
 
-def test_a_refresh_replaces_the_standbys_first_and_hands_over_once(charm):
+def refresh_until_the_pause(charm):
+    pods = charm.pods()
+    charm.refresh()
+    charm.until("the pause", lambda: "`resume-refresh`" in charm.juju.status("pgherd/0")[1], 180)
+    assert len(set(charm.pods()) - set(pods)) == 1, charm.story()
+
+
+def test_a_refresh_pauses_after_the_first_standby_and_hands_over_once(charm):
     uri = charm.login("database:4")["uris"]
     pods, timeline = charm.pods(), charm.timeline(uri)
     with charm.writes(uri, "refreshed"):
-        charm.refresh()
+        refresh_until_the_pause(charm)
+        assert charm.timeline(uri) == timeline
+        assert charm.juju.action("pgherd/0", "resume-refresh") == ({"result": "Refresh resumed"}, None)
         charm.until("three other pods", lambda: len(set(charm.pods()) - set(pods)) == 3 and charm.is_active(), 300)
     assert charm.timeline(uri) == timeline + 1, charm.story()
+    charm.until("its end", lambda: charm.juju.action("pgherd/0", "resume-refresh")[1] == "No refresh in progress")
 
 
 def test_units_come_and_go_and_a_relation_takes_its_user_along(charm):
@@ -82,3 +92,11 @@ def test_units_come_and_go_and_a_relation_takes_its_user_along(charm):
     charm.scale(2)
     charm.everywhere("database-peers-relation-departed")
     charm.until("two active units", charm.is_active, 180)
+
+
+def test_a_rollback_does_not_pause(charm):
+    charm.until("two pods", lambda: len(charm.pods()) == 2 and charm.is_active(), 180)
+    refresh_until_the_pause(charm)
+    pods = charm.pods()
+    charm.refresh()
+    charm.until("two other pods", lambda: len(set(charm.pods()) - set(pods)) == 2 and charm.is_active(), 300)

@@ -51,7 +51,10 @@ const std::vector<Wish>& wishes() {
         [](Double& now) { now.relations.erase(4); },
         [](Double& now) { now.relations.erase(8); },
         [](Double& now) { now.relations[7] = client(7, "shop", "other"); },
-        [](Double& now) { now.config["synchronous-node-count"] = "majority"; },
+        [](Double& now) {
+            now.config["synchronous-node-count"] = "majority";
+            now.config["pause-after-unit-refresh"] = "all";
+        },
         [](Double& now) {
             now.units.erase("pgherd/2");
             now.leader = "pgherd/0";
