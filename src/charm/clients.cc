@@ -11,6 +11,7 @@
 #include "charm/options.h"
 #include "charm/tls.h"
 #include "cluster_document/cluster_document.h"
+#include "cluster_document/pgbouncer_charm.h"
 #include "document/difference.h"
 #include "scram/scram.h"
 
@@ -34,11 +35,10 @@ struct Host {
 };
 // Where clients connect to. The pooler of any member leads to whoever is the primary, or to standbys.
 struct Hosts {
-    explicit Hosts(const Facts& facts) {
+    Hosts(const Facts& facts, bool pooled) {
         const auto service = [&](std::string_view kind) {
             return fmt::format("{}-{}.{}.svc.cluster.local", facts.application(), kind, facts.model);
         };
-        const bool pooled = Options(facts.config).flag("pooler_enable");
         primary = pooled ? Host{service("pooler"), 6432} : Host{service("primary")};
         readers = facts.units < 2 ? primary
                   : pooled        ? Host{service("pooler"), 6433}
@@ -55,17 +55,29 @@ std::string uri(const std::string& user, const std::string& password, const Host
 
 // Whether PostgreSQL and a URI take the name as it is.
 bool is_database_name(std::string_view name) {
-    constexpr std::array<std::string_view, 4> kTaken{"postgres", "template0", "template1", "databases"};
+    constexpr std::array<std::string_view, 5> kTaken{"postgres", "template0", "template1", "databases",
+                                                     pgbouncer_charm::kDatabase};
     return !name.empty() && name.size() <= 49 && std::ranges::find(kTaken, name) == kTaken.end() &&
            std::ranges::all_of(name, [](char c) {
                return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '-';
            });
 }
 
+// It is known by what it asks for, because its application may have any name.
+bool is_pgbouncer_charm(const Relation& relation) {
+    if (value_in(relation.remote, "database") != pgbouncer_charm::kDatabase) return false;
+    const auto powers = powers_of(value_in(relation.remote, "extra-user-roles"));
+    return powers && std::ranges::count(powers->rights, "superuser") > 0;
+}
+
 class Server {
   public:
     Server(const Facts& facts, Changes& changes)
-        : facts_(facts), changes_(changes), hosts_(facts), extensions_(Options(facts.config).extensions()) {
+        : facts_(facts),
+          changes_(changes),
+          hosts_(facts, Options(facts.config).flag("pooler_enable")),
+          direct_hosts_(facts, false),
+          extensions_(Options(facts.config).extensions()) {
         if (facts.cluster) live_ = read_care(facts.cluster->configuration).value_or(Care{});
     }
 
@@ -87,19 +99,26 @@ class Server {
         return value_in(relation.remote, "database").ends_with('*');
     }
 
+    // A pooler is not sent through another one.
+    const Hosts& hosts_for(const Relation& relation) const {
+        return is_pgbouncer_charm(relation) ? direct_hosts_ : hosts_;
+    }
+
     void serve_client(const Relation& relation) {
         const std::string asked = value_in(relation.remote, "database");
         if (asked.empty()) return;  // not asked yet; to write anything now would confuse the other side
         const bool many = asks_for_many(relation);
         const std::string prefix = asked.substr(0, asked.size() - (many ? 1 : 0));
         if (many && prefix.size() < kShortestPrefix) return complain("Prefix too short");
-        if (!is_database_name(prefix)) return complain("invalid database name");
+        const bool pgbouncer = is_pgbouncer_charm(relation);
+        if (!pgbouncer && !is_database_name(prefix)) return complain("invalid database name");
         const auto powers = powers_of(value_in(relation.remote, "extra-user-roles"));
         if (!powers) return complain("invalid role(s) for extra user roles");
 
         const std::vector<std::string> databases = many ? databases_with(prefix) : std::vector{asked};
-        if (!many) wish_database(relation, asked);
-        UserWish& user = wish_user(relation, databases, *powers);
+        if (!many && !pgbouncer) wish_database(relation, asked);
+        UserWish& user = wish_user(relation, pgbouncer ? std::vector<std::string>{} : databases, *powers);
+        if (pgbouncer) user.roles.emplace_back(pgbouncer_charm::kRole);
         std::string address = value_in(relation.own, "secret-user");
         if (address.empty()) {
             const auto secret = login_of(relation, databases, user);
@@ -115,8 +134,8 @@ class Server {
         }
         if (!facts_.cluster) return;  // it knows the version, and which databases there are
         const Bag news{{"database", asked},
-                       {"endpoints", hosts_.primary.text()},
-                       {"read-only-endpoints", hosts_.readers.text()},
+                       {"endpoints", hosts_for(relation).primary.text()},
+                       {"read-only-endpoints", hosts_for(relation).readers.text()},
                        {"prefix-databases", many ? join(databases, ",") : ""},
                        {"version", facts_.cluster->version},
                        {"data", to_text(sorted_keys(without_snapshot(relation.remote)))}};
@@ -166,8 +185,8 @@ class Server {
         const std::string name = user_of(relation);
         Bag content{{"username", name}, {"password", password}};
         if (databases.empty()) return content;
-        content["uris"] = uri(name, password, hosts_.primary, databases.front());
-        content["read-only-uris"] = uri(name, password, hosts_.readers, databases.front());
+        content["uris"] = uri(name, password, hosts_for(relation).primary, databases.front());
+        content["read-only-uris"] = uri(name, password, hosts_for(relation).readers, databases.front());
         return content;
     }
 
@@ -295,10 +314,14 @@ class Server {
     void settle_other_users() {
         for (const auto& [name, user] : live_.users) {
             if (!name.starts_with(kClientPrefix) || clients_.wishes.users.contains(name)) continue;
-            if (has_relation(name))
+            if (has_relation(name)) {
                 clients_.wishes.users[name] = user;
-            else
-                clients_.wishes.users[name].absent = true;
+                continue;
+            }
+            clients_.wishes.users[name].absent = true;
+            // That charm does not always remove its second superuser.
+            if (std::ranges::count(user.roles, pgbouncer_charm::kRole) > 0)
+                clients_.wishes.users[pgbouncer_charm::lookup_user(name)].absent = true;
         }
     }
 
@@ -367,6 +390,7 @@ class Server {
     const Facts& facts_;
     Changes& changes_;
     const Hosts hosts_;
+    const Hosts direct_hosts_;
     const std::vector<std::string> extensions_;
     Care live_;
     Clients clients_;

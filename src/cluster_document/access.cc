@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "cluster_document/pgbouncer_charm.h"
 #include "document/section.h"
 
 namespace pgherd {
@@ -41,6 +42,14 @@ std::string place_in_hba(std::string_view text) {
                : "";
 }
 
+bool is_pgbouncer_charm(const Section& user) {
+    std::vector<std::string> roles;
+    bool absent = false;
+    user.read("roles", roles);
+    user.read("absent", absent);
+    return !absent && std::ranges::count(roles, pgbouncer_charm::kRole) > 0;
+}
+
 }  // namespace
 
 bool is_place(std::string_view text) {
@@ -67,8 +76,13 @@ std::vector<std::string> access_lines(const JsonObject& config, const std::vecto
     const Section users = Section(config, "", ignored).section("pgherd").section("users");
     for (const auto& [name, json] : users.object()) {
         const Section user = users.section(std::string_view(name));
-        if (!user.has("from") || !has_plain_name(name) || std::ranges::find(except, name) != except.end())
+        if (!has_plain_name(name) || std::ranges::find(except, name) != except.end()) continue;
+        if (!user.has("from")) {
+            if (is_pgbouncer_charm(user))
+                lines.push_back(
+                    fmt::format("host all {} all md5", quote_identifier(pgbouncer_charm::lookup_user(name))));
             continue;
+        }
         std::vector<std::string> places;
         user.read("from", places);
         const std::string quoted = quote_identifier(name);

@@ -14,7 +14,7 @@ namespace pgherd {
 
 // For each user with `from`: a line for each place, and one that refuses all others. They speak of this user
 // alone, so they may stand before any other line. `config`: the whole record. `except`: users who must always
-// get in, such as the agent's own.
+// get in, such as the agent's own. The lookup user of pgbouncer_charm.h gets a line, too.
 std::vector<std::string> access_lines(const JsonObject& config, const std::vector<std::string>& except);
 
 // Whether clients get TLS where the server has a certificate, and must use it.

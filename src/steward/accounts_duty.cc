@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "care/pgbouncer_charm.h"
 #include "steward/accounts_facts.h"
 
 namespace pgherd::steward {
@@ -74,12 +75,16 @@ bool AccountsDuty::can_work(const UserWish& user) const {
 
 // An error means that the server is gone, or no primary any more. What it refuses becomes a problem.
 Async<void> AccountsDuty::settle(const care::AccountWishes& wishes) {
+    const std::set<std::string> for_pgbouncer = care::pgbouncer_charm_databases(wishes);
+    if (!for_pgbouncer.empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_pgbouncer_charm));
     PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_server));
     for (const std::string& database : wishes.databases_in_use()) {
         const auto wish = wishes.databases.find(database);
         PGHERD_CO_CHECK(
             co_await settle_inside(database, wish == wishes.databases.end() ? DatabaseWish{} : wish->second));
     }
+    for (const std::string& database : for_pgbouncer)
+        PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
     for (const auto& [name, wish] : wishes.users)
         if (!wish.absent && can_work(wish)) users_.push_back(name);
     if (!care::leaving(wishes).empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
@@ -105,6 +110,18 @@ Async<void> AccountsDuty::settle_inside(const std::string& database, const Datab
     PGHERD_CO_TRY(const care::InsideSeen seen,
                   co_await read_inside(**session, database, after(kStatementTime)));
     co_return co_await carry_out(**session, database, care::plan_inside(database, wish, seen));
+}
+
+Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database) {
+    const auto session = co_await open_quiet_session(tools_, database);
+    if (!session) {
+        problems_.push_back(session.error().message);
+        co_return Status{};
+    }
+    PGHERD_CO_TRY(const sql::Table seen,
+                  co_await (*session)->query(care::pgbouncer_charm_functions_query(), after(kStatementTime)));
+    if (seen.at(0, "there") == "t") co_return Status{};
+    co_return co_await run(**session, care::pgbouncer_charm_functions(database));
 }
 
 // `session` is one of `database`.

@@ -31,6 +31,7 @@ class AccountsDuty : public Duty {
     Async<void> settle(const care::AccountWishes& wishes);
     Async<void> settle_server(const care::AccountWishes& wishes, Planner& plan);
     Async<void> settle_inside(const std::string& database, const DatabaseWish& wish);
+    Async<void> settle_pgbouncer_functions(const std::string& database);
     Async<void> carry_out(sql::Connection& session, const std::string& database,
                           const care::AccountPlan& plan);
     Async<void> run(sql::Connection& session, const care::Statement& statement);

@@ -64,6 +64,39 @@ def test_applications_can_be_sent_through_the_pooler(charm):
     assert "@pgherd-primary.m.svc.cluster.local:5432/" in switch_pooler(charm, False)
 
 
+def test_pgbouncer_k8s_can_make_databases_and_users_for_its_clients(charm):
+    def run(login, database, *statements):
+        done = charm.containers["pgherd/0"].run(["psql", "-XAtwq", "-vON_ERROR_STOP=1", "-h127.0.0.1", database], input=";\n".join(statements),
+                                                env={**os.environ, "PGUSER": login[0], "PGPASSWORD": login[1]})
+        return (done.stderr if done.returncode else done.stdout).strip()
+
+    def add_client(name, database):  # the steps of src/care/pgbouncer_charm.h
+        assert run(own, database, "set role charmed_databases_owner", "select set_up_predefined_catalog_roles()", "reset role",
+                   f"create user {name} password 'x' in role relation_access, charmed_{database}_admin, charmed_{database}_dml",
+                   "create schema if not exists lookup") == ""
+        return name, "x"
+
+    charm.juju.relate("database:20", "pooler", {"database": "pgbouncer", "extra-user-roles": "SUPERUSER"})
+    switch_pooler(charm, True)
+    charm.until("credentials", lambda: charm.juju.data("database:20").get("secret-user"))
+    assert charm.juju.data("database:20")["endpoints"].endswith(":5432")
+    switch_pooler(charm, False)
+    content = charm.juju.secret(charm.juju.data("database:20")["secret-user"])["content"]
+    own, lookup = (content["username"], content["password"]), ("pgbouncer_auth_relation_id_20", "x")
+    assert run(own, "pgbouncer", "set password_encryption = md5", f"create user {lookup[0]} superuser password 'x'",
+               "set role charmed_databases_owner", "create database blog") == ""
+    charm.until("a login by MD5", lambda: run(lookup, "blog", "select 1") == "1")
+    first = add_client("first", "blog")
+    assert run(first, "blog", "create table posts ()", "select count(*) from pg_event_trigger") == "0"
+    assert "ERROR" in run(first, "blog", "select set_up_predefined_catalog_roles()")
+    assert "permission denied" in run(first, "shop", "select 1")
+    assert run(add_client("second", "blog"), "blog", "alter table posts add title text") == ""
+    assert run(add_client("third", "shop"), "shop", "select n from t") == "1"
+    charm.juju.unrelate("database:20")
+    charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:20")
+    charm.until("both superusers to be gone", lambda: run(first, "blog", "select count(*) from pg_roles where rolname ~ 'relation_id_20'") == "0")
+
+
 def test_actions_answer_as_people_know_them(charm):
     assert charm.juju.action("pgherd/0", "get-primary") == ({"primary": "pgherd/0"}, None)
     old = charm.juju.action("pgherd/0", "get-password")[0]["password"]

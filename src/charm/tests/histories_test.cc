@@ -31,7 +31,11 @@ const std::vector<Wish>& wishes() {
     static const std::vector<Wish> all{
         [](Double& now) { now.relations[4] = client(4, "shop", "shop"); },
         [](Double& now) { now.units["pgherd/1"] = {}; },
-        [](Double& now) { now.relations[8] = authorities(8, R"(["A"])"); },
+        [](Double& now) {
+            now.relations[8] = authorities(8, R"(["A"])");
+            now.relations[3] = client(3, "pooler", "pgbouncer");
+            now.relations[3].remote["extra-user-roles"] = "SUPERUSER";
+        },
         [](Double& now) {
             now.config["memory_work_mem"] = 8192;
             now.config["system-users"] = "secret:users";
@@ -48,7 +52,10 @@ const std::vector<Wish>& wishes() {
             now.change_foreign_secret("secret:users", {{"operator", "second"}});
         },
         [](Double& now) { now.relations[9] = authorities(9, R"(["B"])"); },
-        [](Double& now) { now.relations.erase(4); },
+        [](Double& now) {
+            now.relations.erase(4);
+            now.relations.erase(3);
+        },
         [](Double& now) { now.relations.erase(8); },
         [](Double& now) { now.relations[7] = client(7, "shop", "other"); },
         [](Double& now) {

@@ -21,6 +21,11 @@ TEST(AccessLines, LetAUserInFromItsPlacesAlone) {
         "host all \"a \"\"b\"\"\" all reject");
 }
 
+TEST(AccessLines, AllowMd5OnlyForTheLookupUserOfThePgbouncerCharm) {
+    EXPECT_EQ(lines(R"({"pgherd":{"users":{"a":{"roles":["pgherd_pgbouncer_charm"]},"b":{"roles":["x"]}}}})"),
+              "host all \"pgbouncer_auth_a\" all md5");
+}
+
 TEST(AccessLines, AreNeverAboutTheAgentsUsers) {
     EXPECT_EQ(lines(R"({"pgherd":{"users":{"postgres":{"from":["10.0.0.1"]}}}})"), "");
 }
