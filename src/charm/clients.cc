@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "charm/client_names.h"
 #include "charm/client_roles.h"
 #include "charm/options.h"
 #include "charm/tls.h"
@@ -23,10 +24,6 @@ constexpr std::size_t kSaltLength = 16;
 
 // An application that asks for "shop_*" gets all databases whose names begin with "shop_".
 constexpr std::size_t kShortestPrefix = 3;
-
-std::string user_of(const Relation& relation) {
-    return fmt::format("{}{}", kClientPrefix, relation.id);
-}
 
 struct Host {
     std::string name;
@@ -48,9 +45,17 @@ struct Hosts {
     Host readers;
 };
 
+// A password that an application has chosen may have characters that mean something in a URI.
+std::string escaped(std::string_view password) {
+    std::string text;
+    for (const char c : password)
+        text += is_plain(c) ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    return text;
+}
+
 std::string uri(const std::string& user, const std::string& password, const Host& host,
                 const std::string& database) {
-    return fmt::format("postgresql://{}:{}@{}/{}", user, password, host.text(), database);
+    return fmt::format("postgresql://{}:{}@{}/{}", user, escaped(password), host.text(), database);
 }
 
 // Whether PostgreSQL and a URI take the name as it is.
@@ -58,9 +63,7 @@ bool is_database_name(std::string_view name) {
     constexpr std::array<std::string_view, 5> kTaken{"postgres", "template0", "template1", "databases",
                                                      pgbouncer_charm::kDatabase};
     return !name.empty() && name.size() <= 49 && std::ranges::find(kTaken, name) == kTaken.end() &&
-           std::ranges::all_of(name, [](char c) {
-               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '-';
-           });
+           std::ranges::all_of(name, is_plain);
 }
 
 // It is known by what it asks for, because its application may have any name.
@@ -91,10 +94,13 @@ class Server {
             if (relation.endpoint == "database" && asks_for_many(relation)) serve_client(relation);
         renew_tls_secrets();
         settle_other_users();
+        release_chosen_names(facts_, live_, clients_.wishes, changes_);
         return std::move(clients_);
     }
 
   private:
+    std::string user_of(const Relation& relation) const { return charm::user_of(facts_, relation); }
+
     static bool asks_for_many(const Relation& relation) {
         return value_in(relation.remote, "database").ends_with('*');
     }
@@ -114,6 +120,9 @@ class Server {
         if (!pgbouncer && !is_database_name(prefix)) return complain("invalid database name");
         const auto powers = powers_of(value_in(relation.remote, "extra-user-roles"));
         if (!powers) return complain("invalid role(s) for extra user roles");
+        const auto chosen = settle_chosen_login(facts_, relation, live_, changes_);
+        if (!chosen) return complain(chosen.error().message);
+        if (!*chosen) return;
 
         const std::vector<std::string> databases = many ? databases_with(prefix) : std::vector{asked};
         if (!many && !pgbouncer) wish_database(relation, asked);
@@ -121,7 +130,7 @@ class Server {
         if (pgbouncer) user.roles.emplace_back(pgbouncer_charm::kRole);
         std::string address = value_in(relation.own, "secret-user");
         if (address.empty()) {
-            const auto secret = login_of(relation, databases, user);
+            const auto secret = login_of(relation, databases, **chosen, user);
             if (!secret || !is_ready(relation, user)) return;
             address = secret_address(secret->id);
             offer(relation, "secret-user", *secret);
@@ -130,7 +139,7 @@ class Server {
             else if (tls->second)
                 offer(relation, "secret-tls", *tls->second);
         } else if (is_unknown(relation)) {
-            static_cast<void>(login_of(relation, databases, user));
+            static_cast<void>(login_of(relation, databases, **chosen, user));
         }
         if (!facts_.cluster) return;  // it knows the version, and which databases there are
         const Bag news{{"database", asked},
@@ -192,7 +201,7 @@ class Server {
 
     // The secret with the user's login, once there is one. A new one is only added now.
     std::optional<SecretSeen> login_of(const Relation& relation, const std::vector<std::string>& databases,
-                                       UserWish& user) {
+                                       const std::string& chosen_password, UserWish& user) {
         const std::string label = user_label(relation);
         const auto secret = facts_.secrets.find(label);
         if (secret == facts_.secrets.end()) {
@@ -200,7 +209,7 @@ class Server {
             return {};
         }
         if (!secret->second) {
-            const std::string password = new_password(label);
+            const std::string password = chosen_password.empty() ? new_password(label) : chosen_password;
             user.password = verifier(password, label);
             changes_.secrets.push_back({label, login(relation, password, databases)});
             changes_.secrets.push_back({tls_label(relation), tls_content()});

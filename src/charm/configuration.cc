@@ -84,7 +84,8 @@ void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
     care.users = clients.users;
     for (const auto& [name, database] : live.databases) {
         const auto [kept, is_new] = care.databases.emplace(name, database);
-        if (is_new && kept->second.owner.starts_with(kClientPrefix)) kept->second.owner.clear();
+        std::string& owner = kept->second.owner;
+        if (is_new && (owner.starts_with(kClientPrefix) || clients.users.contains(owner))) owner.clear();
     }
     for (const auto& [name, user] : live.users)
         if (!name.starts_with(kClientPrefix)) care.users.emplace(name, user);

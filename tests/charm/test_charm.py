@@ -43,6 +43,21 @@ def test_an_application_may_ask_for_databases_by_prefix_and_for_all_rights(charm
     assert done.stdout.strip() == "t|shop", done.stderr
 
 
+def test_an_application_may_choose_its_name_and_password(charm):
+    chosen = {"entity-name": "kim", "password": "it's 100% a/b@c"}
+    charm.juju.relate("database:21", "wiki", {"database": "wiki", "requested-entity-secret": charm.juju.put_secret("login", chosen)})
+    charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:21")
+    charm.until("credentials", lambda: charm.juju.data("database:21").get("secret-user"))
+    charm.juju.put_secret("login", chosen, granted=False)
+    charm.hook("pgherd/0", "update-status")
+    assert charm.is_active()
+    login = charm.juju.secret(charm.juju.data("database:21")["secret-user"])["content"]
+    assert (charm.psql(login["uris"], "select current_user").stdout.strip(), login["password"]) == ("kim", chosen["password"])
+    charm.juju.unrelate("database:21")
+    charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:21")
+    charm.until("the user to be gone", lambda: "password authentication failed" in charm.psql(login["uris"], "select 1").stderr)
+
+
 def test_an_option_reaches_the_server(charm):
     charm.juju.change(config={**charm.juju.state["config"], "memory-work-mem": 8192})
     charm.hook("pgherd/0", "config-changed")

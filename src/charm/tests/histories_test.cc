@@ -19,6 +19,12 @@ Relation client(int id, std::string application, std::string database) {
             .remote = {{"database", std::move(database)}}};
 }
 
+void choose_name(Double& now, int id, const std::string& name) {
+    const std::string address = fmt::format("secret:login{}", id);
+    now.foreign_secrets[address] = {{"entity-name", name}};
+    now.relations[id].remote["requested-entity-secret"] = address;
+}
+
 Relation authorities(int id, std::string list) {
     return {.endpoint = "receive-ca-cert",
             .id = id,
@@ -29,7 +35,10 @@ Relation authorities(int id, std::string list) {
 // What people do, in this order. Some of it takes back what was before.
 const std::vector<Wish>& wishes() {
     static const std::vector<Wish> all{
-        [](Double& now) { now.relations[4] = client(4, "shop", "shop"); },
+        [](Double& now) {
+            now.relations[4] = client(4, "shop", "shop");
+            choose_name(now, 4, "kim");
+        },
         [](Double& now) { now.units["pgherd/1"] = {}; },
         [](Double& now) {
             now.relations[8] = authorities(8, R"(["A"])");
@@ -57,7 +66,10 @@ const std::vector<Wish>& wishes() {
             now.relations.erase(3);
         },
         [](Double& now) { now.relations.erase(8); },
-        [](Double& now) { now.relations[7] = client(7, "shop", "other"); },
+        [](Double& now) {
+            now.relations[7] = client(7, "shop", "other");
+            choose_name(now, 7, "kim");
+        },
         [](Double& now) {
             now.config["synchronous-node-count"] = "majority";
             now.config["pause-after-unit-refresh"] = "all";
@@ -138,6 +150,7 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
     EXPECT_NE(expected.find("pgherd/1: active Standby, trusts B, and members of ca 1\n"), std::string::npos)
         << expected;
     EXPECT_TRUE(expected.contains("pgherd/1 has the password second\n")) << expected;
+    EXPECT_TRUE(expected.contains(R"("other":{"owner":"kim"})")) << expected;
     const char* asked = std::getenv("HISTORIES");
     const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 10'000;
     for (std::uint64_t seed = 1; seed <= count; ++seed)
