@@ -122,8 +122,9 @@ Result<std::map<std::string, std::string>> Options::parameters() const {
                                                   {"max_replication_slots", std::string(kMostSenders)}};
     for (const Option& option : kOptions) {
         const std::string value = text(option.name);
+        if (value.empty()) continue;
         const bool usual = same_value(option, value, option.usual);
-        if (value.empty() || (usual && !option.always)) continue;
+        if (usual && !option.always) continue;
         if (!usual && !is_allowed(option, value))
             return invalid(fmt::format("option \"{}\": expected {}, got \"{}\"", option.name,
                                        describe_allowed(option), value));

@@ -150,7 +150,7 @@ Changes reconcile(const Facts& facts) {
         }
         if (first) {
             settle_container(facts, *first, changes);
-            settle_configuration(facts, clients, *first, changes);
+            if (changes.questions.empty()) settle_configuration(facts, clients, *first, changes);
         }
     }
     request_certificates(facts, changes);
