@@ -23,6 +23,10 @@ bool holds_a_right(const std::string& role) {
     return std::ranges::any_of(kRights, [&](std::string_view right) { return role == holders_of(right); });
 }
 
+// PostgreSQL does not remember who has created a role either. A user with `adopt: false` is created as a
+// member of this one.
+constexpr const char* kCreated = "pgherd_created";
+
 class ServerPlanner {
   public:
     ServerPlanner(const AccountWishes& wishes, const ServerSeen& seen) : wishes_(wishes), seen_(seen) {}
@@ -55,7 +59,7 @@ class ServerPlanner {
         for (const auto& [name, database] : wishes_.databases)
             if (database.absent) remove_database(name);
         for (const auto& [name, user] : wishes_.users)
-            if (user.absent && may_change(name)) remove_user(name);
+            if (user.absent && !is_somebody_elses(name) && may_change(name)) remove_user(name);
         return std::move(plan_);
     }
 
@@ -75,12 +79,19 @@ class ServerPlanner {
     bool has_database(const std::string& name) const {
         return seen_.databases.contains(name) || wishes_.databases.contains(name);
     }
+    bool is_somebody_elses(const std::string& name) const {
+        const auto wish = wishes_.users.find(name);
+        return wish != wishes_.users.end() && !wish->second.adopt && role(name) &&
+               !role(name)->member_of.contains(kCreated);
+    }
     bool may_change(const std::string& name) {
-        if (!seen_.agents_users.contains(name) && name != seen_.superuser) return true;
-        const std::string problem = fmt::format(
-            "the user \"{}\" belongs to the agents, whose configuration is the place for it", name);
-        if (std::ranges::find(plan_.problems, problem) == plan_.problems.end())
-            plan_.problems.push_back(problem);
+        const bool of_agents = seen_.agents_users.contains(name) || name == seen_.superuser;
+        if (!of_agents && !is_somebody_elses(name)) return true;
+        const std::string_view why = of_agents
+                                         ? "belongs to the agents, whose configuration is the place for it"
+                                         : "exists already, and is left as it is; choose another name";
+        if (plan_.refused.insert(name).second)
+            plan_.problems.push_back(fmt::format("the user \"{}\" {}", name, why));
         return false;
     }
 
@@ -92,6 +103,10 @@ class ServerPlanner {
             options += fmt::format(" CONNECTION LIMIT {}", wish.connections);
         const bool new_password = !wish.password.empty() && (!seen || seen->password != wish.password);
         if (new_password) options += fmt::format(" PASSWORD {}", quote_literal(wish.password));
+        if (!seen && !wish.adopt) {
+            make_role(kCreated);
+            options += " IN ROLE " + id(kCreated);
+        }
         if (options.empty()) return;
         add(fmt::format("{} the user \"{}\"", seen ? "change" : "create", name),
             fmt::format("{} ROLE {}{}", seen ? "ALTER" : "CREATE", id(name), options), new_password);
@@ -144,6 +159,7 @@ class ServerPlanner {
 
     // Empty if there is no such role, or no wish.
     std::string known_owner(const std::string& name, const DatabaseWish& wish) {
+        if (is_somebody_elses(wish.owner)) return "";
         if (wish.owner.empty() || has_role(wish.owner)) return wish.owner;
         plan_.problems.push_back(fmt::format(
             "cannot give the database \"{}\" to \"{}\": there is no such role; add it under users", name,

@@ -67,6 +67,7 @@ struct Statement {
 struct AccountPlan {
     std::vector<Statement> statements;  // in this order. One that fails does not hold up the others.
     std::vector<std::string> problems;  // what no statement can put right
+    std::set<std::string> refused;      // users whose role must not be changed
 };
 
 // Roles that are to be removed, if they are there.

@@ -97,7 +97,7 @@ void release_chosen_names(const Facts& facts, const Care& live, ClientWishes& wi
     for (const auto& [key, name] : facts.peers->own) {
         if (!key.starts_with(kNote) || std::ranges::count(facts.relations, key, note_of) > 0) continue;
         if (has_user(live, name) && !has_relation(facts, name))
-            wishes.users[name].absent = true;
+            wishes.users[name] = {.adopt = false, .absent = true};
         else
             tell(changes, *facts.peers, true, {{key, ""}});
     }

@@ -315,6 +315,8 @@ class Server {
         user.writes = std::move(databases);
         user.roles = std::move(powers.roles);
         user.rights = std::move(powers.rights);
+        // An application that chooses its name must not get the role of somebody else by it.
+        user.adopt = user_of(relation).starts_with(kClientPrefix);
         return user;
     }
 

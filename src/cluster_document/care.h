@@ -35,6 +35,7 @@ struct UserWish {
     std::vector<std::string> rights;  // some of kRights
     std::vector<std::string> from;    // networks, addresses and host names; empty = everywhere
     int connections = -1;             // at the same time; -1 = no limit
+    bool adopt = true;                // also a role of this name that somebody else has made
     bool absent = false;
     bool operator==(const UserWish&) const = default;
 };

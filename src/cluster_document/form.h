@@ -64,6 +64,9 @@ void form(auto& show, UserWish& user) {
          "it, from everywhere.");
     show("connections", user.connections, "How many connections the user may have; -1 is no limit.",
          Range{-1, 262143});
+    show("adopt", user.adopt,
+         "With `false`, a role of this name is changed or removed only if pgherd has created it with this "
+         "setting.");
     show("absent", user.absent, "`true` removes the user. What the user owns stays.");
 }
 

@@ -64,6 +64,7 @@ void AccountsDuty::forget() {
     users_.clear();
     problems_.clear();
     unfinished_.clear();
+    refused_.clear();
 }
 
 // An extension that is missing holds up nobody.
@@ -86,7 +87,7 @@ Async<void> AccountsDuty::settle(const care::AccountWishes& wishes) {
     for (const std::string& database : for_pgbouncer)
         PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
     for (const auto& [name, wish] : wishes.users)
-        if (!wish.absent && can_work(wish)) users_.push_back(name);
+        if (!wish.absent && !refused_.contains(name) && can_work(wish)) users_.push_back(name);
     if (!care::leaving(wishes).empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
     co_return Status{};
 }
@@ -140,6 +141,7 @@ Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string&
             problems_.push_back(with_context(other.error(), "cannot " + statement.what).message);
     }
     problems_.insert(problems_.end(), plan.problems.begin(), plan.problems.end());
+    refused_.insert(plan.refused.begin(), plan.refused.end());
     co_return Status{};
 }
 

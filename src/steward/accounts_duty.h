@@ -40,6 +40,7 @@ class AccountsDuty : public Duty {
     const Tools& tools_;
     std::vector<std::string> problems_;           // of the pass that runs, or the last one
     std::set<std::string> unfinished_;            // databases in which it could not do something
+    std::set<std::string> refused_;               // users that it must not change
     std::optional<care::AccountWishes> settled_;  // what the server has had since the last pass
     std::vector<std::string> users_;              // who can log in by now, so that others need not try
     Instant look_again_;

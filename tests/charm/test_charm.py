@@ -3,6 +3,7 @@ import json
 import os
 import re
 import subprocess
+from urllib.parse import quote
 
 import pytest
 import yaml
@@ -56,6 +57,25 @@ def test_an_application_may_choose_its_name_and_password(charm):
     charm.juju.unrelate("database:21")
     charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:21")
     charm.until("the user to be gone", lambda: "password authentication failed" in charm.psql(login["uris"], "select 1").stderr)
+
+
+def as_operator(charm, statement):
+    password = charm.juju.action("pgherd/0", "get-password")[0]["password"]
+    done = charm.psql(f"postgresql://operator:{quote(password, safe='')}@x:5432/postgres", statement)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+def test_an_application_does_not_get_a_role_that_somebody_has_made_by_hand(charm):
+    as_operator(charm, "create role dba login password 'own'")
+    charm.juju.relate("database:22", "diary", {"database": "diary", "requested-entity-secret": charm.juju.put_secret("other", {"entity-name": "dba"})})
+    charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:22")
+    charm.until("the complaint", lambda: '"dba" exists already' in charm.juju.status("pgherd/0")[1])
+    assert "secret-user" not in charm.juju.data("database:22")
+    charm.juju.unrelate("database:22")
+    charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:22")
+    charm.until("its end", charm.is_active)
+    assert charm.psql("postgresql://dba:own@x:5432/postgres", "select 1").stdout.strip() == "1"
 
 
 def test_an_option_reaches_the_server(charm):
