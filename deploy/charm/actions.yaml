@@ -26,6 +26,9 @@ promote-to-primary:
     scope:
       type: string
       description: unit
+    force:
+      type: boolean
+      description: Only for the scope cluster, which needs replication between clusters. This charm does not have that.
   required: [scope]
 
 set-tls-private-key:
@@ -57,7 +60,7 @@ restore:
       description: A time with its zone, such as 2026-12-18 10:00:00+00, or latest
 
 pre-refresh-check:
-  description: Tells whether all members are well enough for a refresh.
+  description: Tells whether all members are well enough for a refresh, and no backup is being made.
 
 pre-upgrade-check:
   description: The same as pre-refresh-check.

@@ -69,8 +69,8 @@ Result<std::string> system_user(const Call& call) {
     if (std::ranges::find(charm::kSystemUsers, std::string_view(user)) != charm::kSystemUsers.end())
         return user;
     return fail(
-        fmt::format("The action can be run only for system users: operator, replication, rewind, monitoring, "
-                    "patroni; not for {}",
+        fmt::format("The action can be run only for system users or Patroni: operator, replication, rewind, "
+                    "monitoring, patroni; not for {}",
                     user));
 }
 
@@ -124,14 +124,18 @@ Result<Results> promote(Call& call) {
     const std::string scope = call.text("scope");
     if (scope == "cluster") return fail("This cluster is already the primary cluster.");
     if (scope != "unit") return fail("Scope should be either cluster or unit");
+    if (const Json* force = call.parameters.if_contains("force"); force && *force == Json(true))
+        return fail("Superfluous force flag with unit scope");
     PGHERD_TRY(const JsonObject primary, primary_of(call));
     PGHERD_TRY(const std::string password, agents_password(call));
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     const JsonObject order{{"leader", text_in(primary, "name")}, {"candidate", facts.member()}};
     const auto done =
         call.world.agent().call("POST", fmt::format("{}/switchover", kAgent), to_text(order), password, 60s);
-    if (!done) return fail("Switchover failed: " + done.error().message);
-    return Results{};
+    if (done) return Results{};
+    if (done.error().message.contains("does not match with sync_standby"))
+        return fail("Unit is not sync standby");
+    return fail("Switchover failed or timed out: " + done.error().message);
 }
 
 // Hands an order to the steward beside the primary. `finished`: the states in which the action ends.
@@ -173,6 +177,13 @@ Result<Results> create_backup(Call& call) {
     return Results{{"backup-status", "backup created"}};
 }
 
+// What the steward beside the primary says of backups.
+Result<JsonObject> backup_duty(Call& call) {
+    PGHERD_TRY(const JsonObject primary, primary_of(call));
+    PGHERD_TRY(const JsonObject duties, call.world.agent().get(agent_of(call, primary) + "/steward"));
+    return object_or_empty(duties, "backup");
+}
+
 // The backups that the steward beside the primary knows, and the S3 relation's data.
 struct Repository {
     charm::Bag s3;
@@ -183,9 +194,8 @@ Result<Repository> look_at_backups(Call& call) {
     const auto s3 = std::ranges::find(facts.relations, "s3-parameters", &charm::Relation::endpoint);
     if (s3 == facts.relations.end())
         return fail("Relation with s3-integrator charm missing, cannot create/restore backup.");
-    PGHERD_TRY(const JsonObject primary, primary_of(call));
-    PGHERD_TRY(const JsonObject duties, call.world.agent().get(agent_of(call, primary) + "/steward"));
-    return Repository{s3->remote, list_in(object_or_empty(duties, "backup"), "backups")};
+    PGHERD_TRY(const JsonObject duty, backup_duty(call));
+    return Repository{s3->remote, list_in(duty, "backups")};
 }
 
 Result<Results> list_backups(Call& call) {
@@ -218,6 +228,8 @@ Result<Results> check_before_refresh(Call& call) {
             return fail(fmt::format("PostgreSQL is not running on unit {}", unit_name(member.name)));
     if (static_cast<int>(facts.cluster->members.size()) < facts.units)
         return fail("not all members are ready yet");
+    PGHERD_TRY(const JsonObject duty, backup_duty(call));
+    if (duty.contains("work")) return fail("a backup is being created");
     return Results{{"result", "Charm is ready for refresh"}};
 }
 

@@ -140,6 +140,8 @@ def test_actions_answer_as_people_know_them(charm):
     charm.until("the new password to work", lambda: charm.psql(
         "postgresql://operator:another@x:5432/postgres", "select 1").stdout.strip() == "1", 60)
     assert charm.juju.action("pgherd/0", "get-password", username="kim")[1].startswith("The action can be run only for system users")
+    assert charm.juju.action("pgherd/0", "promote-to-primary", scope="all")[1] == "Scope should be either cluster or unit"
+    assert charm.juju.action("pgherd/0", "promote-to-primary", scope="unit", force=True)[1] == "Superfluous force flag with unit scope"
     assert charm.juju.action("pgherd/0", "list-backups")[1] == "Relation with s3-integrator charm missing, cannot create/restore backup."
     assert charm.juju.action("pgherd/0", "pre-refresh-check") == ({"result": "Charm is ready for refresh"}, None)
 
@@ -248,6 +250,22 @@ def test_a_backup_brings_back_what_was_there(charm):
     backup = listed.splitlines()[-1].split(" ")[0]
     assert charm.juju.action("pgherd/0", "restore", **{"backup-id": backup}) == ({"restore-status": "restore started"}, None)
     charm.until("the table to be back", lambda: charm.psql(uri, "select n from t").stdout.strip() == "1")
+
+
+def test_the_check_before_a_refresh_fails_while_a_backup_is_made(charm):
+    def refusal():
+        return charm.juju.action("pgherd/0", "pre-refresh-check")[1]
+    charm.until("a cluster that is ready", lambda: refusal() is None)
+    run, password = charm.containers["pgherd/0"].run, charm.juju.action("pgherd/0", "get-password", username="patroni")[0]["password"]
+    checkpointer = as_operator(charm, "select pid from pg_stat_activity where backend_type = 'checkpointer'")
+    run(["kill", "-STOP", checkpointer]).check_returncode()  # a backup begins with a checkpoint
+    try:
+        order = '{"duty": "backup", "do": "backup", "type": "incr", "id": "held"}'
+        run(["curl", "-sf", "-u", f"pgherd:{password}", "-d", order, "http://127.0.0.1:8008/steward"]).check_returncode()
+        charm.until("the refusal", lambda: refusal() == "a backup is being created")
+    finally:
+        run(["kill", "-CONT", checkpointer])
+    charm.until("the backup's end", lambda: refusal() is None)
 
 
 def test_no_secret_is_in_a_log(charm):

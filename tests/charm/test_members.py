@@ -1,6 +1,7 @@
 """Three units of the charm: what members have to do with one another."""
 import datetime
 import os
+import re
 import subprocess
 
 import pytest
@@ -125,3 +126,13 @@ def test_the_cluster_hears_of_a_repository_when_the_primary_has_its_keys(charm):
     assert "cannot use the repository" not in container.story()
     charm.juju.unrelate("s3-parameters:6")
     charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
+
+
+def test_a_standby_is_promoted_by_an_action_and_the_statuses_follow(charm):
+    former = charm.primary()
+    chosen = next(unit for unit in charm.containers if unit != former)
+    charm.until("a synchronous standby", lambda: re.search(
+        '"(sync|quorum)_standby":true', charm.containers[chosen].run(["curl", "-s", "http://127.0.0.1:8008/patroni"]).stdout))
+    assert charm.juju.action(chosen, "promote-to-primary", scope="unit") == ({}, None)
+    charm.until("the new statuses", lambda: (charm.juju.status(chosen), charm.juju.status(former)) == (("active", "Primary"), ("active", "Standby")))
+    assert charm.juju.action(former, "get-primary") == ({"primary": chosen}, None)
