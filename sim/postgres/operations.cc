@@ -107,6 +107,7 @@ void Server::copy_from(const Server& source) {
     disk_.flushed = disk_.wal.size();
     disk_.system_id = source.disk_.system_id;
     disk_.newest_known = std::max({disk_.newest_known, source.disk_.newest_known, disk_.wal.timeline()});
+    disk_.target = {};
     disk_.control = ControlState::in_archive_recovery;
     disk_.checkpoint = source.disk_.checkpoint;
     disk_.min_recovery = {disk_.wal.timeline(), disk_.wal.end()};
@@ -240,6 +241,7 @@ void Server::come_up(bool as_primary, Duration timeout) {
     replayed_ = as_primary ? disk_.flushed : where_consistent();
     replay_planned_ = has_received_ = false;
     reads_own_wal_ = !as_primary;
+    if (disk_.newest_known > disk_.target) disk_.target = {};
     checkpoint_replayed_ = disk_.checkpoint;
     use_sync_names(configured_sync_names_);
     const auto duration = recovery_time();
@@ -291,22 +293,22 @@ void Server::promote(Timeline claimed, Done<void> done) {
     disk_.flushed = disk_.wal.size();  // the receiver flushes when it ends
     close_receiver();
     ++connecting_;
-    later(world_.dice.about(milliseconds(40)), [this, claimed] {
+    // The history file is written first. Numbers that are skipped get empty ones.
+    const Timeline next =
+        std::max(claimed, Timeline{std::max(disk_.newest_known, disk_.wal.timeline()).value + 1});
+    disk_.target = disk_.newest_known = next;
+    later(world_.dice.about(milliseconds(40)), [this, next] {
         // Nobody writes on the new timeline before its beginning is on disk.
-        Then open = [this, claimed, run = run_] {
-            if (run == run_) open_new_timeline(claimed);
+        Then open = [this, next, run = run_] {
+            if (run == run_) open_new_timeline(next);
         };
         if (hang_ == Hang::no) return open();
         wait_for_the_disk_.push_back(std::move(open));
     });
 }
 
-void Server::open_new_timeline(Timeline claimed) {
+void Server::open_new_timeline(Timeline next) {
     replayed_ = disk_.flushed = disk_.wal.size();
-    // Numbers that are skipped get empty history files.
-    const Timeline next =
-        std::max(claimed, Timeline{std::max(disk_.newest_known, disk_.wal.timeline()).value + 1});
-    disk_.newest_known = next;
     disk_.standby_signal = false;
     disk_.upstream = Upstream{};
     disk_.control = ControlState::in_production;

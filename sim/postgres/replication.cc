@@ -31,6 +31,8 @@ const char* Server::refusal(const Server& standby, const std::string& slot) cons
     const auto here = disk_.wal.timeline_at(disk_.flushed);
     const auto there = standby.disk_.wal.timeline();
     if (here < there) return "highest timeline is behind";
+    if (const auto target = standby.disk_.target; target > there && target != here && !disk_.wal.left(target))
+        return "target timeline not in this history";
     if (here == there)
         return standby.disk_.wal.end() > disk_.wal.end_at(disk_.flushed) ? "starting point is ahead"
                                                                          : nullptr;
@@ -60,6 +62,7 @@ void Server::connect() {
                               [&] { return "from " + upstream->name() + ": " + why; });
             return connect_soon(again);
         }
+        disk_.target = upstream->disk_.wal.timeline_at(upstream->disk_.flushed);
         auto stream = std::make_shared<Stream>();
         stream->sender = upstream;
         stream->receiver = this;

@@ -72,6 +72,8 @@ struct Disk {
     Wal wal;  // records beyond `flushed` are lost in a crash
     std::size_t flushed = 0;
     Timeline newest_known{1};  // of the history files in pg_wal
+    // A standby streams only from a history with this timeline, until it starts with a newer history file.
+    Timeline target;
     ControlState control = ControlState::shut_down;
     WalPosition checkpoint;  // the latest one, or restartpoint
     WalPosition min_recovery;
@@ -209,7 +211,7 @@ class Server {
     std::size_t where_consistent() const;
     void read_own_wal();
     void open();
-    void open_new_timeline(Timeline claimed);
+    void open_new_timeline(Timeline next);
     void shut_down(StopMode mode, const std::optional<MemberName>& successor, Instant deadline);
     void leave_stragglers(const MemberName& successor, std::size_t place);
     void shut_down_primary();

@@ -96,6 +96,7 @@ struct RejoinFacts {
     bool leader_has_moved = false;     // to another timeline than the one of this running member
     bool leader_checkpointed = false;  // the leader has finished a checkpoint since its promotion
     bool leader_cannot_start = false;  // the last start of the leader's PostgreSQL has failed
+    bool may_wait_in_vain = false;     // for a timeline that the leader's history passes over
     MemberName upstream;  // whom to stream from; empty: nobody, or the remote host of a standby cluster
     bool follows = false;
     bool source_ready = false;  // there is a running member to clone from

@@ -88,6 +88,19 @@ History compare(const Facts& f) {
     return beyond ? History::diverged : History::shared;
 }
 
+// A standby makes for the newest timeline of which it has a history file, and goes on only to descendants of
+// that one. It may have the file of a timeline without any of its WAL: that leader died at once. No query
+// tells which timeline a standby makes for, so this looks at whether there can be such a one.
+bool may_wait_in_vain(const Facts& f) {
+    const PostgresState& pg = f.seen.pg;
+    const UpstreamAnswer& leader = *f.seen.upstream;
+    if (!f.standby || pg.streaming() || pg.reads_own_wal || pg.replayed < pg.received) return false;
+    if (pg.timeline >= leader.timeline || pg.newest_timeline < leader.timeline) return false;
+    const auto steps = std::ranges::count_if(leader.switchpoints,
+                                             [&](const auto& left) { return left.first >= pg.timeline; });
+    return steps < leader.timeline.value - pg.timeline.value;
+}
+
 void choose_upstream(Facts& f) {
     if (!f.another_leads) return;
     const Member* me = f.view.member(f.self());
@@ -132,6 +145,7 @@ void derive_rejoin(Facts& f) {
     bool streams_from_leader = f.standby && f.seen.pg.streaming() && rejoin.follows &&
                                (rejoin.remote || rejoin.upstream == f.leader);
     if (rejoin.history == History::diverged && streams_from_leader) rejoin.history = History::shared;
+    rejoin.may_wait_in_vain = rejoin.history == History::shared && may_wait_in_vain(f);
     Memory& m = f.memory;
     // Before the leader's first checkpoint, pg_rewind finds an old timeline in its control file. It reports
     // success then, and leaves data that cannot start.

@@ -193,6 +193,21 @@ constexpr Rule kReplica[] = {
          act(d, Follow{f.rejoin.upstream});
      }},
 
+    {"restart-for-the-leaders-timeline",
+     "Nothing streams, and PostgreSQL may be waiting for a timeline that the leader's history passes over. "
+     "It "
+     "is stopped, because only a start makes it choose the leader's timeline.",
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         return f.rejoin.may_wait_in_vain && f.rejoin.follows && !f.rejoin.upstream.empty() && !f.paused &&
+                f.now - f.seen.upstream->at >= kCompareAgain &&
+                f.memory.restarted_for != f.view.leader->modified;
+     },
+     [](const Facts& f, Decision& d) {
+         d.memory.restarted_for = f.view.leader->modified;
+         act(d, Stop{StopKind::standby});
+     }},
+
     {"ask-why-nothing-streams",
      "This standby is pointed to the leader, but nothing streams. The histories are compared again.",
      "Coming back as a standby", false,

@@ -1,5 +1,8 @@
 """Two servers that are promoted by different hands at the same position give their timelines the same number. Then pg_rewind finds nothing to do,
 and a server keeps data that the other one never had. pgherd claims each number before it is used, so this cannot happen."""
+import os
+import shutil
+
 import pytest
 
 from herdtest.by_hand import ByHand
@@ -63,5 +66,27 @@ def test_with_claims_each_promotion_has_its_own_number():
         second.host.heal()
         for member in (second, third):
             wait_for(f"one history on {member.name}", lambda: member.sql("select text from notes") == "the third leader has this")
+    finally:
+        cluster.close()
+
+
+def test_a_member_that_was_killed_in_its_promotion_follows_the_next_leader():
+    """It has the history file of a timeline that never began, and PostgreSQL asks every later leader for that timeline."""
+    cluster = Cluster(store="sqlite", dcs={"postgresql": {"use_pg_rewind": True, "parameters": {"archive_mode": "on", "archive_command": "true"}}})
+    try:
+        cluster.start()
+        first, unlucky = cluster.leader(), cluster.standbys()[0]
+        # PostgreSQL opens this file between writing the history file and the first record of the timeline. It waits there for a reader.
+        trap = f"{unlucky.data_dir}/pg_wal/archive_status/00000002.history.ready"
+        os.mkfifo(trap)
+        shutil.chown(trap, "postgres")
+        assert first.request("POST", "/switchover", {"leader": first.name, "candidate": unlucky.name})[0] == 200
+        wait_for("the history file", lambda: os.path.exists(f"{unlucky.data_dir}/pg_wal/00000002.history"))
+        unlucky.kill_all()
+        os.unlink(trap)
+        cluster.wait_leader(other_than=unlucky).sql("create table later ()")
+        unlucky.start()
+        cluster.wait_healthy()
+        wait_for("the new leader's table", lambda: unlucky.sql("select count(*) from later") == "0")
     finally:
         cluster.close()
