@@ -18,6 +18,7 @@ namespace pgherd::ha {
 
 inline constexpr Duration kAskAgain = std::chrono::seconds(1);  // the other members, once more
 inline constexpr Duration kAskUpstreamAgain = std::chrono::milliseconds(200);
+inline constexpr Duration kFlush = std::chrono::milliseconds(50);    // of a standby that joins the set
 inline constexpr Duration kCompareAgain = std::chrono::seconds(10);  // when a standby does not stream
 inline constexpr Duration kRoundIsFresh = std::chrono::seconds(5);   // how long a complete round counts
 inline constexpr Duration kUnanswered = std::chrono::seconds(10);    // or ttl, if that is longer

@@ -415,7 +415,12 @@ constexpr Rule kDuties[] = {
                 !std::holds_alternative<syncrep::Done>(*f.synchronous_step) &&
                 !std::holds_alternative<syncrep::Wait>(*f.synchronous_step);
      },
-     [](const Facts& f, Decision& d) { perform_step(d, *f.synchronous_step); }},
+     [](const Facts& f, Decision& d) {
+         perform_step(d, *f.synchronous_step);
+         // No event tells that a standby has flushed, and perhaps nobody may take over until the record says
+         // so.
+         if (std::holds_alternative<syncrep::CatchUp>(*f.synchronous_step)) wake_at(d, f.now + kFlush);
+     }},
 };
 
 }  // namespace

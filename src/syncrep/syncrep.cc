@@ -99,10 +99,9 @@ Step step_off(const Input& input) {
 
 // Strict mode, and no standby streams: the record stays as it is, and no commit is acknowledged.
 Step step_strict(const SyncNames& now, const Names& recorded) {
-    if (!recorded.empty() && intersect(recorded, now.names) == recorded)
-        return Wait{"no standby streams, commits wait for one"};
+    if (!recorded.empty() && intersect(recorded, now.names) == recorded) return Wait{};
     SyncNames placeholder = all_of({MemberName(kPlaceholder)});
-    if (now == placeholder) return Wait{"no standby streams, commits wait for one"};
+    if (now == placeholder) return Wait{};
     return set(placeholder);
 }
 
@@ -127,7 +126,7 @@ Step step_on(const Input& input) {
     if (!input.noted_lsn) return set(all_of(wanted));
     Names confirmed = unite(kept, caught_up(input, best, wanted));
     if (confirmed != kept) return swap(input, confirmed);
-    return Wait{"standbys have not caught up yet"};
+    return CatchUp{};
 }
 
 // The mode `quorum`: PostgreSQL waits for any `count` of the names, and a new leader needs `quorum` + 1 of
@@ -167,7 +166,7 @@ struct Quorum {
         int quorum = size(wanted) - count;
         if (record.standbys == wanted && record.quorum == quorum) return Done{};
         if (!input.noted_lsn) return set(target);
-        if (size(caught_up(input, best, wanted)) < count) return Wait{"standbys have not caught up yet"};
+        if (size(caught_up(input, best, wanted)) < count) return CatchUp{};
         return swap(input, wanted, quorum);
     }
 };

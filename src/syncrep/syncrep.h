@@ -48,10 +48,9 @@ struct Input {
     std::string user_names;  // what users have configured, for the time when synchronous mode is off
 };
 
-struct Done {};  // the set is as it should be
-struct Wait {    // for a standby
-    std::string why;
-};
+struct Done {};      // the set is as it should be
+struct Wait {};      // no standby streams, and commits wait for one
+struct CatchUp {};   // the record can follow PostgreSQL's setting as soon as standbys have flushed more
 struct SwapRecord {  // replace the record if it has not changed since record.modified
     SyncRecord record;
 };
@@ -59,7 +58,7 @@ struct SetNames {  // set synchronous_standby_names, wait until every process us
                    // position
     std::string names;
 };
-using Step = std::variant<Done, Wait, SwapRecord, SetNames>;
+using Step = std::variant<Done, Wait, CatchUp, SwapRecord, SetNames>;
 
 // The synchronous_standby_names for a server that is about to become a primary with this record. With it,
 // nothing is acknowledged that the members of the record lack.

@@ -152,6 +152,8 @@ class Cluster:
         parts = [f"statuses: {json.dumps(self.statuses())}"]
         for member in self.members:
             if os.path.exists(member.log_file):
+                decisions = [line for line in member.log(10_000).splitlines() if " rule=" in line]
+                parts.append(f"--- {member.name}: its last decisions\n" + "\n".join(decisions[-10:]))
                 parts.append(f"--- {member.name}: the last lines of its log\n{member.log(lines)}")
         return "\n".join(parts)
 

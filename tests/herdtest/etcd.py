@@ -1,4 +1,5 @@
 """A real etcd on one host."""
+import base64
 import http.client
 import json
 import os
@@ -36,6 +37,14 @@ class Etcd:
         def ask():
             with urllib.request.urlopen(f"http://{self.endpoint}/health", timeout=1) as answer:
                 return json.load(answer)["health"] == "true"
+        return self.host.call(ask)
+
+    def record(self, key):
+        """The value of a key, read as JSON."""
+        def ask():
+            question = json.dumps({"key": base64.b64encode(key.encode()).decode()}).encode()
+            with urllib.request.urlopen(f"http://{self.endpoint}/v3/kv/range", question, timeout=10) as answer:
+                return json.loads(base64.b64decode(json.load(answer)["kvs"][0]["value"]))
         return self.host.call(ask)
 
     def lose_data(self, away=0):

@@ -1,7 +1,6 @@
 """Failover by quorum: a leader that is gone is replaced long before its lease has ended, and nothing is lost.
 
 The lease is so long that a failover that waited for it would be seen."""
-import json
 import signal
 import time
 
@@ -28,10 +27,9 @@ def cluster():
 
 
 def wait_for_voters(cluster, count):
-    """In the leader's opinion, which counts when it is gone, and in their own."""
+    """In the store, which may still name a member that has left, and in their own opinion."""
     def agreed():
-        members = json.loads(cluster.leader().request("GET", "/cluster")[1])["members"]
-        voters = {member["name"] for member in members if member["role"] == "quorum_standby"}
+        voters = set((cluster.etcd.record(f"/service/{cluster.scope}/sync")["sync_standby"] or "").split(","))
         return len(voters) == count and voters == {name for name, row in cluster.statuses().items() if row.get("quorum_standby")}
     wait_for(f"{count} voters", agreed, 30)
 

@@ -55,7 +55,7 @@ TEST(SynchronousSet, NamesAStandbyInPostgresBeforeTheRecord) {
     EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b")
         << "set again: nobody knows since when it is in force";
     cluster.noted = Lsn{1000};
-    EXPECT_TRUE(std::holds_alternative<Wait>(cluster.next()));
+    EXPECT_TRUE(std::holds_alternative<CatchUp>(cluster.next()));
     cluster.pg.replication[0].flush_lsn = Lsn{1000};
     EXPECT_EQ(std::get<SwapRecord>(cluster.next()).record.standbys, list({"b"}));
     cluster.record.standbys = list({"b"});
