@@ -117,10 +117,9 @@ void Judge::seen(const Snapshot& snapshot) {
         const auto record = parse_sync(sync_text);
         sync_ = record ? *record : SyncRecord{};
         trace_.note(Trace::kNobody, "sync record", sync_.standbys.size(), [&] { return sync_text_; });
-        if (sync_.empty())
-            promise_ = 0;
-        else if (promise_ == 0)
-            promise_ = ++promises_;
+        // A leader ends the promise by an empty record. A record that the store has lost does not end it.
+        if (sync_.empty() && sync != nullptr) promise_ = 0;
+        if (!sync_.empty() && promise_ == 0) promise_ = ++promises_;
     }
     const auto* name = value("leader");
     const auto leader = name == nullptr ? std::nullopt : member_number(*name);

@@ -65,16 +65,19 @@ struct Brain {
     PostgresPort postgres;
     SimPeers peers;
     TraceLog log;
+    agent::KeptVoters voters;
     std::unique_ptr<SimPooler> pooler;  // may be missing
     std::unique_ptr<agent::Agent> agent;
 
-    Brain(World& world, Server& server, const Duration& wall_error, int members, const Rest& rest)
+    Brain(World& world, Server& server, const Duration& wall_error, int members, const Rest& rest,
+          std::string& kept_voters)
         : gate(std::make_shared<Gate>()),
           clock(world.clock, gate, wall_error),
           dice(world.dice.fork()),
           postgres(world, server, gate),
           peers(world.clock, world.network, server.member(), members, gate, rest),
-          log(world.trace, server.member()) {}
+          log(world.trace, server.member()),
+          voters("sim", kept_voters, [&kept_voters](const std::string& text) { kept_voters = text; }) {}
     ~Brain() { gate->close(); }
     Brain(const Brain&) = delete;
     Brain& operator=(const Brain&) = delete;
@@ -103,18 +106,14 @@ void Member::start_brain() {
     if (brain_ || !on_ || !server_.guard_alive()) return;
     thinking_since_ = world_.clock.now();
     world_.trace.note(number_, "brain starts");
-    brain_ = std::make_unique<Brain>(world_, server_, wall_error_, settings_.members, rest_);
+    brain_ = std::make_unique<Brain>(world_, server_, wall_error_, settings_.members, rest_, kept_voters_);
     if (has_poolers(settings_))
         brain_->pooler = std::make_unique<SimPooler>(world_.clock, world_.network, Dice(brain_->dice).fork(),
                                                      number_, brain_->gate, rest_);
     store_.serve(brain_->gate);
-    agent::Ports ports{brain_->clock,
-                       brain_->dice,
-                       store_,
-                       brain_->postgres,
-                       brain_->peers,
-                       brain_->log,
-                       brain_->pooler ? &brain_->pooler->events() : nullptr};
+    agent::Ports ports{
+        brain_->clock, brain_->dice, store_,         brain_->postgres,
+        brain_->peers, brain_->log,  brain_->voters, brain_->pooler ? &brain_->pooler->events() : nullptr};
     auto exit = [this, life = life_, gate = brain_->gate](std::string why) {
         if (!gate->alive()) return;
         world_.trace.note(number_, "brain exits", 0, [&] { return why; });

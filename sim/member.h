@@ -64,6 +64,7 @@ class Member {
     Rest rest_;
     Server server_;
     MemberStore store_;
+    std::string kept_voters_;  // a file beside the data directory
     Duration wall_error_{};
     bool on_ = true;
     std::uint64_t life_ = 0;  // of the machine's processes

@@ -218,6 +218,9 @@ void Agent::observe_sync_record() {
         seen.sync_uncertain = false;
         return;
     }
+    ports_.voters.see(*seen.cluster);
+    seen.former_voters =
+        seen.cluster->sync.empty() ? ports_.voters.of(*seen.cluster) : std::vector<MemberName>();
     const Revision& now = seen.cluster->sync.modified;
     // An earlier agent here may have died with a write under way.
     if (!uncertain_sync_) uncertain_sync_ = now;

@@ -15,6 +15,7 @@
 #include "agent/events.h"
 #include "agent/instance.h"
 #include "agent/journal.h"
+#include "agent/kept_voters.h"
 #include "agent/leader_watch.h"
 #include "agent/lease.h"
 #include "agent/owed_reload.h"
@@ -44,6 +45,7 @@ struct Ports {
     Postgres& postgres;
     Peers& peers;
     Log& log;
+    KeptVoters& voters;
     // For people and programs that follow this agent, and for those who ask later. May be missing.
     Events* events = nullptr;
     Journal* journal = nullptr;

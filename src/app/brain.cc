@@ -25,6 +25,7 @@
 #include "eventloop/loop.h"
 #include "eventloop/signals.h"
 #include "eventloop/watched_files.h"
+#include "eventloop/worker.h"
 #include "guard/client.h"
 #include "http/event_stream.h"
 #include "http/server.h"
@@ -86,6 +87,7 @@ class Brain {
 
   private:
     Status prepare();
+    void keep_voters(const std::string& text);
     bool postgres_runs();
     Result<SnapshotPtr> read_store();
     Status check_store();
@@ -108,6 +110,10 @@ class Brain {
     EventStream event_stream_{[this](std::string& last_id) { return events_.next(last_id); }};
     NotesFile notes_file_{loop_, config_.postgres.data_dir + ".notes"};
     agent::Journal journal_{notes_file_.read()};
+    const std::string voters_file_ = config_.postgres.data_dir + ".voters";
+    Worker voters_writer_{loop_, "voters"};
+    agent::KeptVoters voters_{config_.scope, read_file(voters_file_).value_or(""),
+                              [this](const std::string& text) { keep_voters(text); }};
     Storyteller storyteller_{loop_, config_.ctl, journal_};
     // GET /heartbeat: a comment now and then, and never an event.
     EventStream heartbeat_{[](std::string&) { return std::string(); }, {.heartbeat = 250ms}};
@@ -141,14 +147,14 @@ Status Brain::prepare() {
     PGHERD_TRY(auto guard, guard::Client::from_environment());
     PGHERD_TRY(postgres_, postgres::LocalPostgres::create(loop_, config_, std::move(guard), log_));
     if (!postgres_runs()) PGHERD_CHECK(check_store());
-    agent_ = std::make_unique<agent::Agent>(
-        config_,
-        agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_, peers_, log_, &events_, &journal_},
-        [this](std::string why) {
-            log_.error("agent-gives-up", why);
-            fmt::print(stderr, "pgherd agent: {}\n", why);
-            end(1);
-        });
+    agent_ = std::make_unique<agent::Agent>(config_,
+                                            agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_,
+                                                         peers_, log_, voters_, &events_, &journal_},
+                                            [this](std::string why) {
+                                                log_.error("agent-gives-up", why);
+                                                fmt::print(stderr, "pgherd agent: {}\n", why);
+                                                end(1);
+                                            });
     agent_->on_reload([this] { reload(); });
     HttpServerOptions options{.listen = config_.restapi.listen,
                               .tls = config_.restapi.tls,
@@ -158,6 +164,17 @@ Status Brain::prepare() {
     signals_ = std::make_unique<Signals>(loop_, std::vector{SIGTERM, SIGINT, SIGHUP},
                                          [this](int number) { on_signal(number); });
     return {};
+}
+
+// A failover changes the voters, and must not wait for a disk.
+void Brain::keep_voters(const std::string& text) {
+    const auto tell = [this](const Status& kept) {
+        if (!kept)
+            log_.warning("voters-not-kept",
+                         "cannot note who the synchronous standbys are: " + kept.error().message);
+    };
+    if (!voters_writer_.run([path = voters_file_, text] { return write_file_atomically(path, text); }, tell))
+        tell(fail("the disk does not answer"));
 }
 
 // The agent gives one answer to every request; only GET /events and GET /heartbeat are streams.

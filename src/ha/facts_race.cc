@@ -188,6 +188,20 @@ void count_votes(Facts& f) {
     f.race.votes_suffice = votes >= sync.quorum || former_leader;
 }
 
+// The record that this member last saw may be older than the one that was lost, so no quorum of its members
+// is enough. A primary that still runs has every commit itself.
+void miss_former_voters(Facts& f) {
+    if (!f.standby) return;
+    for (const MemberName& name : f.seen.former_voters) {
+        const Member* member = f.view.member(name);
+        const bool cannot_help = member && (member->role == Role::uninitialized || !member->tags.may_lead());
+        const auto answer = f.seen.peers.answers.find(name);
+        const bool told =
+            f.race.recent && answer != f.seen.peers.answers.end() && answer->second.position.lsn.valid();
+        if (name != f.self() && !cannot_help && !told && !f.race.missing) f.race.missing = name;
+    }
+}
+
 void judge_self(Facts& f) {
     RaceFacts& race = f.race;
     const DynamicConfig& config = f.seen.config;
@@ -227,6 +241,7 @@ void derive_race(Facts& f) {
     for (const auto& [name, answer] : f.seen.peers.answers)
         if (f.race.recent && name != f.self()) compare_with(f, name, answer);
     count_votes(f);
+    miss_former_voters(f);
 }
 
 }  // namespace pgherd::ha

@@ -145,6 +145,8 @@ struct Observation {
     // The store has lost its records, or was restored. `cluster` has the former ones, and the lease of their
     // leader, who is this member, has ended.
     bool store_forgot = false;
+    // The store has lost the record `sync`, which named these members when this one last saw it.
+    std::vector<MemberName> former_voters;
     DynamicConfig config;  // the last one that was understood, or the defaults
     // This member has won the race to make a new cluster: `initialize` is empty and hangs on its lease.
     bool initialize_mine = false;

@@ -195,8 +195,7 @@ constexpr Rule kReplica[] = {
 
     {"restart-for-the-leaders-timeline",
      "Nothing streams, and PostgreSQL may be waiting for a timeline that the leader's history passes over. "
-     "It "
-     "is stopped, because only a start makes it choose the leader's timeline.",
+     "It is stopped, because only a start makes it choose the leader's timeline.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.rejoin.may_wait_in_vain && f.rejoin.follows && !f.rejoin.upstream.empty() && !f.paused &&

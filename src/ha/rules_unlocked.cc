@@ -184,6 +184,21 @@ constexpr Rule kRace[] = {
      "missing here.",
      "Synchronous standbys", true, [](const Facts& f) { return !f.race.votes_suffice; }, stay_out_for_now},
 
+    {"wait-for-the-former-voters",
+     "The store has lost the record of the synchronous set, and a member of that set has not told how "
+     "far its WAL goes. It may have commits that are missing here.",
+     "When the store has lost its records", true,
+     [](const Facts& f) { return f.race.missing && !forced_to_lead(f); },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "The store has lost its records, and {0} may have commits that are missing here. This member "
+             "waits for it. If {0} is gone for good, a failover ends the wait (pgherd ctl failover "
+             "--candidate {1}).",
+             f.race.missing->text(), f.self().text());
+         d.needs_operator = !f.view.member(*f.race.missing);
+         stay_out_for_now(f, d);
+     }},
+
     {"take-the-lock", "Nobody leads, and no other member is better placed. This member takes the lock.",
      "Who may take the lock", false, [](const Facts&) { return true; },
      [](const Facts&, Decision& d) { act(d, AcquireLock{}); }},

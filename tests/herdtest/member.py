@@ -185,6 +185,9 @@ class Member:
         """The body of GET /patroni."""
         return json.loads(self.request("GET", "/patroni", timeout=3)[1])
 
+    def has_decided(self, rule):
+        return f'rule="{rule}"' in self.request("GET", "/metrics")[1]
+
     def log(self, lines=60):
         with open(self.log_file, errors="replace") as file:
             return "".join(file.readlines()[-lines:])

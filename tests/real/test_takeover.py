@@ -45,10 +45,6 @@ def settled_leader(cluster):
     return leader
 
 
-def has_decided(member, rule):
-    return f'rule="{rule}"' in member.request("GET", "/metrics")[1]
-
-
 def finish(cluster, writer, leader):
     new = cluster.wait_healthy(90)
     report = writer.finish()
@@ -81,7 +77,7 @@ def test_a_candidate_fetches_what_only_another_standby_has(cluster):
     leader.host.cut_from(other.host)
     other.host.cut_from(store)
     try:
-        wait_for("the candidate to wait for the other standby", lambda: has_decided(candidate, "recruit-before-promotion"), 30)
+        wait_for("the candidate to wait for the other standby", lambda: candidate.has_decided("recruit-before-promotion"), 30)
         leader.host.heal()
         leader.sql("create table acknowledged_late ()")
         other.host.heal()
@@ -89,7 +85,7 @@ def test_a_candidate_fetches_what_only_another_standby_has(cluster):
     finally:
         for host in (candidate.host, other.host, leader.host, store):
             host.heal()
-    assert has_decided(candidate, "fetch-before-promotion")
+    assert candidate.has_decided("fetch-before-promotion")
     assert candidate.sql("select count(*) from acknowledged_late") == "0"
 
 
@@ -162,9 +158,9 @@ def test_a_former_primary_waits_for_the_checkpoint_of_a_leader_whose_agent_has_c
         wait_for("a new brain", lambda: new.brain != brain, 10)
         new.wait_for_rest()
         leader.start()
-        wait_for("the former primary to wait", lambda: has_decided(leader, "rewind-waits-for-the-leaders-checkpoint"), 30)
+        wait_for("the former primary to wait", lambda: leader.has_decided("rewind-waits-for-the-leaders-checkpoint"), 30)
     finally:
         for pid in checkpointers:
             processes.send(pid, signal.SIGCONT)
     cluster.wait_healthy()
-    assert has_decided(leader, "rewind") and not has_decided(leader, "rewind-failed")
+    assert leader.has_decided("rewind") and not leader.has_decided("rewind-failed")

@@ -133,6 +133,7 @@ inline void set_self(World& w, const std::vector<std::string>& words) {
            {"cannot_rewind", [&](auto&) { self.can_rewind = false; }},
            {"keep_failed", [&](auto&) { self.remove_data_on_rewind_failure = false; }},
            {"keep_diverged", [&](auto&) { self.remove_data_on_divergence = false; }},
+           {"former_voters", [&](auto& v) { w.seen.former_voters = names(v); }},
            {"no_watchdog", [&](auto&) { w.seen.watchdog_usable = false; }},
            {"priority", [&](auto& v) { self.priority = std::stoi(v); }}})
         .apply(words);
@@ -200,6 +201,7 @@ inline void set_member(World& w, std::vector<std::string> words) {
            {"start_failed", [&](auto&) { m.state = MemberState::start_failed; }},
            {"patroni", [&](auto&) { m.failsafe_votes = m.leaves_former_leaders = false; }},
            {"pooler", [&](auto&) { m.proxy_url = "postgres://pooler"; }},
+           {"no_data", [&](auto&) { m.role = Role::uninitialized; }},
            {"replica", [&](auto&) { m.role = Role::replica; }},
            {"timeline", [&](auto& v) { m.timeline = Timeline{std::uint32_t(std::stoul(v))}; }},
            {"no_checkpoint", [&](auto&) { m.checkpoint_after_promote = false; }}})
