@@ -312,17 +312,6 @@ std::string history_path(const std::string& data_dir, Timeline timeline) {
     return fmt::format("{}/pg_wal/{:08X}.history", data_dir, timeline.value);
 }
 
-// Empty when there is no such directory.
-Result<std::vector<std::string>> names_in_wal(const std::string& data_dir) {
-    const std::string wal = data_dir + "/pg_wal";
-    std::vector<std::string> names;
-    std::error_code error;
-    std::filesystem::directory_iterator entry(wal, error), last;
-    for (; !error && entry != last; entry.increment(error)) names.push_back(entry->path().filename());
-    if (error && error != std::errc::no_such_file_or_directory) return cannot_read(wal, error.value());
-    return names;
-}
-
 Result<std::vector<Timeline>> history_files(const std::string& data_dir) {
     PGHERD_TRY(const std::vector<std::string> names, names_in_wal(data_dir));
     std::vector<Timeline> found;
@@ -373,15 +362,14 @@ Status remove_dangling_timelines(const std::string& data_dir) {
     return {};
 }
 
-Result<std::vector<std::string>> renamed_wal_files(const std::string& data_dir) {
-    constexpr std::size_t kNameLength = 24;
-    PGHERD_TRY(const std::vector<std::string> names, names_in_wal(data_dir));
-    std::vector<std::string> found;
-    for (const std::string& file : names) {
-        const std::string name = file.substr(0, kNameLength);
-        if (file == name + ".partial" && std::ranges::find(names, name) == names.end()) found.push_back(name);
-    }
-    return found;
+Result<std::vector<std::string>> names_in_wal(const std::string& data_dir) {
+    const std::string wal = data_dir + "/pg_wal";
+    std::vector<std::string> names;
+    std::error_code error;
+    std::filesystem::directory_iterator entry(wal, error), last;
+    for (; !error && entry != last; entry.increment(error)) names.push_back(entry->path().filename());
+    if (error && error != std::errc::no_such_file_or_directory) return cannot_read(wal, error.value());
+    return names;
 }
 
 Result<std::vector<HistoryLine>> read_history(const std::string& data_dir, Timeline timeline) {

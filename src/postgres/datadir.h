@@ -96,9 +96,8 @@ Status pass_over_timelines(const Identity& identity, const std::string& data_dir
 // newest timeline.
 Status remove_dangling_timelines(const std::string& data_dir);
 
-// WAL files that are there as "NAME.partial" only. A server that is promoted gives this name to the file in
-// which it has left the former timeline.
-Result<std::vector<std::string>> renamed_wal_files(const std::string& data_dir);
+// What is in pg_wal. Empty when there is no such directory.
+Result<std::vector<std::string>> names_in_wal(const std::string& data_dir);
 
 // Empty when there is no such file.
 Result<std::vector<HistoryLine>> read_history(const std::string& data_dir, Timeline timeline);

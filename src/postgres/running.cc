@@ -16,6 +16,7 @@
 #include "eventloop/file_events.h"
 #include "postgres/datadir.h"
 #include "postgres/instance.h"
+#include "postgres/wal_files.h"
 
 namespace pgherd::postgres {
 
@@ -198,6 +199,7 @@ Async<void> Instance::start(StartSpec spec, Duration timeout) {
         co_return fail(ErrorCode::conflict,
                        fmt::format("cannot start PostgreSQL: {} is no complete instance", data_dir()));
     PGHERD_CO_CHECK(remove_dangling_timelines(data_dir()));
+    PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
     spec_ = spec;
     if (spec.standby) {
         PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
@@ -322,6 +324,7 @@ Async<void> Instance::promote(Timeline claimed) {
         PGHERD_CO_TRY(const auto session, co_await connect_local(deadline, {{"replication", "database"}}));
         PGHERD_CO_TRY(current, co_await replayed_timeline(*session, deadline));
     }
+    PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
     // These files are written at the last moment: a standby that is restarted with them refuses to start.
     PGHERD_CO_CHECK(pass_over_timelines(identity_, data_dir(), current, claimed));
     auto promoted = co_await end_recovery(deadline);
@@ -378,24 +381,22 @@ Async<void> Instance::checkpoint() {
     co_return Status{};
 }
 
-// PostgreSQL renames the last WAL file of a timeline that it leaves, if it has an archive. But a standby that
-// has not come to that timeline yet asks for the file by its name, and would wait for it for ever.
+// A standby on an earlier timeline would wait for these files for ever.
 Async<void> Instance::name_left_wal(Instant deadline) {
     const std::string wal = data_dir() + "/pg_wal/";
-    PGHERD_CO_TRY(const std::vector<std::string> names, renamed_wal_files(data_dir()));
-    for (const std::string& name : names) {
+    PGHERD_CO_TRY(const std::vector<WalCopy> missing, missing_wal_files(data_dir()));
+    for (const auto& [source, name] : missing) {
         // `.done` keeps PostgreSQL from archiving the copy, too. The archive has this half-filled file as
         // NAME.partial, and keeps NAME for the whole one, which only the former primary can have.
         PGHERD_CO_CHECK(
             write_file(identity_, wal + "archive_status/" + name + ".done", "", 0600, Sync::later));
         // PostgreSQL removes files of this name when it starts.
         const std::string copy = wal + "xlogtemp.pgherd";
-        PGHERD_CO_TRY(
-            const ChildResult copied,
-            co_await run_child(identity_,
-                               {.argv = {"/bin/cp", "--reflink=auto", wal + name + ".partial", copy},
-                                .environment = tool_environment(identity_, {})},
-                               deadline));
+        PGHERD_CO_TRY(const ChildResult copied,
+                      co_await run_child(identity_,
+                                         {.argv = {"/bin/cp", "--reflink=auto", wal + source, copy},
+                                          .environment = tool_environment(identity_, {})},
+                                         deadline));
         if (!copied.succeeded())
             co_return fail(fmt::format("cannot copy {}: cp {}", name, copied.describe()));
         if (std::rename(copy.c_str(), (wal + name).c_str()) != 0)
