@@ -3,9 +3,8 @@ import contextlib
 import subprocess
 import time
 
-from . import paths
+from . import faults, paths
 from .cluster import Cluster
-from .faults import FAULTS
 from .waiting import wait_for
 
 TTL = 5
@@ -39,7 +38,7 @@ def strike(cluster, dice, count):
     victims = dice.sample(cluster.members, len(cluster.members))
     if dice.random() < 0.7:
         victims.sort(key=lambda member: member is not leader)
-    chosen = [(dice.choice(FAULTS), victim) for victim in victims[:dice.randint(1, count)]]
+    chosen = [(dice.choice(faults.FAULTS), victim) for victim in victims[:dice.randint(1, count)]]
     writer = cluster.writes()
     time.sleep(dice.uniform(0.2, 1 + TTL))
     with contextlib.ExitStack() as under_way:
@@ -48,9 +47,37 @@ def strike(cluster, dice, count):
                 under_way.enter_context(fault(cluster, victim))
             time.sleep(dice.uniform(0, 1))
         time.sleep(dice.uniform(0, 3 * TTL))
+    return finish(cluster, writer, leader, " + ".join(f"{fault.__name__}({victim.name})" for fault, victim in chosen))
+
+
+def finish(cluster, writer, leader, names):
     new = cluster.wait_healthy(180)
     writer.wait_for_a_write()
     report = writer.finish()
     check(report)
-    names = " + ".join(f"{fault.__name__}({victim.name})" for fault, victim in chosen)
     return f"{names}: {leader.name} -> {new.name}, longest gap {report['longest_gap_s']:.2f} s, {report['acknowledged']} writes"
+
+
+def kill_some(cluster, dice, pace, told):
+    """Kills processes of some members, `pace` seconds apart on average. The members come back at once, or after their lease has ended."""
+    with contextlib.ExitStack() as under_way:
+        for victim in dice.sample(cluster.members, dice.randint(1, len(cluster.members))):
+            fault, delay = dice.choice([faults.postmaster_killed, faults.brain_killed, faults.everything_killed]), dice.expovariate(1 / pace)
+            time.sleep(delay)
+            with contextlib.suppress(OSError, ValueError):  # the process does not run at this moment
+                under_way.enter_context(fault(cluster, victim))
+                told.append(f"{fault.__name__}({victim.name}) after {delay * 1000:.0f} ms")
+        time.sleep(dice.choice([0, 0, TTL + 1]))
+
+
+def interrupt(cluster, dice):
+    """Kills in the middle of a change of the leader, and while members come back. These steps take milliseconds, so `strike` seldom hits one."""
+    leader = cluster.wait_healthy(180)
+    wait_for_voters(cluster)
+    writer = cluster.writes()
+    told = [f"switchover({leader.name})"]
+    with faults.switchover(cluster, leader):  # it is answered before the promotion
+        kill_some(cluster, dice, 0.05, told)
+    if dice.random() < 0.5:
+        kill_some(cluster, dice, 0.3, told)
+    return finish(cluster, writer, leader, " + ".join(told))
