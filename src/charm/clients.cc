@@ -216,7 +216,7 @@ class Server {
             changes_.again = true;
             return {};
         }
-        if (!facts_.cluster) return *secret->second;
+        if (!facts_.cluster) return secret->second;
         // The hook that added the secret may have failed to tell the cluster.
         const auto content = facts_.contents.find(label);
         if (content == facts_.contents.end()) {
@@ -224,7 +224,7 @@ class Server {
             return {};
         }
         settle_password(relation, value_in(content->second, "password"), label, user);
-        return *secret->second;
+        return secret->second;
     }
 
     // The old interface has no secrets: the login stands in the relation's data, and is kept there.
