@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::string_view kDirectory = "/run/pgherd/charm";
 constexpr std::string_view kSuperuser = "operator";
+// Of Juju's Pebble, as the workload container sees it.
+constexpr std::string_view kPebbleSocket = "/charm/container/pebble.socket";
 constexpr std::size_t kMarkLength = 32;
 
 // The keys of the secret, and the files that `pgherd container` looks for.
@@ -137,10 +139,7 @@ JsonObject settings_among_members(const KeyAndCertificate& own) {
             {"steward", JsonObject{{"tls_cert_file", own.certificate},
                                    {"tls_key_file", own.key},
                                    {"tls_ca_file", kAuthorities},
-                                   {"ca_key_file", nullptr},
-                                   // pgBackRest looks for names in the certificates of standbys, and these
-                                   // have addresses in the cluster. So backups read the files of the primary.
-                                   {"backup_server", nullptr}}}};
+                                   {"ca_key_file", nullptr}}}};
 }
 
 // Adds them to the files, and gives all that the member has to know of TLS. It may have started before the
@@ -173,6 +172,24 @@ JsonObject add_certificates(const Facts& facts, std::vector<File>& files) {
         JsonObject{{"ssl", "on"}, {"ssl_key_file", shown->key}, {"ssl_cert_file", shown->certificate}};
     settings["postgresql"] = std::move(postgresql);
     return settings;
+}
+
+// A client of pgBackRest's server may read and write all files of the member. A related authority signs any
+// name for other applications, too, so only the application's own authority counts there.
+void add_backup_certificate(const Facts& facts, std::vector<File>& files, JsonObject& steward) {
+    if (facts.certificate->empty()) {
+        steward["backup_server"] = nullptr;
+        return;
+    }
+    const auto add = [&](std::string_view setting, std::string_view name, std::string text) {
+        files.push_back({fmt::format("{}/tls/{}", kDirectory, name), std::move(text)});
+        steward[setting] = files.back().path;
+    };
+    add("backup_ca_file", "backup-ca.crt",
+        value_in(facts.contents.find(members_secret(facts))->second, "internal-ca"));
+    add("backup_key_file", "backup.key", value_in(*facts.certificate, "key"));
+    // It comes last, because the server is restarted when it changes.
+    add("backup_cert_file", "backup.crt", value_in(*facts.certificate, "certificate"));
 }
 
 }  // namespace
@@ -208,8 +225,12 @@ Delivery make_delivery(const Facts& facts, const JsonObject& configuration) {
     for (const auto& [key, file] : kPasswords)
         delivery.files.push_back(
             {fmt::format("{}/secrets/{}", kDirectory, file), value_in(passwords, key) + "\n"});
-    // `bootstrap` counts when the cluster is made. Whichever member makes it has the same.
     JsonObject settings = add_certificates(facts, delivery.files);
+    JsonObject steward = object_or_empty(settings, "steward");
+    steward["outer_supervisor_socket"] = kPebbleSocket;
+    add_backup_certificate(facts, delivery.files, steward);
+    settings["steward"] = std::move(steward);
+    // `bootstrap` counts when the cluster is made. Whichever member makes it has the same.
     settings["bootstrap"] = JsonObject{{"dcs", configuration}};
     delivery.files.push_back({fmt::format("{}/conf.d/cluster.yml", kDirectory), to_pretty(settings) + "\n"});
     delivery.to_running = facts.mark && !facts.mark->empty();

@@ -1,7 +1,8 @@
 // What the workload container needs: the files of `pgherd container`, and the layer that starts it.
 //
-// Juju's Pebble runs one service, `postgresql`; pgherd's own supervisor in it runs the agent, the steward and
-// what those want. A container that was replaced has lost the files and the layer together.
+// The layer has the service `postgresql`; pgherd's own supervisor in it runs the agent, the steward and the
+// pooler. The steward adds `metrics_server` and `pgbackrest server` to Juju's Pebble when they can run. A
+// container that was replaced has lost the files and the layer together.
 #pragma once
 
 #include "charm/changes.h"

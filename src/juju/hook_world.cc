@@ -255,8 +255,11 @@ Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
         return {};
     }
     if (question.about == About::certificate) {
-        PGHERD_TRY(facts.certificate,
-                   own_certificate(facts.contents[question.label], charm::names_of_unit(facts), facts.now));
+        // The first name is the subject. pgBackRest's server admits the subjects that it knew at its start,
+        // so all units have the same one.
+        std::vector<std::string> names = charm::names_of_unit(facts);
+        names.insert(names.begin(), facts.application() + "-endpoints");
+        PGHERD_TRY(facts.certificate, own_certificate(facts.contents[question.label], names, facts.now));
         return {};
     }
     const bool services = question.about == About::services;

@@ -78,7 +78,8 @@ Async<Report> BackupDuty::attend(News& news) {
         PGHERD_CO_CHECK(named);
         co_return Report{"the first repository is named", 5s};
     }
-    if (const Status configured = pgbackrest_.configure(wish, subjects(*now, tools_.settings.tls_cert_file));
+    if (const Status configured =
+            pgbackrest_.configure(wish, subjects(*now, tools_.settings.backup_tls.cert_file));
         !configured) {
         orders_.refuse(configured.error().message);
         co_return std::unexpected(configured.error());

@@ -18,7 +18,9 @@ using namespace std::chrono_literals;
 
 constexpr std::int64_t kMostLag = 64 * 1024 * 1024;  // the backup waits until the standby has caught up
 
+// People who work with Juju know it by the name that postgresql-k8s gives it.
 std::string name_of_service(const Settings& settings) {
+    if (!settings.outer_supervisor_socket.empty()) return "pgbackrest server";
     return settings.service_prefix + "backup-server";
 }
 
@@ -32,12 +34,12 @@ std::string age_of(const std::string& file) {
 supervise::Service service(const Settings& settings) {
     supervise::Service service;
     service.summary = "lends the files of this member to backups";
-    service.startup = "enabled";
+    service.startup = "disabled";  // so that a replan does not start one that was stopped
     service.override = "replace";
     service.command = join_command(
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
-    service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.tls_cert_file);
+    service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.backup_tls.cert_file);
     if (::geteuid() == 0)
         service.owner.user =
             settings.agent.postgres.run_as.empty() ? "postgres" : settings.agent.postgres.run_as;
@@ -62,14 +64,18 @@ Async<void> BackupSource::lend() {
     if (!settings.lends_files()) co_return Status{};
     const supervise::Service wanted = service(settings);
     if (lent_ == wanted) co_return Status{};
+    stopped_ = false;
     PGHERD_CO_CHECK(co_await services_.run(name_of_service(settings), wanted));
     lent_ = wanted;
     co_return Status{};
 }
 
 Async<void> BackupSource::keep() {
-    if (!std::exchange(lent_, std::nullopt)) co_return Status{};
-    co_return co_await services_.stop(name_of_service(tools_.settings));
+    if (stopped_ || (!lent_ && tools_.settings.outer_supervisor_socket.empty())) co_return Status{};
+    lent_.reset();
+    PGHERD_CO_CHECK(co_await services_.stop(name_of_service(tools_.settings)));
+    stopped_ = true;
+    co_return Status{};
 }
 
 void BackupSource::show(JsonObject& shown) const {
@@ -83,7 +89,7 @@ void BackupSource::show(JsonObject& shown) const {
 
 Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& now) {
     const Settings& settings = tools_.settings;
-    if (settings.tls_cert_file.empty()) co_return std::nullopt;
+    if (settings.backup_tls.cert_file.empty()) co_return std::nullopt;
     for (const MemberSeen& member : candidates(now)) {
         const auto answer = co_await agent_.call_member("GET", member.api_url, "steward", "", 5s);
         const auto duties = answer ? parse_json_object(*answer) : std::unexpected(answer.error());
@@ -98,9 +104,9 @@ Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& 
         add("host", host);
         add("host-type", "tls");
         add("host-port", number_in(*files, "port"));
-        add("host-ca-file", settings.tls_ca_file);
-        add("host-cert-file", settings.tls_cert_file);
-        add("host-key-file", settings.tls_key_file);
+        add("host-ca-file", settings.backup_tls.ca_file);
+        add("host-cert-file", settings.backup_tls.cert_file);
+        add("host-key-file", settings.backup_tls.key_file);
         add("host-config", text_in(*files, "config"));
         add("path", text_in(*files, "data_dir"));
         add("port", member.port);

@@ -19,7 +19,7 @@ namespace pgherd::steward {
 class BackupSource {
   public:
     BackupSource(const Tools& tools, AgentApi& agent)
-        : tools_(tools), agent_(agent), services_(tools.loop, tools.settings.supervisor_socket) {}
+        : tools_(tools), agent_(agent), services_(tools.loop, tools.settings.outermost_supervisor()) {}
 
     // Afterwards this member lends its files, if it has a certificate and a port for that.
     Async<void> lend();
@@ -39,6 +39,7 @@ class BackupSource {
     AgentApi& agent_;
     Services services_;
     std::optional<supervise::Service> lent_;  // as it runs
+    bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };
 
 }  // namespace pgherd::steward

@@ -148,10 +148,11 @@ Async<void> MetricsDuty::ensure(std::string_view name, std::optional<supervise::
         boottime_now() - known->second.at < kLookAtServices)
         co_return Status();
     const std::string service = tools_.settings.service_prefix + std::string(name);
+    Services& services = name == kMetricsService ? outermost_services_ : services_;
     if (wanted)
-        PGHERD_CO_CHECK(co_await services_.run(service, *wanted));
+        PGHERD_CO_CHECK(co_await services.run(service, *wanted));
     else
-        PGHERD_CO_CHECK(co_await services_.stop(service));
+        PGHERD_CO_CHECK(co_await services.stop(service));
     ensured_.insert_or_assign(std::string(name), Ensured{std::move(wanted), boottime_now()});
     co_return Status();
 }

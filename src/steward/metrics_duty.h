@@ -15,7 +15,9 @@ namespace pgherd::steward {
 class MetricsDuty : public Duty {
   public:
     explicit MetricsDuty(const Tools& tools)
-        : tools_(tools), services_(tools.loop, tools.settings.supervisor_socket) {}
+        : tools_(tools),
+          services_(tools.loop, tools.settings.supervisor_socket),
+          outermost_services_(tools.loop, tools.settings.outermost_supervisor()) {}
 
     std::string_view name() const override { return "metrics"; }
     Async<Report> attend(News& news) override;
@@ -34,7 +36,8 @@ class MetricsDuty : public Duty {
         Instant at;
     };
     const Tools& tools_;
-    Services services_;
+    Services services_;  // PgBouncer's exporter runs where PgBouncer does
+    Services outermost_services_;
     std::string web_config_;  // of exporters that serve HTTPS; empty = they serve HTTP
     std::map<std::string, Ensured, std::less<>> ensured_;
 };

@@ -81,9 +81,9 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
                     .cores = int(std::thread::hardware_concurrency())};
     if (tools_.settings.lends_files())
         spec.server = {.listen = tools_.settings.backup_server,
-                       .certificate = tools_.settings.tls_cert_file,
-                       .key = tools_.settings.tls_key_file,
-                       .authorities = tools_.settings.tls_ca_file,
+                       .certificate = tools_.settings.backup_tls.cert_file,
+                       .key = tools_.settings.backup_tls.key_file,
+                       .authorities = tools_.settings.backup_tls.ca_file,
                        .clients = std::move(hosts)};
     for (const auto& [name, repository] : wish.repositories) {
         auto secrets = secrets_of(repository);

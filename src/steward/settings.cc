@@ -18,6 +18,7 @@ Result<Settings> load_settings(const std::string& path) {
         (std::filesystem::path(settings.agent.postgres.data_dir).parent_path() / "steward").string();
     section.read("directory", settings.directory);
     section.read("supervisor_socket", settings.supervisor_socket);
+    section.read("outer_supervisor_socket", settings.outer_supervisor_socket);
     section.read("service_prefix", settings.service_prefix);
     section.read("backup_directory", settings.backup_directory);
     section.read("backup_server", settings.backup_server, 8432);
@@ -31,6 +32,12 @@ Result<Settings> load_settings(const std::string& path) {
     section.read("tls_key_file", settings.tls_key_file);
     section.read("tls_ca_file", settings.tls_ca_file);
     section.read("ca_key_file", settings.ca_key_file);
+    settings.backup_tls = {.ca_file = settings.tls_ca_file,
+                           .cert_file = settings.tls_cert_file,
+                           .key_file = settings.tls_key_file};
+    section.read("backup_cert_file", settings.backup_tls.cert_file);
+    section.read("backup_key_file", settings.backup_tls.key_file);
+    section.read("backup_ca_file", settings.backup_tls.ca_file);
     if (auto status = mistakes.status(); !status)
         return std::unexpected(with_context(status.error(), settings.agent.source));
     return settings;

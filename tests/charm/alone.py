@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-from herdtest import paths, s3
+from herdtest import paths, s3, unix_http
 from herdtest.etcd import Etcd
 from herdtest.net import Net
 
@@ -17,9 +17,10 @@ API_PORT = 6443
 # $1: a folder that both sides see. $2: Juju runs the genuine Pebble; $PEBBLE_PROGRAM names one to try the charm with.
 CONTAINER = """set -e
 ip link set lo up
-for folder in /var/lib/postgresql /run/postgresql /run/pgherd /etc/pgherd; do
+for folder in /var/lib/postgresql /run/postgresql /run/pgherd /etc/pgherd /charm/container; do
     mkdir -p $folder; mount -t tmpfs none $folder; chown postgres: $folder
 done
+ln -s $1/pebble/.pebble.socket /charm/container/pebble.socket
 exec setpriv --reuid postgres --regid postgres --clear-groups $2 run --create-dirs --hold --verbose"""
 # The store of a single member is a file, and that of several an etcd. So nothing needs Kubernetes in there.
 PROGRAM = """#!/bin/sh
@@ -39,6 +40,8 @@ class Container:
         os.mkdir(os.path.join(self.folder, "pebble"))
         shutil.chown(os.path.join(self.folder, "pebble"), "postgres", "postgres")
         self._write("pgherd", PROGRAM.format(program=os.path.abspath(paths.PGHERD), store=store), 0o755)
+        os.mkdir(os.path.join(self.folder, "bin"))
+        os.symlink(os.path.abspath(paths.PGHERD), os.path.join(self.folder, "bin", "pebble"))
         self._write("kubeconfig", json.dumps({
             "clusters": [{"name": "c", "cluster": {"server": f"http://127.0.0.1:{API_PORT}"}}], "users": [{"name": "u", "user": {}}],
             "contexts": [{"name": "x", "context": {"cluster": "c", "user": "u", "namespace": "m"}}], "current-context": "x"}))
@@ -62,6 +65,16 @@ class Container:
 
     def run(self, command, **options):
         return subprocess.run(self.inside(command), capture_output=True, text=True, timeout=60, **options)
+
+    def ask_pebble(self, *words):
+        """What the command `pebble` prints for somebody who has entered the container."""
+        done = self.run([f"{self.folder}/bin/pebble", *words], env={"PEBBLE_SOCKET": self.socket})
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def services(self):
+        """Those that Juju's Pebble runs now."""
+        return {service["name"] for service in unix_http.request(self.socket, "GET", "/v1/services").result if service["current"] == "active"}
 
     def look(self):
         if not os.path.exists(self.socket):

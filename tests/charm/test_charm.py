@@ -78,6 +78,23 @@ def test_an_application_does_not_get_a_role_that_somebody_has_made_by_hand(charm
     assert charm.psql("postgresql://dba:own@x:5432/postgres", "select 1").stdout.strip() == "1"
 
 
+def test_jujus_pebble_runs_the_exporter(charm):
+    container, since = charm.containers["pgherd/0"], as_operator(charm, "select pg_postmaster_start_time()")
+
+    def metrics():
+        return container.run(["curl", "-s", "http://127.0.0.1:9187/metrics"]).stdout
+    charm.until("metrics", lambda: "\npg_up 1" in metrics())
+    assert container.services() == {"postgresql", "metrics_server"}
+    container.ask_pebble("stop", "metrics_server")
+    assert metrics() == ""
+    as_operator(charm, "alter role pgherd_monitor nologin")
+    container.ask_pebble("restart", "metrics_server")
+    charm.until("its complaint", lambda: metrics() and "not permitted to log in" in container.ask_pebble("logs", "metrics_server"))
+    as_operator(charm, "alter role pgherd_monitor login")
+    charm.until("metrics again", lambda: "\npg_up 1" in metrics())
+    assert as_operator(charm, "select pg_postmaster_start_time()") == since
+
+
 def test_an_option_reaches_the_server(charm):
     charm.juju.change(config={**charm.juju.state["config"], "memory-work-mem": 8192})
     charm.hook("pgherd/0", "config-changed")

@@ -1,5 +1,6 @@
 """Three units of the charm: what members have to do with one another."""
 import datetime
+import json
 import os
 import re
 import subprocess
@@ -7,6 +8,7 @@ import subprocess
 import pytest
 
 from herdtest import paths
+from herdtest.s3 import S3Server
 
 from alone import Together
 from authority import Authority
@@ -126,6 +128,44 @@ def test_the_cluster_hears_of_a_repository_when_the_primary_has_its_keys(charm):
     assert "cannot use the repository" not in container.story()
     charm.juju.unrelate("s3-parameters:6")
     charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
+
+
+@pytest.fixture
+def bucket(charm, tmp_path):
+    """What s3-integrator tells of a server that all units reach."""
+    host = charm.net["etcd"]
+    server = S3Server(str(tmp_path), host.address, host.command).start()
+    yield {"bucket": "backups", "endpoint": f"https://{host.address}:{server.port}", "path": "/pg", "access-key": "backup",
+           "secret-key": "the-right-secret", "tls-ca-chain": json.dumps([(tmp_path / "ca.crt").read_text()])}
+    server.stop()
+
+
+def test_a_backup_reads_a_standby_whose_server_admits_only_the_applications_units(charm, bucket):
+    primary = charm.containers[charm.primary()]
+    standbys = {unit: container for unit, container in charm.containers.items() if container != primary}
+
+    def lends(container):
+        return "pgbackrest server" in container.services() and '"files"' in container.run(["curl", "-s", "http://127.0.0.1:8008/steward"]).stdout
+    charm.juju.relate("s3-parameters:7", "s3-integrator", bucket)
+    charm.everywhere("s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:7")
+    charm.until("the standbys' servers", lambda: all(map(lends, standbys.values())) and charm.is_active())
+    assert charm.juju.action("pgherd/0", "create-backup") == ({"backup-status": "backup created"}, None)
+    info = primary.run(["pgbackrest", "--config=/var/lib/postgresql/steward/pgbackrest.conf", "repo-get", "backup/pgherd/backup.info"])
+    assert '"option-backup-standby":true' in info.stdout.split("[db]")[0].strip().splitlines()[-1], info.stderr + charm.story()
+
+    def greeting(name):
+        files = f"/run/pgherd/charm/tls/{name}"
+        return primary.run(["openssl", "s_client", "-tls1_2", "-connect", f"{charm.hosts[min(standbys)].address}:8432",
+                            "-cert", f"{files}.crt", "-key", f"{files}.key"], stdin=subprocess.DEVNULL)
+    assert greeting("backup").returncode == 0
+    assert "alert unknown ca" in greeting("tls").stderr  # The related authority has signed this one.
+
+    charm.juju.unrelate("s3-parameters:7")
+    charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:7")
+    for container in standbys.values():
+        charm.until("the server's end", lambda: "pgbackrest server" not in container.services())
+        container.ask_pebble("replan")
+        assert container.services() == {"postgresql", "metrics_server"}
 
 
 def test_a_standby_is_promoted_by_an_action_and_the_statuses_follow(charm):

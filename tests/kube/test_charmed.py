@@ -1,4 +1,6 @@
 """The charm, with everything real but Juju: deployed without trust and healed, related, failed over, refreshed and scaled."""
+import re
+
 import pytest
 
 import agents
@@ -34,6 +36,10 @@ def test_an_application_gets_a_login_that_works(charm):
     assert done.stdout.split()[-1] == "1", done.stderr
     # The Service follows when the kubelet has found a standby's pod ready.
     wait_for("a standby behind the Service", lambda: charm.psql(login["read-only-uris"], "select pg_is_in_recovery()").stdout.strip() == "t", 30)
+
+
+def test_pebble_in_a_pod_lists_the_exporter(charm):
+    charm.until("the exporter", lambda: re.search("metrics_server +enabled +active", charm.kubectl("exec", "pgherd-0", "--", "pebble", "services")))
 
 
 def test_a_service_that_somebody_deletes_comes_back_without_a_hook(charm):
