@@ -20,6 +20,14 @@ std::string variable(const Environment& environment, std::string_view name) {
     return found == environment.end() ? std::string() : found->second;
 }
 
+// Every new pod gets the hook `start`, and Juju repeats it until it has ended well. So the frequent hooks
+// need no call for the ports.
+Status run_event(HookWorld& world, HookTools& tools) {
+    if (world.variable("JUJU_HOOK_NAME") == "start")
+        for (const char* port : {"5432/tcp", "8008/tcp"}) PGHERD_CHECK(tools.run({"open-port", port}));
+    return charm::run_hook(world);
+}
+
 }  // namespace
 
 int dispatch_main(const std::vector<std::string>& args) {
@@ -42,7 +50,7 @@ int dispatch_main(const std::vector<std::string>& args) {
     HookTools tools(environment);
     HookWorld world(environment, loop, tools);
     const std::string action = variable(environment, "JUJU_ACTION_NAME");
-    const Status done = action.empty() ? charm::run_hook(world) : run_action(action, world, tools);
+    const Status done = action.empty() ? run_event(world, tools) : run_action(action, world, tools);
     if (done) return 0;
     fmt::print(stderr, "{}\n", done.error().message);
     return 1;

@@ -15,7 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 DISPATCH = os.environ.get("PGHERD_DISPATCH", os.path.join(HERE, "..", "..", "build", "charm", "dispatch"))
 TOOLS = ("is-leader", "config-get", "goal-state", "relation-ids", "relation-list", "relation-get", "relation-set", "secret-add", "secret-set",
          "secret-get", "secret-info-get", "secret-grant", "status-set", "application-version-set", "juju-log", "action-get", "action-set",
-         "action-fail")
+         "action-fail", "open-port")
 
 
 class Juju:
@@ -32,7 +32,7 @@ class Juju:
         options = yaml.safe_load(subprocess.run([dispatch, "config"], stdout=subprocess.PIPE, check=True).stdout)["options"]
         self._write("state.json", {
             "leader": f"{app}/0", "units": [], "secrets": {}, "config": {name: o["default"] for name, o in options.items() if "default" in o},
-            "relations": {"database-peers:0": {"app": app, "bags": {}}}})
+            "relations": {"database-peers:0": {"app": app, "bags": {}}}, "ports": {}})
 
     def _path(self, name):
         return os.path.join(self.folder, name)

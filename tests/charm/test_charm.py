@@ -298,6 +298,12 @@ def test_a_relation_takes_its_user_along(charm):
     charm.until("the user to be gone", lambda: charm.psql(uri, "select 1").returncode != 0, 30)
 
 
+def test_a_unit_opens_its_ports_when_it_starts(charm):
+    assert charm.juju.state["ports"] == {}
+    charm.hook("pgherd/0", "start")
+    assert charm.juju.state["ports"] == {"pgherd/0": ["5432/tcp", "8008/tcp"]}
+
+
 def test_hooks_need_few_calls(charm):
     relations = len(charm.juju.state["relations"]) - 1
     calls = os.path.join(charm.juju.folder, "calls")
