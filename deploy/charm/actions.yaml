@@ -7,7 +7,7 @@ get-password:
     username:
       type: string
       default: operator
-      description: operator, replication, rewind, monitoring or patroni
+      description: operator, replication, rewind, monitoring, backup or patroni
 
 set-password:
   description: Changes the password of a user whom the cluster itself needs. To be run on the leader.
@@ -15,7 +15,7 @@ set-password:
     username:
       type: string
       default: operator
-      description: operator, replication, rewind, monitoring or patroni
+      description: operator, replication, rewind, monitoring, backup or patroni
     password:
       type: string
       description: The new password. Without it, one is made.

@@ -24,7 +24,7 @@ bool is_user_name(std::string_view name) {
 
 bool is_reserved(std::string_view name) {
     constexpr std::string_view kBeginnings[]{"pg_", "pgherd_", "pgbouncer", "charmed_", "relation_"};
-    constexpr std::string_view kNames[]{"postgres", "backup", "public", "none"};
+    constexpr std::string_view kNames[]{"postgres", "public", "none"};
     return std::ranges::count(kSystemUsers, name) > 0 || std::ranges::count(kNames, name) > 0 ||
            std::ranges::any_of(kBeginnings,
                                [&](std::string_view beginning) { return name.starts_with(beginning); });

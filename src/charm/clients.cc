@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "charm/client_names.h"
 #include "charm/client_roles.h"
+#include "charm/delivery.h"
 #include "charm/options.h"
 #include "charm/tls.h"
 #include "cluster_document/cluster_document.h"
@@ -18,9 +19,6 @@
 
 namespace pgherd::charm {
 namespace {
-
-constexpr std::size_t kPasswordLength = 32;
-constexpr std::size_t kSaltLength = 16;
 
 // An application that asks for "shop_*" gets all databases whose names begin with "shop_".
 constexpr std::size_t kShortestPrefix = 3;
@@ -209,7 +207,8 @@ class Server {
             return {};
         }
         if (!secret->second) {
-            const std::string password = chosen_password.empty() ? new_password(label) : chosen_password;
+            const std::string password =
+                chosen_password.empty() ? new_password(facts_, label) : chosen_password;
             user.password = verifier(password, label);
             changes_.secrets.push_back({label, login(relation, password, databases)});
             changes_.secrets.push_back({tls_label(relation), tls_content()});
@@ -243,7 +242,7 @@ class Server {
         const std::string user = user_of(relation);
         std::string password = value_in(relation.own, "password");
         const bool fresh = password.empty();
-        if (fresh) password = new_password(relation.key());
+        if (fresh) password = new_password(facts_, relation.key());
         wish_database(relation, database);
         const bool admin = relation.endpoint == "db-admin";
         UserWish& wanted =
@@ -388,9 +387,6 @@ class Server {
 
     std::string secret_address(const std::string& id) const {
         return fmt::format("secret://{}/{}", facts_.model_uuid, id);
-    }
-    std::string new_password(std::string_view label) const {
-        return derived_password(facts_.seed, label).substr(0, kPasswordLength);
     }
     std::string verifier(std::string_view password, std::string_view label) const {
         const std::string salt =

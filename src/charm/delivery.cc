@@ -19,6 +19,7 @@ constexpr std::string_view kDirectory = "/run/pgherd/charm";
 constexpr std::string_view kSuperuser = "operator";
 // Of Juju's Pebble, as the workload container sees it.
 constexpr std::string_view kPebbleSocket = "/charm/container/pebble.socket";
+constexpr std::size_t kPasswordLength = 32;
 constexpr std::size_t kMarkLength = 32;
 
 // The keys of the secret, and the files that `pgherd container` looks for.
@@ -198,11 +199,15 @@ std::string members_secret(const Facts& facts) {
     return fmt::format("database-peers.{}.app", facts.application());
 }
 
+std::string new_password(const Facts& facts, std::string_view purpose) {
+    return derived_password(facts.seed, purpose).substr(0, kPasswordLength);
+}
+
 Bag new_member_passwords(const Facts& facts) {
     Bag content;
     for (const std::string_view key : {"operator-password", "replication-password", "rewind-password",
                                        "patroni-password", "monitoring-password"})
-        content[std::string(key)] = derived_password(facts.seed, key).substr(0, 32);
+        content[std::string(key)] = new_password(facts, key);
     return content;
 }
 

@@ -10,8 +10,11 @@
 
 namespace pgherd::charm {
 
+inline constexpr std::size_t kSaltLength = 16;  // of the verifiers of passwords
+
 // The secret with the passwords that members share.
 std::string members_secret(const Facts& facts);
+std::string new_password(const Facts& facts, std::string_view purpose);
 Bag new_member_passwords(const Facts& facts);
 
 // Tells whether a container has what it needs, without any secret.

@@ -26,8 +26,9 @@ Status run_hook(World& world) {
     if (!changes.configuration.empty())
         if (const auto done = world.configure(changes.configuration); !done) {
             world.note(done.error().message);
-            // Somebody else was changing it.
-            if (done.error().code == ErrorCode::conflict) changes.again = true;
+            // Somebody else was changing it, or the agent has not read the password yet that it was just
+            // given.
+            if (done.error().code == ErrorCode::conflict || changes.delivery) changes.again = true;
         }
     for (const NewSecret& secret : changes.secrets) PGHERD_CHECK(world.add_secret(secret));
     for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));

@@ -39,7 +39,8 @@ inline constexpr Option kOptions[] = {
     {"pause-after-unit-refresh", kText, "first", "all|first|none", "-", false,
      "After which units a refresh waits for the action resume-refresh."},
     {"system-users", Type::secret, "", "", "-", false,
-     "A secret with passwords for the users operator, replication, rewind, monitoring and patroni. Its keys "
+     "A secret with passwords for the users operator, replication, rewind, monitoring, backup and patroni. "
+     "Its keys "
      "are their names."},
 
     {"connection_authentication_timeout", kNumber, "60", "1..600"},

@@ -128,6 +128,7 @@ void settle_configuration(const Facts& facts, const Clients& clients, const Json
     const JsonObject& live = facts.cluster->configuration;
     auto wanted = facts.leader ? wanted_configuration(facts, clients.wishes, live) : live;
     if (!wanted) return;
+    if (facts.leader) merge_patch(*wanted, settle_system_logins(facts, changes));
     take_backups(facts.has_primary() ? first : live, *wanted);
     changes.configuration = merge_difference(live, *wanted);
 }

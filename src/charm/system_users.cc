@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "charm/delivery.h"
 #include "charm/options.h"
+#include "document/fields.h"
 
 namespace pgherd::charm {
 namespace {
@@ -88,6 +89,39 @@ std::string settle_system_users(const Facts& facts, Changes& changes) {
     if (passwords) return {};
     changes.notes.push_back(fmt::format("{}: {}", kSystemUsersOption, passwords.error().message));
     return fmt::format("Password {} for system users failed.", facts.cluster ? "update" : "setting");
+}
+
+std::string login_salt(const Facts& facts, std::string_view user) {
+    const std::string purpose =
+        fmt::format("{} {} {}", facts.application(), user, value_in(facts.peers->own, "passwords"));
+    return derived_password(facts.model_uuid, purpose).substr(0, kSaltLength);
+}
+
+JsonObject settle_system_logins(const Facts& facts, Changes& changes) {
+    const JsonObject& live =
+        object_or_empty(object_or_empty(facts.cluster->configuration, "pgherd"), "users");
+    // Both users change in one patch, so one of them speaks for both.
+    const bool current = text_in(object_or_empty(live, "monitoring"), "password")
+                             .contains(base64_encode(login_salt(facts, "monitoring")));
+    if (current || value_in(facts.peers->own, "passwords").empty()) return {};
+    const auto secret = facts.contents.find(members_secret(facts));
+    if (secret == facts.contents.end()) {
+        changes.questions.insert({Question::About::secret_content, members_secret(facts)});
+        return {};
+    }
+    JsonObject users;
+    const auto add = [&](const std::string& name, JsonObject user) {
+        const auto verifier = scram_verifier(value_in(secret->second, name + "-password"),
+                                             login_salt(facts, name), facts.iterations);
+        if (!verifier) return;
+        if (live.contains(name)) user.clear();  // People may have given it other rights.
+        user["password"] = *verifier;
+        users[name] = std::move(user);
+    };
+    add("monitoring", {{"roles", boost::json::array{"pg_monitor"}}});
+    add("backup", {{"rights", boost::json::array{"superuser"}}});
+    if (users.empty()) return {};
+    return {{"pgherd", JsonObject{{"users", std::move(users)}}}};
 }
 
 }  // namespace pgherd::charm

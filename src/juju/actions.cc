@@ -70,7 +70,7 @@ Result<std::string> system_user(const Call& call) {
         return user;
     return fail(
         fmt::format("The action can be run only for system users or Patroni: operator, replication, rewind, "
-                    "monitoring, patroni; not for {}",
+                    "monitoring, backup, patroni; not for {}",
                     user));
 }
 
@@ -83,6 +83,8 @@ Result<Results> get_password(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     PGHERD_TRY(const Json content, members_passwords(call, facts));
     const std::string password = content.is_object() ? text_in(content.get_object(), user + "-password") : "";
+    if (password.empty() && user == "backup")
+        return fail("The user backup has no password until you run set-password for it.");
     if (password.empty()) return fail("there is no password yet; the cluster is being made");
     return Results{{"password", password}};
 }
@@ -109,7 +111,9 @@ Result<Results> set_password(Call& call) {
     for (const auto& [key, value] : content.get_object())
         if (value.is_string()) passwords.emplace(key, value.get_string());
     std::string password = call.text("password");
-    if (password.empty()) password = charm::value_in(charm::new_member_passwords(facts), user + "-password");
+    if (password.empty()) password = charm::new_password(facts, user);
+    if (!charm::is_usable_password(password))
+        return fail("The password must consist of printable ASCII characters.");
     passwords[user + "-password"] = password;
 
     PGHERD_CHECK(call.world.change_secret({secret->id, passwords}));

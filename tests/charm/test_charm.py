@@ -163,6 +163,24 @@ def test_actions_answer_as_people_know_them(charm):
     assert charm.juju.action("pgherd/0", "pre-refresh-check") == ({"result": "Charm is ready for refresh"}, None)
 
 
+def test_the_passwords_that_actions_give_out_work(charm):
+    def rights(user, password):
+        return charm.psql(f"postgresql://{user}:{password}@x/postgres", "select current_setting('is_superuser'), pg_has_role('pg_monitor', 'usage')").stdout.strip()
+
+    def password(action, user):
+        return charm.juju.action("pgherd/0", action, username=user)[0]["password"]
+    first = password("get-password", "monitoring")
+    charm.until("the user monitoring", lambda: rights("monitoring", first) == "off|t")
+    assert "set-password" in charm.juju.action("pgherd/0", "get-password", username="backup")[1]
+    assert as_operator(charm, "select count(*) from pg_roles where rolname = 'backup'") == "0"
+    assert "ASCII" in charm.juju.action("pgherd/0", "set-password", username="monitoring", password="größer")[1]
+    for user, expected in (("monitoring", "off|t"), ("backup", "on|t"), ("rewind", "off|f"), ("replication", "off|f")):
+        new = password("set-password", user)
+        assert password("get-password", user) == new
+        charm.until(f"the new password of {user}", lambda: rights(user.replace("replication", "replicator"), new) == expected)
+    assert rights("monitoring", first) == ""
+
+
 def test_people_choose_the_passwords_of_system_users_in_a_secret(charm):
     def opens(password):
         return charm.psql(f"postgresql://operator:{password}@x/postgres", "select 1").returncode == 0

@@ -21,6 +21,7 @@
 #include "charm/reconcile.h"
 #include "cluster_document/cluster_document.h"
 #include "document/difference.h"
+#include "document/fields.h"
 #include "document/yaml.h"
 
 namespace pgherd::charm {
@@ -58,8 +59,8 @@ class Double {
     std::set<std::string> ready_users;
     std::uint64_t seed = 1;
     int year = 0;
-    bool again = false;  // a hook wants another one
-    bool busy = false;   // the cluster refuses the next change of its configuration
+    bool again = false;                // a hook wants another one
+    std::optional<ErrorCode> refusal;  // of the next change of the cluster's configuration
 
     // A unit that leads only later hears of it, too. That stands for the close look of `leader-elected`.
     void change_foreign_secret(const std::string& address, Bag content) {
@@ -106,6 +107,8 @@ class Double {
                                    : key == "secret-tls" ? "there"
                                                          : value);
         if (!configuration) return out + "no cluster\n";
+        for (const char* user : {"monitoring", "backup"})
+            out += fmt::format("{} {}\n", user, logs_in(user) ? "logs in" : "does not log in");
         JsonObject shown = *configuration;
         if (JsonObject* care = shown.contains("pgherd") ? &shown["pgherd"].as_object() : nullptr)
             if (care->contains("users")) (*care)["users"] = users_of((*care)["users"].as_object());
@@ -130,6 +133,13 @@ class Double {
         for (const auto& [name, user] : all)
             if (!user.as_object().contains("absent")) (users[name] = user).as_object().erase("password");
         return users;
+    }
+
+    // With the password that the members' secret has for it.
+    bool logs_in(const std::string& user) const {
+        const JsonObject& users = object_or_empty(object_or_empty(*configuration, "pgherd"), "users");
+        return scram_accepts(text_in(object_or_empty(users, user), "password"),
+                             value_in(secrets.at("database-peers.pgherd.app").content, user + "-password"));
     }
 
     // Whether the secret that a relation names is readable, and opens the database.
@@ -254,7 +264,7 @@ class Double {
         Status configure(const JsonObject& patch) override {
             step();
             if (!around_.configuration) return fail("no cluster");
-            if (std::exchange(around_.busy, false)) return fail(ErrorCode::conflict, "another change");
+            if (const auto code = std::exchange(around_.refusal, {})) return fail(*code, "refused");
             merge_patch(*around_.configuration, patch);
             return {};
         }

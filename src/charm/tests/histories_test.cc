@@ -58,7 +58,8 @@ const std::vector<Wish>& wishes() {
         },
         [](Double& now) {
             now.year = 15;
-            now.change_foreign_secret("secret:users", {{"operator", "second"}});
+            now.change_foreign_secret("secret:users",
+                                      {{"operator", "second"}, {"monitoring", "m"}, {"backup", "b"}});
         },
         [](Double& now) { now.relations[9] = authorities(9, R"(["B"])"); },
         [](Double& now) {
@@ -151,6 +152,7 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
         << expected;
     EXPECT_TRUE(expected.contains("pgherd/1 has the password second\n")) << expected;
     EXPECT_TRUE(expected.contains(R"("other":{"owner":"kim"})")) << expected;
+    EXPECT_TRUE(expected.contains("monitoring logs in\nbackup logs in\n")) << expected;
     const char* asked = std::getenv("HISTORIES");
     const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 10'000;
     for (std::uint64_t seed = 1; seed <= count; ++seed)
@@ -166,11 +168,20 @@ TEST(Hooks, GiveANewClusterTheChosenPasswordsFromTheStart) {
     EXPECT_EQ(now.peers.at("passwords"), "1");
 }
 
+TEST(Hooks, AreRepeatedWhenTheAgentDidNotKnowItsNewPasswordYet) {
+    Double now;
+    settle(now);
+    now.peers["passwords"] = "2";
+    now.refusal = ErrorCode::failed;
+    now.run("pgherd/0");
+    EXPECT_TRUE(now.again);
+}
+
 TEST(Hooks, AreRepeatedWhenTheClusterWasBusy) {
     Double now;
     settle(now);
     now.config["memory_work_mem"] = 8192;
-    now.busy = true;
+    now.refusal = ErrorCode::conflict;
     now.run("pgherd/0");
     EXPECT_TRUE(now.again);
 }

@@ -7,6 +7,7 @@
 #include "base/testing/case_file.h"
 #include "base/text.h"
 #include "charm/delivery.h"
+#include "charm/system_users.h"
 #include "document/fields.h"
 #include "document/yaml.h"
 
@@ -50,6 +51,13 @@ Cluster read_cluster(const JsonObject& entry) {
     return cluster;
 }
 
+// So that no case has to tell of it. The histories show how it gets there.
+void add_monitoring_user(Facts& facts) {
+    const JsonObject user{{"password", scram_verifier("m", login_salt(facts, "monitoring"), 1).value()}};
+    merge_patch(facts.cluster->configuration,
+                JsonObject{{"pgherd", JsonObject{{"users", JsonObject{{"monitoring", user}}}}}});
+}
+
 Facts read_facts(const std::string& yaml) {
     const Json json = parse_yaml(yaml, kFile).value();
     const JsonObject& entry = json.as_object();
@@ -83,6 +91,7 @@ Facts read_facts(const std::string& yaml) {
         facts.relations.push_back(read_relation(key, relation.as_object()));
     if (const Json* cluster = entry.if_contains("cluster"))
         facts.cluster = read_cluster(cluster->as_object());
+    if (facts.leader && facts.peers && facts.cluster) add_monitoring_user(facts);
     for (const auto& [label, secret] : object_or_empty(entry, "secrets")) {
         facts.secrets[std::string(label)];
         if (secret.is_null()) continue;
