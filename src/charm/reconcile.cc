@@ -80,12 +80,14 @@ void settle_memory(const Facts& facts, Changes& changes) {
 
 // The Services by which clients find the primary and its standbys, and how its pods are replaced.
 void settle_services(const Facts& facts, Changes& changes) {
-    const bool known = value_in(facts.peers->own, "services") == kServices;
+    // The only pod of an application is replaced in another way than one of several.
+    const std::string wanted = fmt::format("{}{}", kServices, facts.units == 1 ? "-alone" : "");
+    const bool known = value_in(facts.peers->own, "services") == wanted;
     if (facts.units == 0 || facts.refused || (known && !facts.look_closely)) return;
     if (!facts.services)
         changes.questions.insert({Question::About::services, ""});
     else
-        tell(changes, *facts.peers, true, {{"services", kServices}});
+        tell(changes, *facts.peers, true, {{"services", wanted}});
 }
 
 // A container that is new, or that lacks something, gets all it needs.

@@ -263,7 +263,7 @@ Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
         return {};
     }
     const bool services = question.about == About::services;
-    const Status done = services ? make_services(loop_, environment_, facts.application())
+    const Status done = services ? make_services(loop_, environment_, facts.application(), facts.units == 1)
                                  : empty_store(loop_, environment_, facts.application());
     if (!done && done.error().code != ErrorCode::denied) return done;
     if (!done) note(done.error().message);

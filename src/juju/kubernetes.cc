@@ -69,15 +69,17 @@ awaitable<Status> apply(kube::Api& api, std::string path, JsonObject object) {
     co_return Status{};
 }
 
-awaitable<Status> make_all(kube::Api& api, std::string application) {
+awaitable<Status> make_all(kube::Api& api, std::string application, bool alone) {
     // By itself Kubernetes goes by the pods' numbers, and could change the primary with each of them.
-    const JsonObject on_delete{
-        {"spec",
-         JsonObject{{"updateStrategy", JsonObject{{"type", "OnDelete"}, {"rollingUpdate", nullptr}}}}}};
+    // A single pod has no order to keep, and if it does not come up, nobody else could replace it after a
+    // rollback.
+    const JsonObject strategy{{"type", alone ? "RollingUpdate" : "OnDelete"},
+                              {"rollingUpdate", alone ? Json(JsonObject{{"partition", 0}}) : Json(nullptr)}};
+    const JsonObject patch{{"spec", JsonObject{{"updateStrategy", strategy}}}};
     const auto set = co_await call(
         api, "PATCH",
         fmt::format("/apis/apps/v1/namespaces/{}/statefulsets/{}", api.name_space(), application),
-        to_text(on_delete));
+        to_text(patch));
     if (!set) co_return std::unexpected(set.error());
     // Kubernetes removes the Services with the application.
     const JsonObject owner{{"apiVersion", "apps/v1"},
@@ -111,8 +113,9 @@ awaitable<Status> remove_records(kube::Api& api, std::string application) {
 
 }  // namespace
 
-Status make_services(EventLoop& loop, const Environment& environment, const std::string& application) {
-    return with_api(loop, environment, [&](kube::Api& api) { return make_all(api, application); });
+Status make_services(EventLoop& loop, const Environment& environment, const std::string& application,
+                     bool alone) {
+    return with_api(loop, environment, [&](kube::Api& api) { return make_all(api, application, alone); });
 }
 
 Status empty_store(EventLoop& loop, const Environment& environment, const std::string& application) {

@@ -11,8 +11,10 @@
 namespace pgherd::juju {
 
 // Has Kubernetes also leave it to `pgherd container rollout` to replace the pods after a change. Juju does
-// not touch that setting. Errors: denied if the charm is not trusted.
-Status make_services(EventLoop& loop, const Environment& environment, const std::string& application);
+// not touch that setting. If the application has one unit (`alone`), Kubernetes replaces its pod. Errors:
+// denied if the charm is not trusted.
+Status make_services(EventLoop& loop, const Environment& environment, const std::string& application,
+                     bool alone);
 // Removes what agents have left in ConfigMaps. Only for an application that has no member yet.
 Status empty_store(EventLoop& loop, const Environment& environment, const std::string& application);
 

@@ -106,3 +106,17 @@ def test_a_rollback_does_not_pause(charm):
     pods = charm.pods()
     charm.refresh()
     charm.until("two other pods", lambda: len(set(charm.pods()) - set(pods)) == 2 and charm.is_active(), 300)
+
+
+def test_a_rollback_replaces_the_only_unit_if_it_has_not_come_up(charm):
+    def image():
+        return charm.kubectl("get", "pod", "pgherd-0", "--output=jsonpath={.spec.containers[0].image}", check=False).strip()
+    sync = f"/api/v1/namespaces/{charm.namespace}/configmaps/pgherd-sync"
+    charm.until("a standby that may take over", lambda: charm.kube.api.get(sync)["metadata"]["annotations"].get("sync_standby"))
+    charm.scale(1)
+    charm.everywhere("database-peers-relation-departed")
+    charm.until("one pod", lambda: len(charm.pods()) == 1 and charm.is_active(), 180)
+    for name in ("pgherd:missing", "pgherd:dev"):
+        charm.kubectl("set", "image", "statefulset/pgherd", f"postgresql={name}")
+        wait_for(f"a pod with {name}", lambda: image() == name, 120)
+    charm.until("the primary", charm.is_active, 180)
