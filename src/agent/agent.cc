@@ -185,7 +185,7 @@ void Agent::observe_self() {
     ha::Self& self = state_.seen.self;
     const PostgresConfig& local = state_.config.postgres;
     const auto& control = state_.seen.pg.control;
-    self.may_lead = state_.config.tags.may_lead();
+    self.may_lead = state_.config.tags.may_lead() && !state_.standby_leaves();
     self.priority = state_.config.tags.failover_priority.value_or(1);
     self.bootstrap_without_leader =
         std::ranges::any_of(local.create_replica_methods, &ReplicaMethod::no_leader);
@@ -287,7 +287,8 @@ void Agent::schedule(std::optional<Instant> wake) {
 }
 
 void Agent::shutdown(Then done) {
-    if (std::exchange(ending_, true)) return;
+    if (ending_) return;
+    ending_ = ports_.clock.now();
     on_end_ = std::move(done);
     changed();
 }

@@ -163,7 +163,7 @@ class Agent {
     std::string logical_slots_failure_;  // that was last logged
     Timer begins_anew_;
     std::optional<std::string> exit_why_;  // the agent exits as soon as no write is under way
-    bool ending_ = false;                  // shutdown() was called
+    std::optional<Instant> ending_;        // when shutdown() was called
     Then on_end_;
     Scope scope_;
 };

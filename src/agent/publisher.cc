@@ -102,6 +102,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.tags = config.tags;
     // It is about to give up its data, so nobody may count on it.
     if (seen.asked.to_reinitialize) member.tags.nosync = true;
+    if (state.standby_leaves()) member.tags.nosync = member.tags.nofailover = true;
     member.pending_restart = !pg.pending_restart.empty();
     member.pending_restart_reason = pg.pending_restart;
     member.scheduled_restart = state.scheduled_restart;

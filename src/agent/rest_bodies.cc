@@ -95,7 +95,9 @@ void add_cluster_state(JsonObject& body, const AgentState& state) {
 }
 
 void add_agent(JsonObject& body, const AgentState& state) {
-    if (!state.config.tags.all.empty()) body["tags"] = state.config.tags.all;
+    JsonObject tags = state.config.tags.all;
+    if (state.standby_leaves()) tags["nofailover"] = true;
+    if (!tags.empty()) body["tags"] = std::move(tags);
     if (auto id = system_id(state)) body["database_system_identifier"] = std::to_string(id->value());
     if (state.published.pending_restart) {
         body["pending_restart"] = true;

@@ -62,6 +62,11 @@ struct AgentState {
     bool unsure_in_failsafe() const {
         return (seen.config.failsafe_mode || !seen.cluster) && seen.now < seen.failsafe_unsure_until;
     }
+    // This standby is told to end. It may still vote, but nobody shall count on it from now on.
+    bool standby_leaves() const {
+        return seen.asked.to_end && seen.pg.standby() && !paused() && seen.cluster &&
+               !seen.cluster->sync.empty() && !seen.cluster->led_by(config.name);
+    }
     bool standby_cluster() const { return seen.config.standby_cluster.has_value(); }
 };
 

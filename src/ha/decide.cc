@@ -64,7 +64,7 @@ Decision search_tables(const Facts& f) {
     decision.operation_rule = decision.rule;
     const bool stops =
         std::ranges::any_of(decision.actions, [](const Action& action) { return is_any<Stop>(action); });
-    if (stops || f.seen.asked.to_end) return decision;
+    if (stops || f.ends) return decision;
     const auto perform = [&](const Rule& duty) {
         duty.then(f, decision);
         decision.duties.push_back(duty.name);
@@ -100,7 +100,7 @@ bool is_operation(const Action& action) {
 std::span<const Table> tables() {
     static const Table all[] = {
         {"The right to be a primary", [](const Facts& f) { return f.store_read; }, kAuthorityRules},
-        {"The agent is told to end", [](const Facts& f) { return f.seen.asked.to_end; }, kEndingRules},
+        {"The agent is told to end", [](const Facts& f) { return f.ends; }, kEndingRules},
         {"An operation is under way", [](const Facts& f) { return f.busy; }, kInFlightRules},
         {"A user wants a restart or a new copy of the data", any, kUserRules},
         {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},

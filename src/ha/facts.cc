@@ -190,6 +190,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_synchronous(f);
     derive_old_news(f);
     derive_timeline(f);
+    derive_ending(f);
     return f;
 }
 

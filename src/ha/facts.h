@@ -154,6 +154,7 @@ struct Facts {
     bool makes_a_primary = false;  // the operation under way does
     bool unanswered = false;       // the primary here has answered nothing, or written no WAL, for too long
 
+    bool ends = false;  // the agent is told to end, and the members that stay can do without this one
     // Before this primary stops in order, it gives poolers a moment to hold their clients.
     bool wait_for_poolers = false;
     bool checkpoint_first = false;  // before the poolers are asked
@@ -199,6 +200,7 @@ void derive_race(Facts& facts);
 void derive_takeover(Facts& facts);
 void derive_request(Facts& facts);
 void derive_rejoin(Facts& facts);
+void derive_ending(Facts& facts);
 void derive_synchronous(Facts& facts);
 void derive_old_news(Facts& facts);
 void derive_timeline(Facts& facts);

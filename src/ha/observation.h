@@ -124,7 +124,7 @@ struct Self {
 // What this member was told to do and has not begun yet: by users over the REST API, by signals, by changed
 // settings.
 struct Asked {
-    bool to_end = false;             // the agent, for good
+    std::optional<Instant> to_end;   // when the agent was told to end for good
     bool to_restart = false;         // PostgreSQL
     bool to_reinitialize = false;    // the data is to be replaced by a copy of the leader's …
     bool by_force = false;           // … even if this member still counts as synchronous

@@ -103,6 +103,25 @@ def test_of_two_members_the_other_one_replaces_a_leader_whose_processes_are_kill
     assert finish(cluster, writer, leader) < BEFORE_THE_LEASE
 
 
+def test_the_member_that_stays_leads_when_the_two_others_end_together(cluster):
+    """That is how Kubernetes scales from three members to one."""
+    leader = cluster.wait_healthy()
+    wait_for_voters(cluster, 2)
+    leaves, stays = cluster.standbys()
+    writer = cluster.writes()
+    try:
+        for member in (leader, leaves):
+            processes.send(member.guard, signal.SIGTERM)
+        for member in (leader, leaves):
+            member.process.wait(30)
+        assert cluster.wait_leader() is stays
+    finally:
+        for member in (leader, leaves):
+            member.stop()
+            member.start()
+    finish(cluster, writer, leader)
+
+
 def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster):
     leader = cluster.wait_healthy()
     wait_for_voters(cluster, 2)

@@ -464,7 +464,7 @@ inline void set_upstream(World& w, std::vector<std::string> words) {
 inline void set_asked(World& w, const std::vector<std::string>& words) {
     Asked& asked = w.seen.asked;
     asked.reinitialize_until = at(110);
-    Words({{"end", [&](auto&) { asked.to_end = true; }},
+    Words({{"end", [&](auto& v) { asked.to_end = v.empty() ? at(99) : instant(v); }},
            {"restart", [&](auto&) { asked.to_restart = true; }},
            {"reinitialize", [&](auto&) { asked.to_reinitialize = true; }},
            {"force", [&](auto&) { asked.by_force = true; }},
