@@ -9,6 +9,7 @@
 #include "agent/rest_commands.h"
 #include "agent/rest_health.h"
 #include "agent/rest_metrics.h"
+#include "cluster_document/cluster_document.h"
 #include "codec/records.h"
 #include "document/json.h"
 
@@ -42,8 +43,12 @@ constexpr std::array kReads{
                                          {}};
                  }},
     ReadEndpoint{"/config",
-                 [](const AgentState& state, const HttpRequest&) {
-                     return json_or_502(config_body(state), "there is no valid configuration in the store");
+                 [](const AgentState& state, const HttpRequest& request) {
+                     auto answer =
+                         json_or_502(config_body(state), "there is no valid configuration in the store");
+                     if (!may_see_hashes(state, request))
+                         answer.body = without_hashes(std::move(answer.body));
+                     return answer;
                  }},
     ReadEndpoint{"/failsafe",
                  [](const AgentState& state, const HttpRequest&) {

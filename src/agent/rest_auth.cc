@@ -133,4 +133,9 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
     return std::nullopt;
 }
 
+bool may_see_hashes(const AgentState& state, const HttpRequest& request) {
+    return (request.from_this_machine && !is_passed_on(request)) ||
+           !refuse_access(state, request, Caller::anyone);
+}
+
 }  // namespace pgherd::agent

@@ -23,6 +23,10 @@ enum class Caller {
 // Gives nothing if the caller has the right.
 std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpRequest& request, Caller caller);
 
+// The configuration holds hashes of passwords, with which anybody could try guesses at home. They are shown
+// to callers on this machine, and to those who may change them.
+bool may_see_hashes(const AgentState& state, const HttpRequest& request);
+
 // `network`: an address, a network in CIDR notation, or "localhost". IPv4 addresses within IPv6
 // ("::ffff:10.0.0.1") are IPv4.
 bool in_network(std::string_view address, std::string_view network);

@@ -18,6 +18,7 @@
 #include "app/storyteller.h"
 #include "base/files.h"
 #include "base/start_code.h"
+#include "cluster_document/cluster_document.h"
 #include "codec/agent_config.h"
 #include "codec/peer.h"
 #include "codec/records.h"
@@ -108,6 +109,8 @@ class Brain {
     std::shared_ptr<postgres::LocalPostgres> postgres_;
     agent::Events events_{fmt::format("{:x}", loop_.random().next())};
     EventStream event_stream_{[this](std::string& last_id) { return events_.next(last_id); }};
+    EventStream public_event_stream_{
+        [this](std::string& last_id) { return without_hashes(events_.next(last_id)); }};
     NotesFile notes_file_{loop_, config_.postgres.data_dir + ".notes"};
     agent::Journal journal_{notes_file_.read()};
     const std::string voters_file_ = config_.postgres.data_dir + ".voters";
@@ -180,7 +183,10 @@ void Brain::keep_voters(const std::string& text) {
 // The agent gives one answer to every request; only GET /events and GET /heartbeat are streams.
 ServerExchangeHandler Brain::rest_api() {
     journal_.keep = [this](const std::string& line) { notes_file_.append(line); };
-    events_.on_news = [this] { event_stream_.notify(); };
+    events_.on_news = [this] {
+        event_stream_.notify();
+        public_event_stream_.notify();
+    };
     ask_agent_ = [this](HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
         const bool reads = request.method == "GET";
         if (auto file = page::file(request.path); reads && file) return reply(std::move(*file));
@@ -197,8 +203,11 @@ ServerExchangeHandler Brain::rest_api() {
     return [this](std::shared_ptr<ServerExchange> exchange) {
         const HttpRequest& request = exchange->request();
         const auto& extra = agent_->state().config.restapi.http_extra_headers;
-        if (request.method == "GET" && request.path == "/events")
-            return event_stream_.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}});
+        if (request.method == "GET" && request.path == "/events") {
+            EventStream& stream =
+                agent::may_see_hashes(agent_->state(), request) ? event_stream_ : public_event_stream_;
+            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}});
+        }
         if (request.method == "GET" && request.path == "/heartbeat")
             return heartbeat_.serve(std::move(exchange));
         return serve_values(std::move(exchange), ask_agent_, HttpServerOptions().max_body);

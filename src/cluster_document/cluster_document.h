@@ -47,7 +47,10 @@ JsonObject apply_document(const ClusterDocument& document, const JsonObject& con
 // repositories leaves these. So nobody loses backups that `pgherd ctl backup` has begun.
 void keep_backups(ClusterDocument& document, const Care& live);
 
-// What changes from one configuration to another, in lines of YAML for people. Passwords are cut off.
+// A text with a configuration in JSON or YAML, in which the hashes of passwords are replaced by "(hidden)".
+std::string without_hashes(std::string text);
+
+// What changes from one configuration to another, in lines of YAML for people. Passwords are hidden.
 std::string configuration_difference(const JsonObject& before, const JsonObject& after);
 
 // For editors: a JSON schema (2020-12) of cluster.yml.

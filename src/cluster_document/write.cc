@@ -113,14 +113,15 @@ void keep_backups(ClusterDocument& document, const Care& live) {
     if (wish.repositories.empty()) wish.repositories = live.backup.repositories;
 }
 
-std::string configuration_difference(const JsonObject& before, const JsonObject& after) {
-    std::string text = difference(before, after);
-    for (const std::string_view stored : {"SCRAM-SHA-256$", "$2a$", "$2b$", "$2y$"})
-        for (std::size_t at = 0; (at = text.find(stored, at)) != std::string::npos;) {
-            at += stored.size();
-            text.replace(at, std::min(text.find('\n', at), text.size()) - at, "…");
-        }
+std::string without_hashes(std::string text) {
+    for (const std::string_view kind : {"SCRAM-SHA-256$", "$2a$", "$2b$", "$2y$"})
+        for (std::size_t at = 0; (at = text.find(kind, at)) != std::string::npos;)
+            text.replace(at, std::min(text.find_first_of("\"'\\\n", at), text.size()) - at, "(hidden)");
     return text;
+}
+
+std::string configuration_difference(const JsonObject& before, const JsonObject& after) {
+    return without_hashes(difference(before, after));
 }
 
 }  // namespace pgherd

@@ -1,4 +1,5 @@
 """GET /events: what happens is heard at once, and nothing of it is missed by who comes back."""
+import base64
 import concurrent.futures
 import contextlib
 import http.client
@@ -12,6 +13,7 @@ import time
 import pytest
 
 from herdtest.cluster import Cluster
+from herdtest.member import PASSWORDS
 
 
 @pytest.fixture(scope="module")
@@ -160,3 +162,21 @@ def test_a_list_on_a_screen_follows_at_once_also_when_its_member_is_gone(cluster
         finally:
             process.kill()
             os.close(screen)
+
+
+def test_strangers_do_not_see_the_hashes_of_passwords(cluster):
+    leader = cluster.wait_healthy()
+    stored = leader.sql("select rolpassword from pg_authid where rolname = 'replicator'")
+    assert leader.request("PATCH", "/config", {"pgherd": {"users": {"app": {"password": stored}}}})[0] == 200
+
+    def read(path, headers):
+        with contextlib.closing(http.client.HTTPConnection(leader.host.address, leader.rest_port, timeout=30)) as connection:
+            connection.request("GET", path, headers=headers)
+            return next(line.decode() for line in connection.getresponse() if b'"users"' in line)
+    stranger = {"X-Forwarded-For": "192.0.2.1"}
+    login = {"Authorization": "Basic " + base64.b64encode(f"rest:{PASSWORDS['rest']}".encode()).decode()}
+    for path in ("/events", "/config"):
+        assert stored in read(path, {})
+        assert stored in read(path, {**stranger, **login})
+        assert stored[-20:] not in read(path, stranger)
+    assert leader.request("PUT", "/config", json.loads(read("/config", stranger)))[0] == 400, "it would replace the password"

@@ -151,7 +151,7 @@ TEST(Record, NamesTheKeyOfAMistake) {
 TEST(Difference, DoesNotShowPasswords) {
     const ClusterDocument document = parse("users: {shop: {password: \"" + std::string(kVerifier) + "\"}}");
     const std::string shown = configuration_difference({}, apply_document(document, {}));
-    EXPECT_NE(shown.find("+      password: SCRAM-SHA-256$…\n"), std::string::npos) << shown;
+    EXPECT_NE(shown.find("+      password: (hidden)\n"), std::string::npos) << shown;
 }
 
 // --- what is generated ------------------------------------------------------------------------------------
