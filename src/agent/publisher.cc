@@ -100,9 +100,10 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.role = member_role(seen, memory, config.name);
     member.version = kPatroniVersion;
     member.tags = config.tags;
-    // It is about to give up its data, so nobody may count on it.
-    if (seen.asked.to_reinitialize) member.tags.nosync = true;
-    if (state.standby_leaves()) member.tags.nosync = member.tags.nofailover = true;
+    // It is about to give up its data or to end, so nobody may count on it. The record is written from `all`.
+    if (seen.asked.to_reinitialize || state.standby_leaves())
+        member.tags.all["nosync"] = member.tags.nosync = true;
+    if (state.standby_leaves()) member.tags.all["nofailover"] = member.tags.nofailover = true;
     member.pending_restart = !pg.pending_restart.empty();
     member.pending_restart_reason = pg.pending_restart;
     member.scheduled_restart = state.scheduled_restart;

@@ -122,6 +122,16 @@ def test_the_member_that_stays_leads_when_the_two_others_end_together(cluster):
     finish(cluster, writer, leader)
 
 
+def test_a_voter_that_is_reinitialized_leaves_the_synchronous_set_by_itself(cluster):
+    cluster.wait_healthy()
+    wait_for_voters(cluster, 2)
+    voter = cluster.standbys()[0]
+    started = voter.status()["postmaster_start_time"]
+    status, text = voter.request("POST", "/reinitialize", {})
+    assert status == 200, text
+    wait_for("the new copy to run", lambda: voter.status()["postmaster_start_time"] != started)
+
+
 def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster):
     leader = cluster.wait_healthy()
     wait_for_voters(cluster, 2)
