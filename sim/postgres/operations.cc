@@ -227,6 +227,9 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
     else if (!spec.standby)
         allowed = may_lead();
     if (!allowed) return later(milliseconds(20), [this, allowed] { finish(allowed); });
+    if (disk_.standby_signal && !spec.standby)
+        world_.witness.violation("a standby becomes a primary only by a promotion",
+                                 name() + " is started as a primary");
     disk_.standby_signal = spec.standby;
     disk_.upstream = spec.standby ? spec.upstream : Upstream{};
     come_up(!spec.standby, timeout);

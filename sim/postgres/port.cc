@@ -17,7 +17,13 @@ void PostgresPort::observe(Instant deadline, Done<PostgresState> done) {
     // A server under load answers late, and sometimes not in time.
     const bool silent = world_.dice.chance(0.002);
     const auto delay = silent ? deadline - world_.clock.now() : world_.dice.about(milliseconds(1));
-    world_.clock.after(delay, [&server = server_, silent, done = gate_->through(std::move(done))]() mutable {
+    // Like the real port, this one does not read pg_control again while the server runs.
+    Done<PostgresState> tell = [this, done = std::move(done)](Result<PostgresState> state) mutable {
+        if (state->postmaster == Postmaster::stopped || !control_) control_ = state->control;
+        state->control = control_;
+        done(std::move(state));
+    };
+    world_.clock.after(delay, [&server = server_, silent, done = gate_->through(std::move(tell))]() mutable {
         done(server.observe(silent));
     });
 }

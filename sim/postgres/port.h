@@ -61,6 +61,7 @@ class PostgresPort final : public Postgres {
     World& world_;
     Server& server_;
     GatePtr gate_;
+    std::optional<ControlData> control_;  // as last read
 };
 
 }  // namespace pgherd::sim

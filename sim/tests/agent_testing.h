@@ -15,6 +15,9 @@ class SilentPostgres final : public Postgres {
     explicit SilentPostgres(Clock& clock) : clock_(clock) {}
 
     Instant armed_until;
+    // A test may speak for it by these.
+    Events events;
+    Done<PostgresState> observed;
 
     void arm(Instant deadline, Done<void> done) override {
         armed_until = deadline;
@@ -22,8 +25,8 @@ class SilentPostgres final : public Postgres {
     }
     void disarm(Done<void> done) override { arm(Instant{}, std::move(done)); }
 
-    void on_event(Events) override {}
-    void observe(Instant, Done<PostgresState>) override {}
+    void on_event(Events listener) override { events = std::move(listener); }
+    void observe(Instant, Done<PostgresState> done) override { observed = std::move(done); }
     void configure(const InstanceConfig&) override {}
     void bootstrap(Progress, Done<void>) override {}
     void clone(const Upstream&, Progress, Done<void>) override {}

@@ -75,16 +75,16 @@ void Instance::on_event(PostgresEvent event) {
     switch (event) {
         case PostgresEvent::postmaster_died:
             log_.warning("postgres-died", "PostgreSQL has ended without being told to");
-            state_.postmaster = Postmaster::stopped;
-            state_.crashed = true;
             break;
         case PostgresEvent::guard_fenced:
             log_.error("guard-fenced", "the guard has ended the primary, because its lease had run out");
-            state_.postmaster = Postmaster::stopped;
-            state_.crashed = true;
             break;
-        case PostgresEvent::receiver_changed: break;
+        case PostgresEvent::receiver_changed: return observe();
     }
+    state_.postmaster = Postmaster::stopped;
+    state_.crashed = true;
+    // It was read before the server started, and may say "shut down in order as a primary" of a standby.
+    state_.control.reset();
     observe();
 }
 

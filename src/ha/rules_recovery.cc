@@ -23,8 +23,11 @@ bool cannot_start(const Facts& f) {
     return (f.start_failed && f.memory.failed_starts > 1) || f.start_expired;
 }
 
+// A standby that is started as a primary recovers only on the timeline of its last restartpoint, and drops
+// what it has of later ones.
 bool may_start_in_place(const Facts& f) {
-    return f.memory.led && f.former_primary && !f.standby_cluster && f.now < f.stop_at;
+    return f.memory.led && f.former_primary && !f.seen.pg.standby_configured && !f.standby_cluster &&
+           f.now < f.stop_at;
 }
 
 // All who may have led after this member, as far as the former records of the store tell.
