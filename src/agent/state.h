@@ -62,10 +62,13 @@ struct AgentState {
     bool unsure_in_failsafe() const {
         return (seen.config.failsafe_mode || !seen.cluster) && seen.now < seen.failsafe_unsure_until;
     }
-    // This standby is told to end. It may still vote, but nobody shall count on it from now on.
+    // This standby is told to end. It may still vote, but nobody shall count on it from now on, unless
+    // the lock is free and no other standby may take it.
     bool standby_leaves() const {
-        return seen.asked.to_end && seen.pg.standby() && !paused() && seen.cluster &&
-               !seen.cluster->sync.empty() && !seen.cluster->led_by(config.name);
+        if (!seen.asked.to_end || !seen.pg.standby() || paused() || !seen.cluster) return false;
+        const ClusterView& view = *seen.cluster;
+        const bool only_heir = view.unlocked() && view.sync.standbys == std::vector{config.name};
+        return !view.sync.empty() && !view.led_by(config.name) && !only_heir;
     }
     bool standby_cluster() const { return seen.config.standby_cluster.has_value(); }
 };

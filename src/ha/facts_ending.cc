@@ -10,7 +10,8 @@ namespace pgherd::ha {
 
 namespace {
 
-constexpr Duration kLongestStay = std::chrono::seconds(5);
+constexpr Duration kStay = std::chrono::seconds(5);
+constexpr Duration kLongestStay = std::chrono::seconds(25);  // Kubernetes gives a pod 30 by default
 
 // A standby that is told to end publishes the tags nofailover and nosync.
 bool is_successor(const Facts& f, const Member& member) {
@@ -24,7 +25,7 @@ bool a_successor_has_the_votes(const Facts& f) {
     bool successor = false;
     for (const MemberName& name : f.view.sync.standbys) {
         const Member* voter = f.view.member(name);
-        votes += voter && voter->running();
+        votes += voter && voter->running() && voter->tags.may_sync();
         successor = successor || (voter && is_successor(f, *voter));
     }
     return successor && votes > f.view.sync.quorum;
@@ -40,11 +41,18 @@ bool is_needed(const Facts& f) {
     return f.standby && f.view.sync.contains(f.self());
 }
 
+// A leader's stop may take long, and the votes are counted only after it.
+bool vote_is_near(const Facts& f) {
+    if (f.unlocked) return f.now < f.memory.unlocked_since.value_or(f.now) + kStay;
+    const Member* leader = f.view.leader_member();
+    return leader && (leader->state == MemberState::stopping || leader->state == MemberState::stopped);
+}
+
 }  // namespace
 
 void derive_ending(Facts& f) {
     const auto& told = f.seen.asked.to_end;
-    f.ends = told && (f.now >= *told + kLongestStay || !is_needed(f));
+    f.ends = told && (f.now >= *told + (vote_is_near(f) ? kLongestStay : kStay) || !is_needed(f));
 }
 
 }  // namespace pgherd::ha
