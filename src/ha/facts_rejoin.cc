@@ -56,7 +56,8 @@ End end_of_history(const Facts& f) {
         if (pg.streaming()) timeline = std::max(timeline, pg.receiver->timeline);
         return {timeline, pg.position};
     }
-    if (!pg.control) return {};
+    // Until PostgreSQL is down, the control data is from before its start.
+    if (!pg.control || !f.down) return {};
     const ControlData& control = *pg.control;
     if (f.former_primary) return {control.timeline, control.checkpoint, f.clean, true};
     // A stopped standby may have received more WAL than its control file says. It is compared again when it

@@ -123,10 +123,12 @@ Status Instance::put_back(const std::string& file) const {
     return remove_file(place_aside(file));
 }
 
-// An agent that was restarted learns from the server what its predecessor has set.
+// An agent that was restarted learns from the server what its predecessor has set. The role may also have
+// changed by hand, or by a promotion whose end was not seen. A standby that is down stays one: it may have
+// died in its promotion.
 Async<void> Instance::learn_upstream() {
-    if (spec_) co_return Status{};
     PGHERD_CO_TRY(const bool standby, is_there(data_dir() + "/standby.signal"));
+    if (spec_ && (spec_->standby == standby || (spec_->standby && gone()))) co_return Status{};
     if (gone() || !standby) {
         spec_ = StartSpec{.standby = standby};
         co_return Status{};

@@ -308,6 +308,20 @@ TEST_F(ReplicationTest, IsCopiedAnewWithATablespaceElsewhere) {
     EXPECT_EQ(one.sql("SELECT n FROM t"), "7");
 }
 
+TEST_F(ReplicationTest, RestartsInTheRoleThatSomebodyHasGivenItByHand) {
+    Member one(loop_, root_.path(), "one");
+    const auto restart = [&](Done<void> done) { one.postgres().restart(20s, std::move(done)); };
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(one.stop(StopMode::fast));
+    std::ofstream(one.data_dir() + "/standby.signal") << "made by hand";
+    ASSERT_DONE(one.arm());
+    ASSERT_DONE(one.act(restart));
+    ASSERT_EQ(one.sql("SELECT pg_is_in_recovery()"), "t");
+    ASSERT_EQ(one.sql("SELECT pg_promote()"), "t");
+    ASSERT_DONE(one.act(restart));
+    EXPECT_EQ(one.sql("SELECT pg_is_in_recovery()"), "f");
+}
+
 // A promotion that is under way takes its number when it ends, so what stands for the numbers before it
 // has to stay.
 TEST_F(ReplicationTest, DoesNotKnowTheOutcomeOfAPromotionThatFallsSilent) {
