@@ -20,6 +20,7 @@ class KeptVoters {
     KeptVoters(std::string scope, std::string earlier, std::function<void(const std::string&)> keep)
         : scope_(std::move(scope)), text_(std::move(earlier)), keep_(std::move(keep)) {}
 
+    const std::string& text() const { return text_; }
     void see(const ClusterView& view);
     // Nobody, if what was kept is about another cluster.
     std::vector<MemberName> of(const ClusterView& view) const;

@@ -114,6 +114,7 @@ class Brain {
     NotesFile notes_file_{loop_, config_.postgres.data_dir + ".notes"};
     agent::Journal journal_{notes_file_.read()};
     const std::string voters_file_ = config_.postgres.data_dir + ".voters";
+    Timer keep_voters_again_;
     Worker voters_writer_{loop_, "voters"};
     agent::KeptVoters voters_{config_.scope, read_file(voters_file_).value_or(""),
                               [this](const std::string& text) { keep_voters(text); }};
@@ -172,9 +173,11 @@ Status Brain::prepare() {
 // A failover changes the voters, and must not wait for a disk.
 void Brain::keep_voters(const std::string& text) {
     const auto tell = [this](const Status& kept) {
-        if (!kept)
-            log_.warning("voters-not-kept",
-                         "cannot note who the synchronous standbys are: " + kept.error().message);
+        if (kept) return;
+        log_.warning("voters-not-kept",
+                     "cannot note who the synchronous standbys are: " + kept.error().message);
+        keep_voters_again_ =
+            loop_.clock().call_at(loop_.clock().now() + 1min, [this] { keep_voters(voters_.text()); });
     };
     if (!voters_writer_.run([path = voters_file_, text] { return write_file_atomically(path, text); }, tell))
         tell(fail("the disk does not answer"));

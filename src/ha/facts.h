@@ -48,7 +48,7 @@ struct RaceFacts {
     bool primary_is_newer = false;        // … on a higher timeline than ours
     std::optional<MemberName> ahead;      // has more WAL than this member, and may lead
     std::optional<MemberName> preferred;  // has as much WAL and a higher priority
-    std::optional<MemberName> missing;    // a former voter that has not told how far its WAL goes
+    std::optional<MemberName> missing;    // a former voter that may have more WAL
     bool votes_suffice = true;            // with quorum commit: no acknowledged commit is missing here
     bool synchronous_set_allows = true;   // this member is in `sync`, or replication is asynchronous
     bool lags = false;                    // by more than maximum_lag_on_failover

@@ -32,7 +32,8 @@ void choose_others(Facts& f) {
     for (const auto& [name, member] : f.view.members) {
         if (name == f.self()) continue;
         bool matters = member.tags.may_lead() || member.role == Role::primary ||
-                       (f.synchronous && in_synchronous_set(f, name));
+                       (f.synchronous && in_synchronous_set(f, name)) ||
+                       std::ranges::count(f.seen.former_voters, name) > 0;
         if (matters) f.race.others.push_back(name);
     }
     for (const auto& [name, url] : f.view.failsafe)
@@ -194,11 +195,12 @@ void miss_former_voters(Facts& f) {
     if (!f.standby) return;
     for (const MemberName& name : f.seen.former_voters) {
         const Member* member = f.view.member(name);
-        const bool cannot_help = member && (member->role == Role::uninitialized || !member->tags.may_lead());
+        const bool cannot_help = member && member->role == Role::uninitialized;
         const auto answer = f.seen.peers.answers.find(name);
         const bool told =
             f.race.recent && answer != f.seen.peers.answers.end() && answer->second.position.lsn.valid();
-        if (name != f.self() && !cannot_help && !told && !f.race.missing) f.race.missing = name;
+        const bool has_no_more = told && !is_ahead(answer->second.position, f.position);
+        if (name != f.self() && !cannot_help && !has_no_more && !f.race.missing) f.race.missing = name;
     }
 }
 

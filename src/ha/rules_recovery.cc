@@ -70,7 +70,8 @@ constexpr Rule kOwnLock[] = {
 
     {"ask-who-has-led-since",
      "The store has lost its records. This member was their leader, and all others must say that nobody has "
-     "led since. If one of them is gone for good, restart this member with its PostgreSQL, and it leads.",
+     "led since. If one of them is gone for good, restart this member with its PostgreSQL. With "
+     "synchronous replication, ask for a failover to it then.",
      "When the store has lost its records", false,
      [](const Facts& f) { return f.seen.store_forgot && !all_have_answered(f); },
      [](const Facts& f, Decision& d) {
