@@ -202,7 +202,6 @@ class Server {
     bool begin(std::string_view operation, Done<void>& done);
     void finish(Status status);
     void aside(Duration delay, std::function<void()> then);  // a child of the brain does it
-    Status may_fill() const;
     Status may_lead() const;
     void start_as_it_was();
     void take_restored();
@@ -219,12 +218,15 @@ class Server {
     void gone(bool told);  // every process has ended
     void end_all(Duration within, bool told, std::optional<PostgresEvent> event);
     void close_sessions();
-    void copy_from(const Server& source);
-    Status rewind_to(const Upstream& source);
     Server* reachable(const Upstream& upstream) const;
     Duration recovery_time();
     void fence(bool asked);
     void use_sync_names(const std::string& names);
+
+    // the data directory (data_directory.cc)
+    Status may_fill() const;
+    void copy_from(const Server& source);
+    Status rewind_to(const Upstream& source);
 
     // writing (server.cc)
     void append(std::uint64_t value, bool checkpoint, Timeline timeline);

@@ -1,11 +1,14 @@
 // Shared by the parts of Server.
 #pragma once
 
+#include <string_view>
 #include <utility>
 
 #include "sim/postgres/server.h"
 
 namespace pgherd::sim {
+
+inline constexpr std::string_view kForeign = "a foreign data directory is never touched";
 
 template <class F>
 void Server::later(Duration delay, F then) {
