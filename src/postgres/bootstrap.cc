@@ -13,6 +13,7 @@
 #include "cluster_document/cluster_document.h"
 #include "postgres/datadir.h"
 #include "postgres/instance.h"
+#include "sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -172,8 +173,7 @@ Async<void> Instance::run_post_bootstrap() {
     // Statements must not wait for standbys that do not exist yet.
     auto environment =
         tool_environment(identity_, {"PGPASSFILE=" + password_file_path(config_),
-                                     "PGOPTIONS=-c synchronous_commit=local -c statement_timeout=0 -c "
-                                     "default_transaction_read_only=off"});
+                                     "PGOPTIONS=" + sql::usual_settings() + " -c synchronous_commit=local"});
     PGHERD_CO_TRY(const ChildResult result,
                   co_await run_child(identity_,
                                      users_command(identity_, command, {conninfo_text(local_conninfo())},

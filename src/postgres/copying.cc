@@ -11,6 +11,7 @@
 #include "postgres/datadir.h"
 #include "postgres/instance.h"
 #include "postgres/tablespaces.h"
+#include "sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -225,6 +226,7 @@ ConnectionParameters Instance::rewind_conninfo(const Upstream& source) const {
     conninfo["user"] = user.username;
     conninfo["dbname"] = "postgres";
     conninfo["application_name"] = "pgherd rewind";
+    conninfo["options"] = sql::usual_settings();
     add_options(conninfo, user, source);
     return conninfo;
 }

@@ -15,6 +15,7 @@
 #include "eventloop/call_on.h"
 #include "postgres/controldata.h"
 #include "postgres/datadir.h"
+#include "sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -249,11 +250,7 @@ Async<std::unique_ptr<Connection>> Instance::connect_local(Instant deadline, Con
     parameters["password"] = superuser.password;
     parameters["application_name"] = "pgherd";
     parameters["gssencmode"] = "disable";
-    // Statements of the agent must not wait for a standby, and must not use objects of a user's schema. They
-    // change something also where other sessions only read unless they say otherwise.
-    parameters["options"] =
-        "-c search_path=pg_catalog -c synchronous_commit=local -c default_transaction_read_only=off -c "
-        "statement_timeout=10s -c log_statement=none";
+    parameters["options"] = sql::superuser_settings() + " -c statement_timeout=10s";
     for (auto& [key, value] : extra) parameters[key] = value;
     std::string host = parameters["host"];
     auto connection = co_await Connection::open(std::move(parameters), deadline);

@@ -17,6 +17,7 @@
 #include "postgres/datadir.h"
 #include "postgres/instance.h"
 #include "postgres/wal_files.h"
+#include "sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -276,7 +277,7 @@ Async<void> Instance::stop(StopMode mode, std::optional<MemberName> successor, I
             log_.warning("before-stop", ran ? "before_stop " + ran->describe() : ran.error().message);
     }
     if (successor && mode != StopMode::immediate) {
-        const auto done = co_await query("CHECKPOINT", deadline, {{"options", "-c statement_timeout=0"}});
+        const auto done = co_await query("CHECKPOINT", deadline, {{"options", sql::superuser_settings()}});
         if (!done) log_.warning("checkpoint", done.error().message);
         const auto left = may_be_primary_ ? co_await leave_stragglers(*successor, deadline) : Status{};
         if (!left) log_.warning("standby-left-behind", left.error().message);
@@ -372,7 +373,7 @@ Async<void> Instance::end_recovery(Instant deadline) {
 
 Async<void> Instance::checkpoint() {
     PGHERD_CO_CHECK(
-        co_await query("CHECKPOINT", after(std::chrono::hours(1)), {{"options", "-c statement_timeout=0"}}));
+        co_await query("CHECKPOINT", after(std::chrono::hours(1)), {{"options", sql::superuser_settings()}}));
     // This is the first moment after a promotion in which nobody waits.
     if (const Status kept = co_await name_left_wal(after(seconds(30))); !kept)
         log_.warning("wal-not-kept",

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "postgres/datadir.h"
 #include "postgres/instance.h"
+#include "sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -150,6 +151,7 @@ Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant dea
     parameters["dbname"] = "postgres";
     parameters["user"] = user.username;
     parameters["password"] = user.password;
+    parameters["options"] = sql::usual_settings();
     add_options(parameters, user, upstream);
     PGHERD_CO_TRY(const auto session, co_await Connection::open(parameters, deadline));
     PGHERD_CO_TRY(bool before, co_await in_recovery(*session, deadline));

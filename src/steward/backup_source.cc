@@ -9,6 +9,7 @@
 #include "base/command_words.h"
 #include "document/fields.h"
 #include "postgres/rendering.h"
+#include "sql/own_session.h"
 #include "steward/pgbackrest.h"
 
 namespace pgherd::steward {
@@ -39,6 +40,7 @@ supervise::Service service(const Settings& settings) {
     service.command = join_command(
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
+    service.environment["PGOPTIONS"] = sql::usual_settings();
     service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.backup_tls.cert_file);
     if (::geteuid() == 0)
         service.owner.user =

@@ -14,6 +14,7 @@
 #include "postgres/controldata.h"
 #include "postgres/datadir.h"
 #include "postgres/tablespaces.h"
+#include "sql/own_session.h"
 
 namespace pgherd::steward {
 namespace {
@@ -230,8 +231,12 @@ Async<std::unique_ptr<sql::Connection>> Draft::connect() const {
     Error why;
     const std::array names{own, std::string("postgres"), std::string("operator")};
     for (const std::string& name : names) {
-        auto session = co_await sql::Connection::open(
-            {{"host", place_}, {"port", "5432"}, {"user", name}, {"dbname", "postgres"}}, after(1min));
+        auto session = co_await sql::Connection::open({{"host", place_},
+                                                       {"port", "5432"},
+                                                       {"user", name},
+                                                       {"dbname", "postgres"},
+                                                       {"options", sql::superuser_settings()}},
+                                                      after(1min));
         if (session) co_return session;
         if (name == own) why = std::move(session).error();
     }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "postgres/identity.h"
 #include "postgres/rendering.h"
+#include "sql/own_session.h"
 #include "workload/render_exporters.h"
 
 namespace pgherd::steward {
@@ -111,14 +112,16 @@ Async<std::string> MetricsDuty::serve_postgres(bool wished) {
     (*address)["dbname"] = "postgres";
     const std::string queries = settings.directory + "/exporter-queries.yml";
     PGHERD_CO_CHECK(keep_file(settings.agent, queries, exporter_queries()));
-    PGHERD_CO_CHECK(co_await ensure(kMetricsService,
-                                    postgres_exporter_service({.program = program,
-                                                               .listen = settings.metrics,
-                                                               .connection = sql::conninfo_text(*address),
-                                                               .queries = queries,
-                                                               .web_config = web_config_,
-                                                               .run_as = user_of_exporters(settings.agent),
-                                                               .build = build_of(program)})));
+    supervise::Service service = postgres_exporter_service({.program = program,
+                                                            .listen = settings.metrics,
+                                                            .connection = sql::conninfo_text(*address),
+                                                            .queries = queries,
+                                                            .web_config = web_config_,
+                                                            .run_as = user_of_exporters(settings.agent),
+                                                            .build = build_of(program)});
+    // The exporter cannot read a connection string with blanks in a value.
+    service.environment["PGOPTIONS"] = sql::usual_settings() + " -c statement_timeout=30s";
+    PGHERD_CO_CHECK(co_await ensure(kMetricsService, std::move(service)));
     co_return "PostgreSQL's metrics at " + to_string(settings.metrics);
 }
 

@@ -13,6 +13,7 @@
 #include "postgres/datadir.h"
 #include "postgres/identity.h"
 #include "postgres/rendering.h"
+#include "sql/own_session.h"
 #include "workload/render.h"
 
 namespace pgherd::steward {
@@ -122,7 +123,8 @@ Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration 
     argv.front() = program();
     const postgres::ChildSpec child{.argv = std::move(argv),
                                     .environment = postgres::tool_environment(
-                                        identity, {"PGPASSFILE=" + postgres::password_file_path(agent)}),
+                                        identity, {"PGPASSFILE=" + postgres::password_file_path(agent),
+                                                   "PGOPTIONS=" + sql::usual_settings()}),
                                     .on_output = std::move(on_output)};
     const Instant patience = after(kPatienceForLock);
     auto result = co_await postgres::run_child(identity, child, after(limit));

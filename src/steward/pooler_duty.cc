@@ -7,6 +7,7 @@
 #include "care/pooler.h"
 #include "eventloop/watched_files.h"
 #include "member_client/member_client.h"
+#include "sql/own_session.h"
 #include "steward/pgbouncer.h"
 #include "steward/pooler_files.h"
 #include "steward/primary_session.h"
@@ -153,6 +154,7 @@ class PoolerDuty : public Duty {
         parameters["dbname"] = "postgres";
         parameters["application_name"] = fmt::format("pgherd pooler {}", tools_.settings.agent.name.text());
         parameters["gssencmode"] = "disable";
+        parameters["options"] = sql::usual_settings();
         // A host that is gone says nothing.
         parameters["keepalives_idle"] = "3";
         parameters["keepalives_interval"] = "1";

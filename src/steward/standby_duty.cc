@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "postgres/archive.h"
 #include "postgres/identity.h"
+#include "sql/own_session.h"
 
 namespace pgherd::steward {
 namespace {
@@ -88,6 +89,7 @@ Async<std::string> StandbyDuty::oldest_wal(const MemberSeen& primary) const {
     parameters["user"] = user.username;
     parameters["dbname"] = "postgres";
     parameters["application_name"] = "pgherd steward";
+    parameters["options"] = sql::usual_settings();
     const Instant deadline = after(10s);
     PGHERD_CO_TRY(const auto session, co_await sql::Connection::open(std::move(parameters), deadline));
     PGHERD_CO_TRY(const auto answer,

@@ -3,6 +3,7 @@
 #include "base/files.h"
 #include "base/text.h"
 #include "postgres/rendering.h"
+#include "sql/own_session.h"
 
 namespace pgherd::steward {
 namespace {
@@ -33,11 +34,7 @@ Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Ins
     parameters["dbname"] = std::move(database);
     parameters["application_name"] = "pgherd steward";
     parameters["gssencmode"] = "disable";
-    // What the steward does must not wait for a standby, and must not use objects of a user's schema. It
-    // changes something also where other sessions only read unless they say otherwise.
-    parameters["options"] =
-        "-c search_path=pg_catalog -c synchronous_commit=local -c default_transaction_read_only=off -c "
-        "log_statement=none";
+    parameters["options"] = sql::superuser_settings();
     co_return co_await sql::Connection::open(std::move(parameters), deadline);
 }
 

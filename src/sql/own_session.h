@@ -1,0 +1,28 @@
+// Settings for pgherd's own sessions, as libpq takes them in `options` and in PGOPTIONS.
+//
+// Users set defaults for their applications, and many of these would hinder pgherd: a standby refuses every
+// statement of a serializable transaction, a timeout ends a backup, and without standard_conforming_strings a
+// backslash in a name could end a quoted literal. A setting that is added to the text overrides one in it.
+#pragma once
+
+#include <string>
+
+namespace pgherd::sql {
+
+// PostgreSQL's own defaults. Every user may set them.
+inline std::string usual_settings() {
+    return R"(-c default_transaction_isolation=read\ committed -c default_transaction_read_only=off )"
+           "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
+           "-c idle_session_timeout=0 -c exit_on_error=off -c standard_conforming_strings=on "
+           "-c transform_null_equals=off -c array_nulls=on -c client_min_messages=notice -c DateStyle=ISO";
+}
+
+// The statements of a superuser must also not wait for a standby, and must not use objects of a user's
+// schema. They stay out of the log, because some of them contain the hashes of passwords.
+inline std::string superuser_settings() {
+    return usual_settings() +
+           " -c synchronous_commit=local -c search_path=pg_catalog -c log_statement=none "
+           "-c log_min_duration_statement=-1";
+}
+
+}  // namespace pgherd::sql
