@@ -223,8 +223,10 @@ Parameters file_parameters(const RenderInput& input) {
     result["wal_keep_size"] = "128MB";
     for (const auto& [name, value] : input.settings.parameters)
         if (!controlled(name)) result[name] = value;
-    if (const auto size = parse_bytes(result["wal_keep_size"]);
-        size && *size > 1024 && *size < std::int64_t{16} << 20)
+    // Less than one WAL file would keep none. A number without a unit counts megabytes.
+    const std::string& keep = result["wal_keep_size"];
+    if (const auto size = parse_bytes(parse_int(keep) ? keep + "MB" : keep);
+        size && *size > 0 && *size < std::int64_t{16} << 20)
         result["wal_keep_size"] = "16MB";
     if (input.logical_slots) result["hot_standby_feedback"] = "on";
     if (input.copies_slots) result["sync_replication_slots"] = "on";

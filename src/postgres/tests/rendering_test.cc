@@ -145,6 +145,14 @@ TEST_F(Rendering, KeepsSlotsFromFillingTheVolumeOfTheWal) {
     EXPECT_EQ(file_parameters(with_volume).at("max_slot_wal_keep_size"), "-1");
 }
 
+TEST_F(Rendering, KeepsAsMuchWalAsIsWantedButNoPartOfAFile) {
+    for (const auto& [wanted, kept] :
+         {std::pair("4096", "4096"), {"2GB", "2GB"}, {"0", "0"}, {"1", "16MB"}, {"512kB", "16MB"}}) {
+        dynamic_.parameters = {{"wal_keep_size", wanted}};
+        EXPECT_EQ(file_parameters(input()).at("wal_keep_size"), kept);
+    }
+}
+
 TEST_F(Rendering, GivesParametersOfOlderVersionsTheirSuccessors) {
     dynamic_.parameters = {{"wal_keep_segments", "100"}};
     agent_.postgres.parameters = {{"checkpoint_segments", "10"}};
