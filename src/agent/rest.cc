@@ -69,6 +69,11 @@ constexpr std::array kReads{
                                          "text/plain; version=0.0.4; charset=utf-8",
                                          {}};
                  }},
+    ReadEndpoint{"/mark",
+                 [](const AgentState& state, const HttpRequest& request) {
+                     const std::string mark = mark_of(state);
+                     return text_answer(request.parameter("is").value_or(mark) == mark ? 200 : 503, mark);
+                 }},
     ReadEndpoint{"/liveness",
                  [](const AgentState& state, const HttpRequest&) {
                      return HttpResponse{liveness_status(state), {}, "text/plain", {}};

@@ -110,7 +110,6 @@ void add_agent(JsonObject& body, const AgentState& state) {
     if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
     if (state.seen.pg.room) body["room"] = *state.seen.pg.room;
     if (state.decision.needs_operator) body["needs_operator"] = state.decision.text;
-    if (std::string mark = troubles_mark(state); !mark.empty()) body["troubles"] = std::move(mark);
     body["patroni"] = JsonObject{{"version", text(kPatroniVersion)},
                                  {"scope", state.config.scope},
                                  {"name", state.config.name.text()}};
@@ -181,15 +180,21 @@ std::int64_t epoch_seconds(WallTime time) {
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
-std::string troubles_mark(const AgentState& state) {
-    std::string troubles;
+std::string mark_of(const AgentState& state) {
+    std::string shown = fmt::format("serves: {}\n", state.serves_as_leader());
+    if (const auto& view = state.seen.cluster)
+        for (const auto& [name, member] : view->members) {
+            const Listing listing = list_member(*view, state.seen.config, member);
+            shown += fmt::format("{}: {} {}\n", name.text(), view->led_by(name), listing.state);
+        }
+    if (state.decision.needs_operator) shown += state.decision.text + "\n";
     for (const auto& [name, duty] : state.steward_duties)
         if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
-            troubles += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
+            shown += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
     // A rollout that waits needs a person, too (rollout/pause.h).
     if (const auto pods = number_in(object_or_empty(state.seen.config.document, "rollout"), "waits_after"))
-        troubles += fmt::format("rollout: {}\n", pods);
-    return troubles.empty() ? std::string() : fmt::format("{:016x}", hash_of(troubles));
+        shown += fmt::format("rollout: {}\n", pods);
+    return fmt::format("{:016x}", hash_of(shown));
 }
 
 JsonObject patroni_body(const AgentState& state) {

@@ -139,19 +139,13 @@ bool tags_match(const Tags& tags, const HttpRequest& request) {
     });
 }
 
-// Whoever asks has seen what the steward complains of, and wants to hear when that has changed.
-bool troubles_match(const AgentState& state, const HttpRequest& request) {
-    const auto seen = request.parameter("troubles");
-    return !seen || *seen == troubles_mark(state);
-}
-
 }  // namespace
 
 std::optional<int> health_status(const AgentState& state, const HttpRequest& request) {
     auto check = std::ranges::find(kChecks, request.path, &Check::path);
     if (check == kChecks.end()) return std::nullopt;
-    bool passes = check->passes(look(state, request)) &&
-                  (!check->tags || tags_match(state.config.tags, request)) && troubles_match(state, request);
+    bool passes =
+        check->passes(look(state, request)) && (!check->tags || tags_match(state.config.tags, request));
     return passes ? kYes : kNo;
 }
 
@@ -162,7 +156,6 @@ int liveness_status(const AgentState& state) {
 }
 
 int readiness_status(const AgentState& state, const HttpRequest& request) {
-    if (!troubles_match(state, request)) return kNo;
     if (state.serves_as_leader()) return kYes;
     const PostgresState& pg = state.seen.pg;
     if (!answers(state) || state.published.state != MemberState::running ||

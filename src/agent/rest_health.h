@@ -1,6 +1,5 @@
 // Health checks: a load balancer, Kubernetes or a monitor asks for a path and gets the answer as a status
-// code, as from Patroni. With `troubles=…` a check also fails when the steward complains of something else
-// than when `GET /patroni` showed this mark.
+// code, as from Patroni.
 #pragma once
 
 #include <optional>

@@ -61,9 +61,8 @@ struct Changes {
     std::set<Question> questions;
 
     std::optional<Delivery> delivery;
-    // A question to the agent that Pebble asks every second: "/primary?troubles=". Juju runs a hook when the
-    // answer turns from yes to no or back, so that another role, and what the steward complains of, are seen
-    // at once. Empty = as it is.
+    // A question to the agent that Pebble asks every second, such as "/mark?is=1f3a". Juju runs a hook when
+    // the answer turns from yes to no or back, so the status is right within seconds. Empty = as it is.
     std::string watch;
     JsonObject configuration;  // a merge patch for the cluster's; empty = none
     std::vector<NewSecret> secrets;
@@ -72,7 +71,7 @@ struct Changes {
     std::vector<BagChange> bags;
     std::vector<std::string> notes;  // for Juju's log
     UnitStatus status;
-    std::string version;  // of the workload; empty = not known
+    std::string version;  // of the workload; empty = as it is
     bool again = false;   // something is under way that another hook has to finish
 };
 

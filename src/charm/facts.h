@@ -38,6 +38,8 @@ struct Member {
     std::string name;
     std::string role;   // as in GET /cluster: "leader", "replica", …
     std::string state;  // "running", "streaming", …
+
+    bool runs() const { return state == "running" || state == "streaming"; }
 };
 
 // What this unit's agent says.
@@ -48,7 +50,11 @@ struct Cluster {
     std::set<std::string> ready_users;            // those that the steward beside the primary has made …
     bool accounts_fail = false;                   // … and whether it fails to make the others
     std::map<std::string, std::string> troubles;  // what a duty of this unit's steward complains of
-    std::string troubles_mark;                    // by which the agent says whether these are still the same
+    std::string needs_operator;                   // why the agent cannot go on without a person
+    bool serves = false;                          // this member takes writes as the leader
+    // By this the agent tells later whether anything has changed that a status depends on. Empty: the agent
+    // is of an older build and cannot.
+    std::string mark;
 
     const Member* leader() const;
     const Member* find(const std::string& name) const;
@@ -111,7 +117,7 @@ struct Facts {
     std::optional<std::string>
         mark;                        // what the container was given last; nothing: its Pebble does not answer
     std::string watched;             // as in Changes
-    bool watch_fails = false;        // so far; once it does not, Juju runs a hook
+    bool watch_fails = false;        // Pebble gets a no to it
     std::optional<Cluster> cluster;  // nothing: the agent does not answer
 
     // Answers. An empty one: there is no such secret, or this application may not read it.

@@ -108,18 +108,20 @@ void settle_container(const Facts& facts, JsonObject first, Changes& changes) {
     changes.delivery = make_delivery(facts, first);
 }
 
-// Has Juju run the next hook when the status will be another one. A member that has come up before anybody
-// watched it is looked at again.
+// Has Juju run the next hook when the status may be another one: when the agent's mark changes, or when an
+// agent that is away comes back.
 void settle_watch(const Facts& facts, Changes& changes) {
     if (!facts.mark || (facts.mark->empty() && !changes.delivery)) return;
-    const bool active = changes.status.word == "active";
-    const std::string_view part = !active                            ? "/readiness"
-                                  : changes.status.text == "Primary" ? "/primary"
-                                                                     : "/replica";
-    const std::string wanted =
-        fmt::format("{}?troubles={}", part, facts.cluster ? facts.cluster->troubles_mark : "");
-    if (facts.watched != wanted || changes.delivery) changes.watch = wanted;
-    if (changes.status.word == "waiting" && !facts.watch_fails) changes.again = true;
+    const std::string wanted = facts.cluster ? "/mark?is=" + facts.cluster->mark : "/liveness";
+    if (facts.watched != wanted || changes.delivery) {
+        changes.watch = wanted;
+        if (facts.cluster) changes.version = facts.cluster->version;
+    }
+    if (facts.cluster && facts.cluster->mark.empty()) return;
+    // Only a turn of Pebble's answer makes a hook, and a new question begins with a yes. So hooks go on until
+    // the answer fits what this one has seen.
+    const bool says_yes = !facts.watch_fails || facts.watched != wanted;
+    if (says_yes != facts.cluster.has_value()) changes.again = true;
 }
 
 // The leader keeps the cluster's configuration as options and relations want it. Only the repository for
@@ -158,7 +160,6 @@ Changes reconcile(const Facts& facts) {
     }
     request_certificates(facts, changes);
     make_offers(facts, changes);
-    if (facts.cluster) changes.version = facts.cluster->version;
     changes.status = unit_status(facts, first ? "" : first.error().message, trouble);
     settle_watch(facts, changes);
     return changes;

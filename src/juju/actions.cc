@@ -228,7 +228,7 @@ Result<Results> check_before_refresh(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     if (!facts.cluster || !facts.cluster->leader()) return fail("PostgreSQL is not running on 1+ units");
     for (const charm::Member& member : facts.cluster->members)
-        if (member.state != "running" && member.state != "streaming")
+        if (!member.runs())
             return fail(fmt::format("PostgreSQL is not running on unit {}", unit_name(member.name)));
     if (static_cast<int>(facts.cluster->members.size()) < facts.units)
         return fail("not all members are ready yet");

@@ -37,6 +37,8 @@ std::string address_of(const JsonObject& member) {
 }
 
 std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool with_accounts) {
+    const auto mark = [this] { return call("GET", fmt::format("{}/mark", kAgent)).value_or(""); };
+    const std::string before = mark();
     const auto seen = get(fmt::format("{}/cluster", kAgent));
     if (!seen) return std::nullopt;
     charm::Cluster cluster;
@@ -51,14 +53,16 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
     if (const auto own = get(fmt::format("{}/patroni", kAgent))) {
         if (const auto version = number_in(*own, "server_version"); version > 0)
             cluster.version = fmt::format("{}.{}", version / kVersionUnit, version % kVersionUnit);
-        // Read before the troubles and the configuration: if they change meanwhile, another hook looks again.
-        cluster.troubles_mark = text_in(*own, "troubles");
+        cluster.needs_operator = text_in(*own, "needs_operator");
     }
     if (auto configuration = get(fmt::format("{}/config", kAgent)))
         cluster.configuration = std::move(*configuration);
     const bool leads = cluster.leader() && cluster.leader()->name == member;
     const auto duties = get(fmt::format("{}/steward", kAgent));
     if (duties) read_troubles(*duties, leads, cluster);
+    cluster.serves = leads && call("GET", fmt::format("{}/leader", kAgent));
+    // No agent confirms the second of these, so another hook follows.
+    cluster.mark = mark() == before ? before : "changing";
     if (!with_accounts || primary.empty()) return cluster;
     if (const auto beside_primary = leads ? duties : get(primary + "/steward"))
         read_accounts(*beside_primary, cluster);

@@ -339,7 +339,7 @@ Status HookWorld::write(const charm::BagChange& change) {
 
 Status HookWorld::set_status(const charm::UnitStatus& status, const std::string& version) {
     PGHERD_CHECK(tools_.run({"status-set", status.word, "--", status.text}));
-    if (variable("JUJU_HOOK_NAME") != "postgresql-pebble-check-recovered" || version.empty()) return {};
+    if (version.empty()) return {};
     PGHERD_CHECK(tools_.run({"application-version-set", "--", version}));
     return {};
 }

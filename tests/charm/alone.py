@@ -82,9 +82,12 @@ class Container:
         if not self.api:
             self.api = subprocess.Popen(self.inside([sys.executable, os.path.join(HERE, "kube_double.py"), str(API_PORT)]))
 
-    def story(self):
+    def log_text(self):
         with open(os.path.join(self.folder, "log")) as log:
-            return log.read()[-6000:]
+            return log.read()
+
+    def story(self):
+        return self.log_text()[-6000:]
 
     def end(self):
         for process in (self.pebble, self.api):
@@ -187,6 +190,29 @@ class Together(Local):
     def ask_primary(self, statement):
         password = self.juju.action(self.primary(), "get-password")[0]["password"]
         return self.psql(f"postgresql://operator:{password}@x/postgres", statement, unit=self.primary()).stdout.strip()
+
+    def standbys(self):
+        primary = self.primary()
+        return {unit: container for unit, container in self.containers.items() if unit != primary}
+
+    def relate_s3(self, bucket):
+        """Ends when the standbys lend their files to backups."""
+        def lends(container):
+            return "pgbackrest server" in container.services() and '"files"' in container.run(["curl", "-s", "http://127.0.0.1:8008/steward"]).stdout
+        standbys = self.standbys().values()
+        self.juju.relate("s3-parameters:7", "s3-integrator", bucket)
+        self.everywhere("s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:7")
+        self.until("the standbys' servers", lambda: all(map(lends, standbys)) and self.is_active())
+
+    def unrelate_s3(self):
+        self.juju.unrelate("s3-parameters:7")
+        self.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:7")
+
+    def last_backup_has_read_a_standby(self):
+        info = self.containers[self.primary()].run(
+            ["pgbackrest", "--config=/var/lib/postgresql/steward/pgbackrest.conf", "repo-get", "backup/pgherd/backup.info"])
+        assert info.returncode == 0, info.stderr
+        return '"option-backup-standby":true' in info.stdout.split("[db]")[0].strip().splitlines()[-1]
 
     def close(self):
         super().close()

@@ -1,6 +1,5 @@
 """Three units of the charm: what members have to do with one another."""
 import datetime
-import json
 import os
 import re
 import subprocess
@@ -8,7 +7,6 @@ import subprocess
 import pytest
 
 from herdtest import paths
-from herdtest.s3 import S3Server
 
 from alone import Together
 from authority import Authority
@@ -130,28 +128,12 @@ def test_the_cluster_hears_of_a_repository_when_the_primary_has_its_keys(charm):
     charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
 
 
-@pytest.fixture
-def bucket(charm, tmp_path):
-    """What s3-integrator tells of a server that all units reach."""
-    host = charm.net["etcd"]
-    server = S3Server(str(tmp_path), host.address, host.command).start()
-    yield {"bucket": "backups", "endpoint": f"https://{host.address}:{server.port}", "path": "/pg", "access-key": "backup",
-           "secret-key": "the-right-secret", "tls-ca-chain": json.dumps([(tmp_path / "ca.crt").read_text()])}
-    server.stop()
-
-
 def test_a_backup_reads_a_standby_whose_server_admits_only_the_applications_units(charm, bucket):
     primary = charm.containers[charm.primary()]
-    standbys = {unit: container for unit, container in charm.containers.items() if container != primary}
-
-    def lends(container):
-        return "pgbackrest server" in container.services() and '"files"' in container.run(["curl", "-s", "http://127.0.0.1:8008/steward"]).stdout
-    charm.juju.relate("s3-parameters:7", "s3-integrator", bucket)
-    charm.everywhere("s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:7")
-    charm.until("the standbys' servers", lambda: all(map(lends, standbys.values())) and charm.is_active())
+    standbys = charm.standbys()
+    charm.relate_s3(bucket)
     assert charm.juju.action("pgherd/0", "create-backup") == ({"backup-status": "backup created"}, None)
-    info = primary.run(["pgbackrest", "--config=/var/lib/postgresql/steward/pgbackrest.conf", "repo-get", "backup/pgherd/backup.info"])
-    assert '"option-backup-standby":true' in info.stdout.split("[db]")[0].strip().splitlines()[-1], info.stderr + charm.story()
+    assert charm.last_backup_has_read_a_standby(), charm.story()
 
     def greeting(name):
         files = f"/run/pgherd/charm/tls/{name}"
@@ -160,8 +142,7 @@ def test_a_backup_reads_a_standby_whose_server_admits_only_the_applications_unit
     assert greeting("backup").returncode == 0
     assert "alert unknown ca" in greeting("tls").stderr  # The related authority has signed this one.
 
-    charm.juju.unrelate("s3-parameters:7")
-    charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:7")
+    charm.unrelate_s3()
     for container in standbys.values():
         charm.until("the server's end", lambda: "pgbackrest server" not in container.services())
         container.ask_pebble("replan")
@@ -176,3 +157,21 @@ def test_a_standby_is_promoted_by_an_action_and_the_statuses_follow(charm):
     assert charm.juju.action(chosen, "promote-to-primary", scope="unit") == ({}, None)
     charm.until("the new statuses", lambda: (charm.juju.status(chosen), charm.juju.status(former)) == (("active", "Primary"), ("active", "Standby")))
     assert charm.juju.action(former, "get-primary") == ({"primary": chosen}, None)
+
+
+def test_the_statuses_tell_of_missing_members_and_of_a_missing_primary_and_heal_by_themselves(charm):
+    """No hook runs here but those that Pebble's checks make."""
+    primary, (first, second) = charm.primary(), charm.standbys()
+
+    def shows(unit, *status):
+        charm.until(f"{unit} to show {status}", lambda: charm.juju.status(unit) == status)
+    for unit in (first, second):
+        charm.containers[unit].ask_pebble("stop", "postgresql")
+        shows(unit, "waiting", "awaiting for cluster to start")
+    shows(primary, "active", "Primary (degraded)")
+    charm.containers[primary].ask_pebble("stop", "postgresql")
+    charm.containers[first].ask_pebble("start", "postgresql")  # It may lack commits, so it does not take over.
+    shows(first, "waiting", "awaiting for primary endpoint to be ready")
+    for unit in (primary, second):
+        charm.containers[unit].ask_pebble("start", "postgresql")
+    charm.until("three active units", charm.is_active)

@@ -114,21 +114,37 @@ TEST(RestHealth, TagsInTheQueryMustMatchExceptForLeaders) {
     EXPECT_EQ(Api(primary()).status("/primary?tag_zone=b"), 200);
 }
 
-TEST(RestHealth, ACheckMayAlsoAskWhetherTheStewardComplainsOfTheSameAsBefore) {
+TEST(RestHealth, TheMarkChangesWithWhatPeopleAreShown) {
     Api api(primary());
-    EXPECT_EQ(api.status("/primary?troubles="), 200);
-    const auto complain = [&](const char* state, const char* text) {
-        api.state.steward_duties = {{"backup", JsonObject{{"state", state}, {"text", text}}}};
-        return text_in(patroni_body(api.state), "troubles");
+    std::string mark = mark_of(api.state);
+    const auto has_changed = [&] {
+        const bool changed = api.status("/mark?is=" + mark) == 503;
+        mark = mark_of(api.state);
+        return changed;
     };
-    EXPECT_EQ(complain("well", "3 backups"), "");
-    const std::string mark = complain("failing", "the bucket is away");
-    for (const std::string path : {"/primary", "/readiness"}) {
-        EXPECT_EQ(api.status(path), 200) << path;
-        EXPECT_EQ(api.status(path + "?troubles="), 503) << path;
-        EXPECT_EQ(api.status(path + "?troubles=" + mark), 200) << path;
-    }
-    EXPECT_NE(complain("failing", "the key is wrong"), mark);
+    const auto report = [&](const char* state, const char* text) {
+        api.state.steward_duties = {{"backup", JsonObject{{"state", state}, {"text", text}}}};
+    };
+    const auto change_cluster = [&](const auto& change) {
+        ClusterView view = *api.state.seen.cluster;
+        change(view);
+        api.state.seen.cluster = std::make_shared<const ClusterView>(std::move(view));
+    };
+    EXPECT_EQ(api.status("/mark"), 200);
+    report("well", "3 backups");
+    EXPECT_FALSE(has_changed());
+    report("failing", "the bucket is away");
+    EXPECT_TRUE(has_changed());
+    report("failing", "the key is wrong");
+    EXPECT_TRUE(has_changed());
+    change_cluster([](ClusterView& view) { view.members.rbegin()->second.xlog_location = Lsn{12345}; });
+    EXPECT_FALSE(has_changed());
+    change_cluster([](ClusterView& view) { view.members.erase(view.members.rbegin()->first); });
+    EXPECT_TRUE(has_changed());
+    change_cluster([](ClusterView& view) { view.leader.reset(); });
+    EXPECT_TRUE(has_changed());
+    api.state.decision.needs_operator = true;
+    EXPECT_TRUE(has_changed());
 }
 
 TEST(RestHealth, InAPauseWithoutAStoreTheRoleOfPostgresDecides) {

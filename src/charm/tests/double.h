@@ -336,6 +336,8 @@ class Double {
             Cluster seen;
             seen.configuration = *around_.configuration;
             seen.version = "15.18";
+            seen.serves = true;
+            seen.mark = "1f3a";
             seen.ready_users = around_.ready_users;
             bool first = true;
             for (const auto& [name, unit] : around_.units) {
