@@ -26,11 +26,23 @@ void choose_memory(const Facts& facts, const Options& options,
     if (options.text("profile") != "production" || parameters.contains("shared_buffers")) return;
     std::int64_t memory = facts.memory;
     if (facts.peers) memory = parse_int(value_in(facts.peers->own, "memory")).value_or(memory);
+    if (facts.memory_limit > 0) memory = std::min(memory, facts.memory_limit);
     if (const auto limit = parse_int(options.text("profile_limit_memory")))
         memory = std::min(memory, *limit * 1'000'000);
     if (memory < 256 * kMegabyte) return;
     parameters["shared_buffers"] = std::to_string(memory / 4 / kPage);
     parameters["effective_cache_size"] = std::to_string(memory * 3 / 4 / kPage);
+}
+
+// Juju's own choice of a volume is smaller than the WAL that the option's default keeps, and a full volume
+// stops the cluster. Standbys have slots, so they do not depend on it.
+void fit_wal_to_volume(const Facts& facts, const Options& options,
+                       std::map<std::string, std::string>& parameters) {
+    const auto kept = parameters.find("wal_keep_size");
+    if (facts.volume == 0 || kept == parameters.end() || !options.is_usual("durability_wal_keep_size"))
+        return;
+    kept->second =
+        std::to_string(std::min(parse_int(kept->second).value_or(0), facts.volume / 4 / kMegabyte));
 }
 
 // `synchronous_node_count`: how many standbys confirm a commit.
@@ -100,6 +112,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     PGHERD_TRY(document.parameters, options.parameters());
     PGHERD_TRY(const int standbys, synchronous_standbys(facts, options));
     choose_memory(facts, options, document.parameters);
+    fit_wal_to_volume(facts, options, document.parameters);
     document.synchronous = standbys > 0 ? SynchronousMode::quorum : SynchronousMode::off;
     const Care care = read_care(live).value_or(Care{});
     document.care = care;

@@ -102,6 +102,8 @@ struct Facts {
     bool leader = false;
     int units = 1;                      // that the application is to have
     std::int64_t memory = 0;            // bytes, of the machine
+    std::int64_t memory_limit = 0;      // bytes, of the workload container; 0 = none
+    std::int64_t volume = 0;            // bytes, of this unit's; 0 = not known
     std::string seed;                   // random bytes, from which new passwords are made
     int iterations = kScramIterations;  // of new passwords' verifiers
     JsonObject config;                  // the charm's options

@@ -117,6 +117,11 @@ std::string Options::text(std::string_view name) const {
     return value ? plain_text(*value) : std::string();
 }
 
+bool Options::is_usual(std::string_view name) const {
+    const Option* option = std::ranges::find(kOptions, name, &Option::name);
+    return option != std::end(kOptions) && same_value(*option, text(name), option->usual);
+}
+
 Result<std::map<std::string, std::string>> Options::parameters() const {
     std::map<std::string, std::string> parameters{{"max_wal_senders", std::string(kMostSenders)},
                                                   {"max_replication_slots", std::string(kMostSenders)}};

@@ -57,7 +57,8 @@ inline constexpr Option kOptions[] = {
     {"durability_maximum_lag_on_failover", kNumber, "1048576", "0..2147483647", "-", false,
      "A standby that is behind by more bytes does not become the primary."},
     {"durability_synchronous_commit", kText, "on", "on|remote_apply|remote_write"},
-    {"durability_wal_keep_size", kNumber, "4096", "0..2147483647", "", true},
+    {"durability_wal_keep_size", kNumber, "4096", "0..2147483647", "", true,
+     "PostgreSQL's parameter wal_keep_size. The default takes no more than a quarter of the volume."},
 
     {"instance_default_text_search_config", kText, "pg_catalog.simple", "", "", true},
     {"instance_max_locks_per_transaction", kNumber, "64", "64..2147483647"},

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "document/yaml.h"
 #include "pebble_client/files.h"
 
@@ -26,6 +27,12 @@ std::optional<std::string> Container::mark() {
     if (text) return *text;
     if (text.error().code == ErrorCode::not_found) return "";
     return std::nullopt;
+}
+
+std::int64_t Container::memory_limit() {
+    auto text = read("/sys/fs/cgroup/memory.max");
+    if (!text) text = read("/sys/fs/cgroup/memory/memory.limit_in_bytes");  // of the older version 1
+    return text ? parse_int(trim(*text)).value_or(0) : 0;
 }
 
 Result<std::string> Container::read(const std::string& path) {

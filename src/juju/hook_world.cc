@@ -26,7 +26,8 @@
 namespace pgherd::juju {
 namespace {
 
-constexpr const char* kVolume = "/var/lib/postgresql/data";
+constexpr const char* kVolume = "/var/lib/postgresql";
+constexpr const char* kData = "/var/lib/postgresql/data";
 // Hooks in which it is worth a call of the Kubernetes API to see whether somebody has removed a Service.
 constexpr std::array<std::string_view, 4> kCloseLooks{"leader-elected", "upgrade-charm", "start",
                                                       "update-status"};
@@ -115,7 +116,9 @@ Result<charm::Facts> HookWorld::gather() {
     facts.look_closely = std::ranges::find(kCloseLooks, variable("JUJU_HOOK_NAME")) != kCloseLooks.end();
     facts.secret_changed = variable("JUJU_HOOK_NAME") == "secret-changed";
     std::error_code unknown;  // what cannot be seen may be there
-    facts.has_data = std::filesystem::exists(kVolume, unknown) || unknown;
+    facts.has_data = std::filesystem::exists(kData, unknown) || unknown;
+    if (const auto space = std::filesystem::space(kVolume, unknown); !unknown)
+        facts.volume = static_cast<std::int64_t>(space.capacity);
     struct sysinfo machine{};
     if (::sysinfo(&machine) == 0) facts.memory = std::int64_t(machine.totalram) * machine.mem_unit;
 
@@ -143,7 +146,9 @@ Result<charm::Facts> HookWorld::gather() {
     }
     facts.mark = container_.mark();
     if (facts.mark && !facts.mark->empty()) std::tie(facts.watched, facts.watch_fails) = container_.watched();
-    if (facts.mark) facts.cluster = agent_.cluster(facts.member(), facts.leader);
+    if (!facts.mark) return facts;
+    facts.memory_limit = container_.memory_limit();
+    facts.cluster = agent_.cluster(facts.member(), facts.leader);
     return facts;
 }
 

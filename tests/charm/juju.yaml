@@ -37,6 +37,7 @@ spec:
             - {name: PEBBLE_SOCKET, value: /charm/container/pebble.socket}
             - {name: PEBBLE, value: /charm/container/pebble}
           securityContext: {runAsUser: 999, runAsGroup: 999}
+          resources: {requests: {memory: 64Mi}, limits: {memory: 2Gi}}
           startupProbe: {httpGet: {path: "/v1/health?level=alive", port: 38813}, periodSeconds: 1, failureThreshold: 30}
           livenessProbe: {httpGet: {path: "/v1/health?level=alive", port: 38813}, periodSeconds: 5, failureThreshold: 3}
           readinessProbe: {httpGet: {path: "/v1/health?level=ready", port: 38813}, periodSeconds: 5, failureThreshold: 1}

@@ -38,6 +38,10 @@ def test_an_application_gets_a_login_that_works(charm):
     wait_for("a standby behind the Service", lambda: charm.psql(login["read-only-uris"], "select pg_is_in_recovery()").stdout.strip() == "t", 30)
 
 
+def test_postgresql_gets_a_quarter_of_what_its_container_may_use(charm):
+    assert charm.psql(charm.login("database:4")["uris"], "show shared_buffers").stdout.strip() == "512MB"
+
+
 def test_pebble_in_a_pod_lists_the_exporter(charm):
     charm.until("the exporter", lambda: re.search("metrics_server +enabled +active", charm.kubectl("exec", "pgherd-0", "--", "pebble", "services")))
 

@@ -72,6 +72,8 @@ Facts read_facts(const std::string& yaml) {
     facts.leader = flag_in(entry, "leader");
     facts.units = static_cast<int>(number_in(entry, "units", 1));
     facts.memory = number_in(entry, "memory");
+    facts.memory_limit = number_in(entry, "memory_limit");
+    facts.volume = number_in(entry, "volume");
     facts.seed = "seed";
     facts.config = object_or_empty(entry, "config");
     facts.log_rules = text_in(entry, "log_rules");
