@@ -1,6 +1,7 @@
 """Failover by quorum: a leader that is gone is replaced long before its lease has ended, and nothing is lost.
 
 The lease is so long that a failover that waited for it would be seen."""
+import json
 import signal
 import time
 
@@ -53,6 +54,25 @@ def finish(cluster, writer, leader):
     assert report["lost"] == 0, f"{report['lost']} acknowledged writes are lost\n{cluster.story()}"
     assert report["duplicated"] == 0
     return report["longest_gap_s"]
+
+
+def choose_policy(cluster, policy):
+    assert cluster.leader().request("PATCH", "/config", {"pgherd": {"failover": policy}})[0] == 200
+    for member in (cluster.leader(), *cluster.standbys()):
+        wait_for(f"{member.name} to know it", lambda: json.loads(member.request("GET", "/config")[1])["pgherd"]["failover"] == policy)
+
+
+def test_a_running_cluster_goes_over_to_waiting_for_the_lease(cluster):
+    """It goes back at the end, which the tests after this one rely on."""
+    leader = settled_leader(cluster)
+    choose_policy(cluster, "lease")
+    writer = cluster.writes()
+    leader.kill_all()
+    cluster.wait_leader(other_than=leader, deadline=3 * TTL)
+    leader.start()
+    gap = finish(cluster, writer, leader)
+    choose_policy(cluster, "quorum")
+    assert gap > BEFORE_THE_LEASE
 
 
 def test_a_leader_whose_host_is_lost_is_replaced_before_its_lease_ends(cluster):
