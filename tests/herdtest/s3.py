@@ -1,6 +1,6 @@
 """A real S3 server (versitygw) over TLS with an authority of its own, on a free port. A bucket is a directory.
 
-`python3 -m herdtest.s3 is-built` tells whether the program is in the cache; the first build takes minutes."""
+`python3 -m herdtest.s3 is-built` tells whether the program is in the cache, and `build` puts it there, which takes minutes."""
 import contextlib
 import os
 import subprocess
@@ -119,4 +119,6 @@ class S3Server:
 
 
 if __name__ == "__main__":
-    sys.exit(0 if sys.argv[1:] == ["is-built"] and is_built() else 1)
+    if sys.argv[1:] == ["build"]:
+        program()
+    sys.exit(0 if is_built() else 1)
