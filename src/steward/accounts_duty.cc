@@ -16,16 +16,11 @@ using namespace std::chrono_literals;
 constexpr Duration kBetweenLooks = 5min;  // between two looks for what somebody has changed by hand
 constexpr Duration kStatementTime = 60s;
 
-// The server's log is for everybody who runs the server, so no statement with a verifier may get there.
 // Nobody's queries shall queue behind a statement of ours that waits for a lock.
-constexpr const char* kQuietly =
-    "SET log_min_error_statement = panic; SET log_min_duration_statement = -1; SET log_min_duration_sample = "
-    "-1; SET log_transaction_sample_rate = 0; SET pg_stat_statements.track_utility = off; SET pgaudit.log = "
-    "'none'; SET client_min_messages = error; SET lock_timeout = '3s'";
-
-Async<std::unique_ptr<sql::Connection>> open_quiet_session(const Tools& tools, const std::string& database) {
+Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const std::string& database) {
     PGHERD_CO_TRY(auto session, co_await tools.connect(database, after(kStatementTime)));
-    PGHERD_CO_CHECK(co_await session->query(kQuietly, after(kStatementTime)));
+    PGHERD_CO_CHECK(co_await session->query("SET client_min_messages = error; SET lock_timeout = '3s'",
+                                            after(kStatementTime)));
     co_return session;
 }
 
@@ -94,7 +89,7 @@ Async<void> AccountsDuty::settle(const care::AccountWishes& wishes) {
 
 Async<void> AccountsDuty::settle_server(const care::AccountWishes& wishes, Planner& plan) {
     const std::string home(care::kHomeDatabase);
-    PGHERD_CO_TRY(const auto session, co_await open_quiet_session(tools_, home));
+    PGHERD_CO_TRY(const auto session, co_await open_session(tools_, home));
     PGHERD_CO_TRY(care::ServerSeen seen, co_await read_server(*session, wishes, after(kStatementTime)));
     const PostgresConfig& config = tools_.settings.agent.postgres;
     seen.agents_users = {config.superuser.username, config.replication.username, config.rewind.username};
@@ -102,7 +97,7 @@ Async<void> AccountsDuty::settle_server(const care::AccountWishes& wishes, Plann
 }
 
 Async<void> AccountsDuty::settle_inside(const std::string& database, const DatabaseWish& wish) {
-    const auto session = co_await open_quiet_session(tools_, database);
+    const auto session = co_await open_session(tools_, database);
     if (!session) {
         problems_.push_back(session.error().message);
         unfinished_.insert(database);
@@ -114,7 +109,7 @@ Async<void> AccountsDuty::settle_inside(const std::string& database, const Datab
 }
 
 Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database) {
-    const auto session = co_await open_quiet_session(tools_, database);
+    const auto session = co_await open_session(tools_, database);
     if (!session) {
         problems_.push_back(session.error().message);
         co_return Status{};
@@ -134,7 +129,7 @@ Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string&
             continue;
         }
         // Some databases let nobody in.
-        const auto other = co_await open_quiet_session(tools_, statement.database);
+        const auto other = co_await open_session(tools_, statement.database);
         if (other)
             PGHERD_CO_CHECK(co_await run(**other, statement));
         else

@@ -109,6 +109,8 @@ def test_the_audit_log_tells_what_an_application_has_made(charm):
 
 
 def test_no_hash_of_a_password_is_logged_although_all_statements_are(charm):
+    charm.password = charm.juju.action("pgherd/0", "set-password")[0]["password"]
+    charm.until("the new password", lambda: all(ask(charm, unit, "select 1") == "1" for unit in charm.containers))
     for container in charm.containers.values():
         assert "SCRAM-SHA-256$" not in container.log_text()
 
