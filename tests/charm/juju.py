@@ -125,6 +125,7 @@ class Deployment:
     def __init__(self, juju):
         self.juju = juju
         self.heard = {}     # by unit, the time of the latest notice
+        self.told = {}      # by unit, what its hooks have seen of the leader's data for its peers
         self.started = {}   # by unit, the container that its hooks have seen
 
     def hook(self, unit, name, **more):
@@ -140,7 +141,7 @@ class Deployment:
                 self.hook(unit, name, **more)
 
     def follow(self):
-        """Runs the hooks that are due: of containers that have started, and of notices."""
+        """Runs the hooks that are due: of containers that have started, of news from the leader, and of notices."""
         for unit in self.juju.state["units"]:
             try:
                 self._follow(unit)
@@ -150,6 +151,7 @@ class Deployment:
     def _follow(self, unit):
         container = self.container(unit)
         notices = unix_http.request(self.socket(unit), "GET", "/v1/notices").result or []
+        news = self.juju.data("database-peers:0")
         if self.started.get(unit) != container:
             self.heard.pop(unit, None)
             # A pod that replaces another one runs this too, though the charm is the same.
@@ -157,6 +159,9 @@ class Deployment:
                 self.hook(unit, "upgrade-charm")
             self.hook(unit, "postgresql-pebble-ready")
             self.started[unit] = container
+        elif self.told.get(unit) != news and unit != self.juju.state["leader"]:
+            self.hook(unit, "database-peers-relation-changed", JUJU_RELATION_ID="database-peers:0")
+        self.told[unit] = news
         for notice in notices:
             if notice["last-repeated"] > self.heard.get(unit, ""):
                 self.heard[unit] = notice["last-repeated"]
