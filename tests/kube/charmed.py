@@ -87,6 +87,12 @@ class Charm(Deployment):
             self.trust()
         self.scale(units)
 
+    def remove(self):
+        """Only the volumes stay. Juju forgets the relations and secrets, so a new deployment has other passwords."""
+        self.kubectl("delete", "statefulset", self.app, "--cascade=foreground")
+        self.kubectl("delete", "configmaps", f"--selector=app.kubernetes.io/name={self.app}")
+        super().__init__(Juju(DISPATCH, self.app, self.namespace, self._run))
+
     def scale(self, units):
         self._apply("juju.yaml", units=units)
         self.juju.change(units=[f"{self.app}/{number}" for number in range(units)])

@@ -92,6 +92,31 @@ def test_a_refresh_pauses_after_the_first_standby_and_hands_over_once(charm):
     charm.until("its end", lambda: charm.juju.action("pgherd/0", "resume-refresh")[1] == "No refresh in progress")
 
 
+def login_for(charm, relation):
+    charm.juju.relate(relation, "shop", {"database": "shop"})
+    charm.everywhere("database-relation-changed", JUJU_RELATION_ID=relation)
+    charm.until("credentials", lambda: charm.juju.data(relation).get("secret-user"))
+    return charm.login(relation)["uris"]
+
+
+def test_a_second_application_in_the_model_has_its_own_data(charm, kube, tmp_path):
+    other = Charm(kube, charm.namespace, tmp_path, app="pgherd-two")
+    other.deploy(1)
+    other.until("its primary", other.is_active, 180)
+    uri = login_for(other, "database:8")
+    wait_for("its Service", lambda: other.psql(uri, "select to_regclass('t') is null").stdout.strip() == "t", 30)
+    assert charm.psql(charm.login("database:4")["uris"], "select n from t").stdout.strip() == "1"
+    other.remove()
+
+
+def test_a_new_application_on_the_volumes_of_a_removed_one_has_its_data(charm):
+    charm.remove()
+    charm.deploy(3)
+    charm.until("three active units", charm.is_active, 180)
+    uri = login_for(charm, "database:4")
+    wait_for("the Service", lambda: charm.psql(uri, "select n from t").stdout.strip() == "1", 30)
+
+
 def test_units_come_and_go_and_a_relation_takes_its_user_along(charm):
     uri = charm.login("database:4")["uris"]
     charm.juju.unrelate("database:4")
