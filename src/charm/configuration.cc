@@ -34,8 +34,8 @@ void choose_memory(const Facts& facts, const Options& options,
     parameters["effective_cache_size"] = std::to_string(memory * 3 / 4 / kPage);
 }
 
-// Juju's own choice of a volume is smaller than the WAL that the option's default keeps, and a full volume
-// stops the cluster. Standbys have slots, so they do not depend on it.
+// By default the option keeps 4 GB of WAL, and Juju makes volumes of 1 GB. A full volume stops the cluster,
+// so the default takes a quarter of it at most. Standbys do not depend on this WAL, because they have slots.
 void fit_wal_to_volume(const Facts& facts, const Options& options,
                        std::map<std::string, std::string>& parameters) {
     const auto kept = parameters.find("wal_keep_size");

@@ -103,7 +103,7 @@ struct Facts {
     int units = 1;                      // that the application is to have
     std::int64_t memory = 0;            // bytes, of the machine
     std::int64_t memory_limit = 0;      // bytes, of the workload container; 0 = none
-    std::int64_t volume = 0;            // bytes, of this unit's; 0 = not known
+    std::int64_t volume = 0;            // bytes, the size of this unit's volume; 0 = not known
     std::string seed;                   // random bytes, from which new passwords are made
     int iterations = kScramIterations;  // of new passwords' verifiers
     JsonObject config;                  // the charm's options
@@ -119,7 +119,7 @@ struct Facts {
     std::optional<std::string>
         mark;                        // what the container was given last; nothing: its Pebble does not answer
     std::string watched;             // as in Changes
-    bool watch_fails = false;        // Pebble gets a no to it
+    bool watch_fails = false;        // the agent answers that question with no
     std::optional<Cluster> cluster;  // nothing: the agent does not answer
 
     // Answers. An empty one: there is no such secret, or this application may not read it.

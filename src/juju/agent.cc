@@ -61,7 +61,8 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
     const auto duties = get(fmt::format("{}/steward", kAgent));
     if (duties) read_troubles(*duties, leads, cluster);
     cluster.serves = leads && call("GET", fmt::format("{}/leader", kAgent));
-    // No agent confirms the second of these, so another hook follows.
+    // If something has changed while it was read, Pebble gets a mark that no agent has. So another hook
+    // follows.
     cluster.mark = mark() == before ? before : "changing";
     if (!with_accounts || primary.empty()) return cluster;
     if (const auto beside_primary = leads ? duties : get(primary + "/steward"))
