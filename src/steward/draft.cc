@@ -147,14 +147,19 @@ Status Draft::prepare(const care::Target& target, Timeline from) const {
     return postgres::write_file(identity, configuration_, postgres::conf_lines(settings));
 }
 
+// pgBackRest fetches files ahead in a second process, under the lock that archiving holds, too. So the
+// instance has a lock of its own. The first process starts the second one only once, and waits in vain if
+// that one finds the lock taken (its issue 2423). So a file that does not come this way is asked for
+// directly.
+//
 // PostgreSQL takes a code up to 125 for the end of the WAL. pgBackRest has 1 for a file that is not in the
-// archive, and others for an archive that cannot be read, which must not shorten the recovery. It fetches
-// files ahead under the lock that archiving holds, too, so the instance has a lock of its own. When it has
-// waited for a file in vain, it also gives 1, so it waits for as long as it can.
+// archive, and others for an archive that cannot be read, which must not shorten the recovery.
 std::string Draft::fetch_command() const {
-    return pgbackrest_.command({"--pg1-path=" + place_, "--lock-path=" + own_files(),
-                                "--spool-path=" + own_files(), "--archive-timeout=86400", "archive-get"}) +
-           "%f \"%p\" || { test $? -eq 1 && exit 1; exit 255; }";
+    const std::string data = "--pg1-path=" + place_, lock = "--lock-path=" + own_files();
+    return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }})",
+                       pgbackrest_.command({data, lock, "--spool-path=" + own_files(), "--archive-timeout=10",
+                                            "archive-get"}),
+                       pgbackrest_.command({data, lock, "--no-archive-async", "archive-get"}));
 }
 
 Async<void> Draft::remove_own_files() const {

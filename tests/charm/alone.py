@@ -82,6 +82,10 @@ class Container:
         if not self.api:
             self.api = subprocess.Popen(self.inside([sys.executable, os.path.join(HERE, "kube_double.py"), str(API_PORT)]))
 
+    def duties(self):
+        """What the steward says, as JSON."""
+        return self.run(["curl", "-s", "-m5", "http://127.0.0.1:8008/steward"]).stdout
+
     def log_text(self):
         with open(os.path.join(self.folder, "log")) as log:
             return log.read()
@@ -132,7 +136,7 @@ class Local(Deployment):
 
     def story(self):
         return "\n".join([str(self.statuses()), str(self.juju.state["relations"]), str(self.juju.log()[-20:]),
-                          *(f"--- {unit}\n{container.story()}" for unit, container in self.containers.items())])
+                          *(f"--- {unit}\n{container.duties()}\n{container.story()}" for unit, container in self.containers.items())])
 
     def close(self):
         for container in self.containers.values():
@@ -198,7 +202,7 @@ class Together(Local):
     def relate_s3(self, bucket):
         """Ends when the standbys lend their files to backups."""
         def lends(container):
-            return "pgbackrest server" in container.services() and '"files"' in container.run(["curl", "-s", "http://127.0.0.1:8008/steward"]).stdout
+            return "pgbackrest server" in container.services() and '"files"' in container.duties()
         standbys = self.standbys().values()
         self.juju.relate("s3-parameters:7", "s3-integrator", bucket)
         self.everywhere("s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:7")

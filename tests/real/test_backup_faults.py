@@ -3,6 +3,7 @@
 The long form has the bucket away for ten minutes under load: python3 tests/real/test_backup_faults.py 600
 """
 import contextlib
+import fcntl
 import json
 import os
 import re
@@ -136,6 +137,30 @@ def test_of_two_restores_at_once_each_is_whole(place):
     herd.wait_healthy(60)
     with herd.session() as session:
         assert session.value("select to_regclass('one') is not null") == "t", said
+
+
+def test_a_restore_ends_although_pgbackrest_cannot_fetch_wal_ahead(place):
+    """The process that fetches ahead needs a lock. On a busy machine it sometimes loses that to its predecessor; here the test has it."""
+    herd, _ = place
+    herd.ctl("backup")
+    with herd.session() as session:
+        session.value("create table fetched (n int); select 1")
+        session.value("select pg_create_restore_point('fetched')")
+        session.value("drop table fetched; select 1")
+        stanza, data = session.value("show cluster_name"), session.value("show data_directory")
+    restore = begin(herd, "restore", "--force", "--to", "fetched")
+    try:
+        wait_for("the recovery", lambda: os.path.isdir(f"{data}.restoring/draft"), 60, every=0.001)
+        with open(f"{data}.restoring/draft/{stanza}-archive.lock", "a") as lock:
+            os.fchmod(lock.fileno(), 0o666)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            said = restore.communicate(timeout=180)[0]
+    finally:
+        restore.kill()
+    assert restore.returncode == 0, said
+    herd.wait_healthy(60)
+    with herd.session() as session:
+        assert session.value("select count(*) from fetched") == "0"
 
 
 def main(seconds):
