@@ -113,7 +113,7 @@ class Cluster:
         return leaders[0] if len(leaders) == 1 else None
 
     def standbys(self):
-        leader = self.wait_leader()
+        leader = wait_for("a leader", self.leader, 30)
         return [member for member in self.members if member is not leader]
 
     def healthy(self, members=None):
@@ -140,9 +140,10 @@ class Cluster:
             raise AssertionError(f"{error}\n{self.story()}") from None
 
     def wait_leader(self, other_than=None, deadline=30):
+        """A member answers /primary as soon as it has the lock. This also waits for the end of its promotion."""
         def found():
             leader = self.leader()
-            return leader if leader and leader is not other_than else None
+            return leader if leader and leader is not other_than and "location" in leader.status()["xlog"] else None
         try:
             return wait_for("a leader" + (f" other than {other_than.name}" if other_than else ""), found, deadline)
         except AssertionError as error:
