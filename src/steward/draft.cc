@@ -147,10 +147,9 @@ Status Draft::prepare(const care::Target& target, Timeline from) const {
     return postgres::write_file(identity, configuration_, postgres::conf_lines(settings));
 }
 
-// pgBackRest fetches files ahead in a second process, under the lock that archiving holds, too. So the
-// instance has a lock of its own. The first process starts the second one only once, and waits in vain if
-// that one finds the lock taken (its issue 2423). So a file that does not come this way is asked for
-// directly.
+// pgBackRest fetches files ahead in a background process. That process needs the same lock as archiving, so
+// this instance has a lock of its own. A background process that finds the lock taken ends without a word,
+// and its file never comes (pgBackRest's issue 2423). So the second command fetches such a file directly.
 //
 // PostgreSQL takes a code up to 125 for the end of the WAL. pgBackRest has 1 for a file that is not in the
 // archive, and others for an archive that cannot be read, which must not shorten the recovery.
