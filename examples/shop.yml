@@ -1,6 +1,6 @@
 # A shop's cluster. Start it from the root of a checkout:   ./dev up examples/shop.yml
 # Change this file and bring the change in while it runs:   ./dev pgherd ctl apply examples/shop.yml
-# All keys: docs/guide/cluster-document.md
+# All keys: docs/reference/cluster-spec.md
 name: shop
 members: 3
 

@@ -6,7 +6,7 @@
 # Applications use the Service `pg-primary` (reads and writes), `pg-replicas` (reads) or `pg-pooler`. The
 # passwords and the authority of the certificates are made on the first start, in the Secret `pg-passwords`; one that
 # you create before is taken as it is.
-# What each part is for, and how to change it: docs/guide/kubernetes.md.
+# What each part is for, and how to change it: docs/install/kubernetes.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,7 +1,7 @@
-# Alerts for Prometheus 2 and 3. Each has a section in docs/guide/alerts.md: what it means, how to look, what to do.
+# Alerts for Prometheus 2 and 3. Each has a section in docs/operate/alerts.md: what it means, how to look, what to do.
 #
 # The series need the label `scope`, the name of the cluster. The agents tell it; give it to the exporters' targets, as
-# docs/guide/monitoring.md shows. `critical`: clients notice, or data is in danger. `warning`: they will, if nobody does anything.
+# docs/operate/monitoring.md shows. `critical`: clients notice, or data is in danger. `warning`: they will, if nobody does anything.
 groups:
 - name: pgherd-cluster
   rules:

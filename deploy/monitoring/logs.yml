@@ -1,5 +1,5 @@
 # Rules for Loki's ruler, for what metrics do not tell. They need the label `scope`, the name of the cluster, which the log target gives
-# (docs/guide/monitoring.md). The texts are PostgreSQL's with `lc_messages = C`, as it writes them itself and as the steward passes them on
+# (docs/operate/monitoring.md). The texts are PostgreSQL's with `lc_messages = C`, as it writes them itself and as the steward passes them on
 # from its log files.
 groups:
 - name: pgherd-logs
@@ -11,7 +11,7 @@ groups:
   - alert: PgherdLogCorruption
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "invalid page in block|could not read block|missing chunk number|page verification failed|unexpected data beyond EOF" [5m])) > 0'
     labels: {severity: critical}
-    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} has found damaged data.", do: "See PgherdChecksumFailure in docs/guide/alerts.md."}
+    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} has found damaged data.", do: "See PgherdChecksumFailure in docs/operate/alerts.md."}
   - alert: PgherdLogOutOfMemory
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "(ERROR:  |postgres: |text\\W+)out of memory|was terminated by signal 9" [5m])) > 0'
     labels: {severity: critical}

@@ -1,4 +1,4 @@
-// docs/internals/conversations.md: what the members of a cluster do in three situations, line by line, as the
+// docs/internals/traces.md: what the members of a cluster do in three situations, line by line, as the
 // simulator tells it. REWRITE=1 writes the page anew; read the difference before you commit it.
 #include <cstdlib>
 #include <fstream>
@@ -136,7 +136,7 @@ std::string page() {
 }
 
 TEST(Conversations, AreAsTheSimulatorTellsThem) {
-    const std::string path = PGHERD_SIM_DIR "/../docs/internals/conversations.md";
+    const std::string path = PGHERD_SIM_DIR "/../docs/internals/traces.md";
     const std::string told = page();
     if (std::getenv("REWRITE") != nullptr) std::ofstream(path) << told;
     std::stringstream written;

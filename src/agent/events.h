@@ -1,7 +1,7 @@
 // What `GET /events` tells: how the cluster is, what changes in it, and what this agent decides.
 //
 // The agent shows its state after every step; what differs from the state before becomes events. Each type
-// of event and its fields are described in docs/guide/agent.md, and programs rely on them. Positions in the
+// of event and its fields are described in docs/reference/rest-api.md, and programs rely on them. Positions in the
 // WAL change all the time, so they have a type of their own, of which only the latest event is kept.
 #pragma once
 

@@ -148,7 +148,7 @@ std::string cluster_document_schema() {
 
 std::string cluster_document_reference() {
     ClusterDocument document = usual_document();
-    std::string out = "| key | without it | meaning |\n|---|---|---|\n";
+    std::string out = "| key | default | meaning |\n|---|---|---|\n";
     Reference reference(out, "");
     form(reference, document);
     return out;

@@ -1,5 +1,5 @@
 // A rule, and the tables they are in. The first rule whose condition holds decides; its name is the reason in
-// the log, the label in the metrics, the name of its test case and a line of docs/internals/decisions.md.
+// the log, the label in the metrics, the name of its test case and a line of docs/internals/rules.md.
 #pragma once
 
 #include <span>

@@ -1,4 +1,4 @@
-// Every metric that pgherd tells of itself and of PgBouncer. docs/guide/metrics.md is made from this list.
+// Every metric that pgherd tells of itself and of PgBouncer. docs/reference/metrics.md is made from this list.
 //
 // The programs name a metric by `MetricName`. One that is not in the list does not compile.
 #pragma once

@@ -1,4 +1,4 @@
-// The page of one agent. It follows the agent's events (docs/guide/agent.md) and draws what they tell; it
+// The page of one agent. It follows the agent's events (docs/reference/rest-api.md) and draws what they tell; it
 // polls nothing. Texts of the cluster are only ever set as text, never as HTML.
 const $ = id => document.getElementById(id);
 const make = (tag, properties = {}, ...children) => {

@@ -17,7 +17,7 @@ inline constexpr std::string_view kKubernetesManifests =
 # Applications use the Service `$name-primary` (reads and writes), `$name-replicas` (reads) or `$name-pooler`. The
 # passwords and the authority of the certificates are made on the first start, in the Secret `$name-passwords`; one that
 # you create before is taken as it is.
-# What each part is for, and how to change it: docs/guide/kubernetes.md.
+# What each part is for, and how to change it: docs/install/kubernetes.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

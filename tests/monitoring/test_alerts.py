@@ -86,7 +86,7 @@ def test_the_charm_misses_lost_units_and_no_removed_ones(tmp_path):
 
 
 def test_every_alert_has_a_summary_and_a_section_in_the_guide():
-    with open(os.path.join(paths.ROOT, "docs", "guide", "alerts.md")) as file:
+    with open(os.path.join(paths.ROOT, "docs", "operate", "alerts.md")) as file:
         sections = re.findall(r"^### (\w+)\n((?:(?!###).*\n)*)", file.read(), re.M)
     assert sorted(name for name, _ in sections) == sorted(rules())
     for name, text in sections:

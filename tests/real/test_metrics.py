@@ -189,7 +189,7 @@ def test_alerts_are_about_metrics_that_exist_and_a_healthy_cluster_has_none(busy
 
 
 def test_what_a_cluster_tells_is_in_the_list_of_metrics(busy):
-    with open(os.path.join(paths.ROOT, "docs", "guide", "metrics.md")) as file:
+    with open(os.path.join(paths.ROOT, "docs", "reference", "metrics.md")) as file:
         listed = {row[0]: row[1:] for row in re.findall(r"^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$", file.read(), re.M)}
     told = {name: about[0] for name, about in busy.metadata().items() if re.match("(patroni|pgherd|pgbouncer)_", name)}
     assert len(told) > 80

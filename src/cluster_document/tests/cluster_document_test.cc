@@ -178,7 +178,7 @@ TEST(Generated, TheSchemaForEditorsIsTheCurrentOne) {
 }
 
 TEST(Generated, TheGuidesTableIsTheCurrentOne) {
-    expect_in_file("docs/guide/cluster-document.md", "| key | without it |", cluster_document_reference());
+    expect_in_file("docs/reference/cluster-spec.md", "| key | default |", cluster_document_reference());
 }
 
 }  // namespace

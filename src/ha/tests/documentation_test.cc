@@ -1,4 +1,4 @@
-// docs/internals/decisions.md is generated from the tables. REWRITE=1 writes it anew.
+// docs/internals/rules.md is generated from the tables. REWRITE=1 writes it anew.
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
@@ -12,7 +12,7 @@ namespace pgherd::ha {
 namespace {
 
 std::string path() {
-    return std::string(PGHERD_TESTDATA) + "/../../../../docs/internals/decisions.md";
+    return std::string(PGHERD_TESTDATA) + "/../../../../docs/internals/rules.md";
 }
 
 // "Who may take the lock" -> a link to that heading of ha.md. Functions of Patroni stay as they are.

@@ -1,4 +1,4 @@
-// docs/guide/metrics.md has exactly the metrics of the list. REWRITE=1 writes its table anew.
+// docs/reference/metrics.md has exactly the metrics of the list. REWRITE=1 writes its table anew.
 #include "metrics/list.h"
 
 #include <cstdlib>
@@ -15,7 +15,7 @@ namespace {
 
 // There is no directory testdata here, so the path must not go through it.
 const std::filesystem::path kPage =
-    std::filesystem::path(PGHERD_TESTDATA "/../../../../docs/guide/metrics.md").lexically_normal();
+    std::filesystem::path(PGHERD_TESTDATA "/../../../../docs/reference/metrics.md").lexically_normal();
 
 TEST(ListOfMetrics, IsSorted) {
     EXPECT_TRUE(std::ranges::is_sorted(kMetrics, {}, &Metric::name));
