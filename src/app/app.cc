@@ -18,6 +18,7 @@
 #include "exporter/exporter.h"
 #include "local/local.h"
 #include "pebble_cli/pebble_cli.h"
+#include "steward/draft.h"
 #include "steward/origin.h"
 #include "steward/steward.h"
 #include "supervisor/run.h"
@@ -76,6 +77,7 @@ constexpr std::array kCommands{
     Command{"help", "print this text, or a command's", print_help},
     Command{"brain", "", brain_main},
     Command{"first-data", "", steward::first_data_main},
+    Command{"confine-wal", "", steward::confine_wal_main},
 };
 
 const Command* find(std::string_view name) {

@@ -99,7 +99,8 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
                                        .uid = identity.uid,
                                        .gid = identity.gid,
                                        .groups = identity.groups,
-                                       .death_signal = SIGKILL});
+                                       .death_signal = SIGKILL,
+                                       .inherited_fd = spec.inherited_fd});
     ::close(ends[1]);
     if (!child)
         co_return std::unexpected(with_context(std::move(child).error(), "cannot run " + spec.argv[0]));

@@ -16,6 +16,7 @@ struct ChildSpec {
     std::vector<std::string> environment;             // see tool_environment()
     std::string working_directory = "/";              // empty: that of this process
     std::function<void(std::string_view)> on_output;  // gets each piece of output
+    int inherited_fd = -1;                            // stays open in the child
 };
 
 struct ChildResult {

@@ -187,6 +187,21 @@ Status remove_made_tablespaces(const std::string& data_dir, const std::string& m
     return {};
 }
 
+Status move_tablespaces_out(const std::string& data_dir, const std::string& made) {
+    PGHERD_TRY(const auto entries, entries_of(fs::path(data_dir) / "pg_tblspc"));
+    for (const fs::path& entry : entries) {
+        std::error_code error;
+        if (!fs::is_directory(fs::symlink_status(entry, error))) continue;
+        // pgBackRest names the others there as their tablespaces, whose names cannot begin with "pg_".
+        const fs::path target = fs::path(made) / ("pg_" + entry.filename().string());
+        PGHERD_CHECK(move_directory(entry, target));
+        PGHERD_CHECK(point_link(entry, target));
+        PGHERD_CHECK(sync_parent(target.string()));
+        PGHERD_CHECK(sync_parent(entry.string()));
+    }
+    return {};
+}
+
 Status clear_tablespace(const std::string& tablespace) {
     PGHERD_TRY(const auto entries, entries_of(tablespace));
     for (const fs::path& entry : entries) {

@@ -22,6 +22,9 @@ Status remove_linked_tablespaces(const std::string& data_dir);
 // Removes the whole tablespaces of a data directory that lie in directories which pgherd has made for it:
 // their paths begin with `made`.
 Status remove_made_tablespaces(const std::string& data_dir, const std::string& made);
+// Moves the tablespaces that are plain directories in pg_tblspc of a stopped instance into the directory
+// `made`, and links them: pgBackRest backs up no others.
+Status move_tablespaces_out(const std::string& data_dir, const std::string& made);
 // Removes the directories of all versions from a tablespace that was empty when a copy of ours began.
 Status clear_tablespace(const std::string& tablespace);
 // True if it does not exist or is empty.

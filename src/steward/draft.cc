@@ -2,18 +2,24 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <csignal>
+#include <cstring>
 #include <filesystem>
+#include <set>
 
 #include <boost/asio/experimental/awaitable_operators.hpp>
+#include <fcntl.h>
 #include <fmt/format.h>
 
+#include "base/descriptor.h"
 #include "base/files.h"
 #include "base/text.h"
 #include "postgres/child.h"
 #include "postgres/controldata.h"
 #include "postgres/datadir.h"
 #include "postgres/tablespaces.h"
+#include "postgres/wal_confinement.h"
 #include "sql/own_session.h"
 
 namespace pgherd::steward {
@@ -23,6 +29,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kLongestRecovery = 24h * 7;  // of many terabytes
 constexpr Duration kLookForDraft = 50ms;
+constexpr std::string_view kConfineFailed = "pgherd confine-wal: ";
 
 // What PostgreSQL says when there is no such moment in what was archived, or when this backup is too young
 // for it.
@@ -44,9 +51,16 @@ std::string last_after(std::string_view mark, const std::string& output) {
 // Why the server has ended. If it could not get WAL, pgBackRest has said why.
 std::string last_fatal(const std::string& output) {
     const std::string fatal = last_after("FATAL:  ", output);
+    if (const std::string refused = last_after(kConfineFailed, output); !refused.empty())
+        return fmt::format("{} ({})", fatal, refused);
     const std::string archive = last_after("ERROR: [", output);
     const bool of_archive = fatal.starts_with("could not restore file") && !archive.empty();
     return of_archive ? fmt::format("{} (pgBackRest: [{})", fatal, archive) : fatal;
+}
+
+// The archive also has histories and labels, whose names have a dot.
+bool names_a_segment(std::string_view name) {
+    return name.size() == 24 && !name.contains('.');
 }
 
 // What ALTER SYSTEM has set in the cluster of the backup.
@@ -81,10 +95,11 @@ Result<postgres::Binaries> Draft::binaries() const {
     return postgres::find_binaries(tools_.settings.agent.postgres, version);
 }
 
-Async<void> Draft::fetch(const care::BackupSeen& backup, const std::string& tablespaces) const {
+Async<void> Draft::fetch(const care::BackupSeen& backup, std::string tablespaces) {
+    tablespaces_ = std::move(tablespaces);
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_CHECK(postgres::make_directory(identity, place_));
-    PGHERD_CO_CHECK(postgres::remove_made_tablespaces(place_, tablespaces));
+    PGHERD_CO_CHECK(postgres::remove_made_tablespaces(place_, tablespaces_));
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator(place_, error))
         if (!error) std::filesystem::remove_all(entry.path(), error);
@@ -94,7 +109,7 @@ Async<void> Draft::fetch(const care::BackupSeen& backup, const std::string& tabl
                                    "--set=" + backup.label,
                                    "--type=none",
                                    "--pg1-path=" + place_,
-                                   "--tablespace-map-all=" + tablespaces};
+                                   "--tablespace-map-all=" + tablespaces_};
     if (in_background_) words.push_back("--process-max=1");
     PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery));
     co_return Status{};
@@ -126,7 +141,7 @@ Async<postgres::Parameters> Draft::limits() const {
 // All recovery settings are in a file of their own, so that nothing of them is left in the instance. What was
 // altered in the cluster of the backup waits until the end: it could override them, archive WAL to the
 // cluster's own archive, or load a library that works for the cluster.
-Status Draft::prepare(const care::Target& target, Timeline from) const {
+Status Draft::prepare(const care::Target& target, Timeline from, int program) const {
     PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     for (std::uint32_t number = 2; number <= from.value; ++number) {
         const std::string name = fmt::format("/pg_wal/{:08X}.history", number);
@@ -135,16 +150,32 @@ Status Draft::prepare(const care::Target& target, Timeline from) const {
     }
     PGHERD_CHECK(postgres::write_file(identity, place_ + "/recovery.signal", ""));
     PGHERD_CHECK(postgres::make_directory(identity, own_files()));
+    PGHERD_CHECK(confine_copied_wal());
     PGHERD_CHECK(move_if_there(place_ + kAltered, own_files() + kAltered));
     PGHERD_CHECK(postgres::write_file(identity, own_files() + "/hba.conf", "local all all trust\n"));
     postgres::Parameters settings = care::recovery_settings(target, from);
-    settings["restore_command"] = fetch_command();
+    settings["restore_command"] = fetch_command(program);
     settings["hba_file"] = own_files() + "/hba.conf";
     // WAL of the new timeline waits here until the instance has taken over.
     settings["archive_mode"] = "on";
     settings["archive_command"] = "";
+    settings["allow_in_place_tablespaces"] = "on";
     settings["recovery_init_sync_method"] = "syncfs";
     return postgres::write_file(identity, configuration_, postgres::conf_lines(settings));
+}
+
+// A backup that was made with `archive-copy` brings WAL, which PostgreSQL reads if the archive lacks it.
+Status Draft::confine_copied_wal() const {
+    std::set<std::string> segments;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(place_ + "/pg_wal", error))
+        if (names_a_segment(entry.path().filename().string())) segments.insert(entry.path().string());
+    if (error) return fail(fmt::format("cannot read {}/pg_wal: {}", place_, error.message()));
+    PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    const std::string notes = own_files() + "/copied";
+    PGHERD_CHECK(postgres::make_directory(identity, notes));
+    for (const std::string& segment : segments) PGHERD_CHECK(postgres::confine_wal_file(segment, notes));
+    return {};
 }
 
 // pgBackRest fetches files ahead in a background process. That process needs the same lock as archiving, so
@@ -153,12 +184,17 @@ Status Draft::prepare(const care::Target& target, Timeline from) const {
 //
 // PostgreSQL takes a code up to 125 for the end of the WAL. pgBackRest has 1 for a file that is not in the
 // archive, and others for an archive that cannot be read, which must not shorten the recovery.
-std::string Draft::fetch_command() const {
+//
+// This program is called by a descriptor, as PostgreSQL's user may have no way to its file. The shell's codes
+// for a program that it cannot run are above 125, too.
+std::string Draft::fetch_command(int program) const {
     const std::string data = "--pg1-path=" + place_, lock = "--lock-path=" + own_files();
-    return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }})",
+    return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }}; )"
+                       R"(/proc/self/fd/{} confine-wal %f "%p" {})",
                        pgbackrest_.command({data, lock, "--spool-path=" + own_files(), "--archive-timeout=10",
                                             "archive-get"}),
-                       pgbackrest_.command({data, lock, "--no-archive-async", "archive-get"}));
+                       pgbackrest_.command({data, lock, "--no-archive-async", "archive-get"}), program,
+                       postgres::command_word(own_files()));
 }
 
 Async<void> Draft::remove_own_files() const {
@@ -202,21 +238,29 @@ std::vector<std::string> Draft::server_command(const postgres::Binaries& program
 Async<void> Draft::run(const care::Target& target, Timeline from, const postgres::Parameters& limits,
                        const Work& work) const {
     using namespace asio::experimental::awaitable_operators;
-    PGHERD_CO_CHECK(prepare(target, from));
+    const Descriptor program(::open("/proc/self/exe", O_PATH | O_CLOEXEC));
+    if (!program) co_return fail(fmt::format("cannot open this program's file: {}", std::strerror(errno)));
+    PGHERD_CO_CHECK(prepare(target, from, program.get()));
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
     const std::vector<std::string> argv = server_command(programs, limits);
     bool ended = false, recovered = false;
     const auto serve = [&]() -> Async<postgres::ChildResult> {
-        auto result = co_await postgres::run_child(
-            identity, {.argv = argv, .environment = postgres::tool_environment(identity, {"LC_ALL=C"})},
-            after(kLongestRecovery));
+        auto result =
+            co_await postgres::run_child(identity,
+                                         {.argv = argv,
+                                          .environment = postgres::tool_environment(identity, {"LC_ALL=C"}),
+                                          .inherited_fd = program.get()},
+                                         after(kLongestRecovery));
         ended = true;
         co_return result;
     };
     const auto [server, worked] = co_await (serve() && work_and_stop(ended, recovered, work));
     if (!server) co_return std::unexpected(server.error());
-    if (worked && server->succeeded()) co_return co_await remove_own_files();
+    if (worked && server->succeeded()) {
+        PGHERD_CO_CHECK(postgres::move_tablespaces_out(place_, tablespaces_));
+        co_return co_await remove_own_files();
+    }
     if (recovered && !worked) co_return std::unexpected(worked.error());
     if (target_is_elsewhere(server->output))
         co_return fail(ErrorCode::not_found,
@@ -299,6 +343,14 @@ Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work&
     const auto lock = postgres::read_lock_file(place_);
     if (lock && *lock) ::kill((*lock)->pid, SIGINT);
     co_return done;
+}
+
+int confine_wal_main(const std::vector<std::string>& args) {
+    if (args.size() == 3 && !names_a_segment(args[0])) return 0;
+    const Status done =
+        args.size() == 3 ? postgres::confine_wal_file(args[1], args[2]) : fail("expected NAME FILE NOTES");
+    if (!done) fmt::print(stderr, "{}{}\n", kConfineFailed, done.error().message);
+    return done ? 0 : 255;
 }
 
 }  // namespace pgherd::steward

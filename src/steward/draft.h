@@ -1,7 +1,8 @@
 // An instance that is made from a backup in a directory of its own, and runs there for itself.
 //
 // It listens on a socket in that directory only, so nobody else reaches it. It archives nothing, and its
-// subscriptions rest. Whoever has made it decides what becomes of the directory.
+// subscriptions rest. Its tablespaces are in directories of its own, also those that were created after the
+// backup (postgres/wal_confinement.h). Whoever has made it decides what becomes of the directory.
 #pragma once
 
 #include <functional>
@@ -27,7 +28,7 @@ class Draft {
     const std::string& place() const { return place_; }
     // Empties the directory, and gets the files of the backup. Tablespaces go to directories whose names
     // begin with `tablespaces`.
-    Async<void> fetch(const care::BackupSeen& backup, const std::string& tablespaces) const;
+    Async<void> fetch(const care::BackupSeen& backup, std::string tablespaces);
     // Of its own and of this member's server, if that runs, whichever is higher: max_connections and the
     // like.
     Async<postgres::Parameters> limits() const;
@@ -52,8 +53,10 @@ class Draft {
     // What only the recovery needs, in the directory of the instance.
     std::string own_files() const { return place_ + "/draft"; }
     Async<void> remove_own_files() const;
-    std::string fetch_command() const;
-    Status prepare(const care::Target& target, Timeline from) const;
+    // `program` is a descriptor of this program's file, which the server inherits.
+    std::string fetch_command(int program) const;
+    Status prepare(const care::Target& target, Timeline from, int program) const;
+    Status confine_copied_wal() const;
     std::vector<std::string> server_command(const postgres::Binaries& programs,
                                             const postgres::Parameters& limits) const;
     // `recovered`: whether the instance has come so far that there was work to do.
@@ -65,8 +68,13 @@ class Draft {
     const Tools& tools_;
     const PgBackRest& pgbackrest_;
     std::string place_;
+    std::string tablespaces_;
     std::string configuration_;
     bool in_background_;
 };
+
+// `pgherd confine-wal NAME FILE NOTES`, the last step of such an instance's restore_command. The exit code is
+// 0, or one that makes PostgreSQL give up.
+int confine_wal_main(const std::vector<std::string>& args);
 
 }  // namespace pgherd::steward

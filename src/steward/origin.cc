@@ -55,7 +55,7 @@ Async<void> fetch_first_data(const Tools& tools, BackupWish cluster) {
     PGHERD_CO_TRY(const auto backups,
                   care::backups_for(target, inventory, end, history, tools.loop.clock().wall()));
     // The agent would take a server in the data directory for its own.
-    const Draft draft(tools, pgbackrest, data + ".restoring", settings.directory + "/origin-recovery.conf");
+    Draft draft(tools, pgbackrest, data + ".restoring", settings.directory + "/origin-recovery.conf");
     Status recovered;
     for (const care::BackupSeen& backup : backups) {
         tools.log.info("first-data", fmt::format("restoring the backup {}", backup.label));
