@@ -1,11 +1,13 @@
 // `pgherd agent CONFIG.yml`: checks the configuration, then becomes the guard, which starts the brain.
 //
 // A configuration that cannot be understood ends the program before anything is touched.
+#include "app/agent_main.h"
+
 #include <cstdlib>
 
 #include <fmt/format.h>
 
-#include "app/app.h"
+#include "base/process_info.h"
 #include "codec/agent_config.h"
 #include "codec/dynamic_config.h"
 #include "command_line/argument_parser.h"

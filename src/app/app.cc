@@ -8,11 +8,12 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "agent/state.h"
+#include "app/agent_main.h"
 #include "app/document_parameters.h"
+#include "base/process_info.h"
 #include "container/container.h"
 #include "ctl/ctl.h"
 #include "exporter/exporter.h"
@@ -121,10 +122,6 @@ void open_standard_streams() {
 }
 
 }  // namespace
-
-void name_process(std::string_view role) {
-    ::prctl(PR_SET_NAME, fmt::format("pgherd-{}", role).c_str());
-}
 
 int run(const std::vector<std::string>& args) {
     open_standard_streams();

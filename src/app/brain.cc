@@ -12,7 +12,7 @@
 
 #include "agent/agent.h"
 #include "agent/rest_auth.h"
-#include "app/app.h"
+#include "app/agent_main.h"
 #include "app/notes_file.h"
 #include "app/recent_log.h"
 #include "app/storyteller.h"

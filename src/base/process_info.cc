@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <fmt/format.h>
+#include <sys/prctl.h>
 
 #include "base/files.h"
 #include "base/text.h"
@@ -46,6 +47,10 @@ std::vector<ProcessInfo> own_children() {
     for (const std::string& number : split(*list, ' '))
         if (const auto info = process_info(std::atoi(number.c_str()))) found.push_back(*info);
     return found;
+}
+
+void name_process(std::string_view role) {
+    ::prctl(PR_SET_NAME, fmt::format("pgherd-{}", role).c_str());
 }
 
 }  // namespace pgherd

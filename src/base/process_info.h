@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include <sys/types.h>
@@ -24,5 +25,8 @@ std::vector<ProcessInfo> all_processes();
 // The children of this process, which must have one thread. Those that have ended belong to them until they
 // are reaped. Where the kernel does not list them, these are all processes.
 std::vector<ProcessInfo> own_children();
+
+// What `top` calls this process: "pgherd-guard". The kernel keeps 15 characters.
+void name_process(std::string_view role);
 
 }  // namespace pgherd

@@ -14,7 +14,7 @@
 #include "postgres/identity.h"
 #include "postgres/rendering.h"
 #include "sql/own_session.h"
-#include "workload/render.h"
+#include "workload/render_pgbackrest.h"
 
 namespace pgherd::steward {
 namespace {

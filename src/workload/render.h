@@ -3,41 +3,11 @@
 
 #include <string>
 
-#include "base/endpoint.h"
-#include "cluster_document/care.h"
 #include "workload/spec.h"
 
 namespace pgherd {
 
 // The agent's configuration file of one member; parse_agent_config reads it back to the same values.
 std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& member);
-
-// What pgBackRest must know of one member.
-struct BackupSpec {
-    struct Secrets {
-        std::string key;
-        std::string secret;
-        std::string passphrase;
-    };
-    std::string stanza;     // how the cluster is called in the repositories
-    std::string directory;  // for the files that pgBackRest needs itself
-    std::string data_dir;
-    std::string socket_dir;
-    std::uint16_t port = 5432;
-    std::string superuser;
-    std::map<std::string, Secrets> secrets;  // of the repositories that have some
-    int cores = 1;
-    // Lends this member's files to backups that others make.
-    struct Server {
-        Endpoint listen;
-        std::string certificate;
-        std::string key;
-        std::string authorities;
-        std::vector<std::string> clients;  // common names in the certificates of those who may ask
-    };
-    std::optional<Server> server = {};
-};
-// pgbackrest.conf. It holds secrets.
-std::string render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
 
 }  // namespace pgherd

@@ -1,9 +1,8 @@
-// pgbackrest.conf of one member. Every member has the same repositories, since each may become the primary.
+#include "workload/render_pgbackrest.h"
+
 #include <algorithm>
 
 #include <fmt/format.h>
-
-#include "workload/render.h"
 
 namespace pgherd {
 namespace {

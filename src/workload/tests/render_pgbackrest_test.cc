@@ -1,7 +1,7 @@
 // What pgBackRest reads, compared with what is expected.
-#include <gtest/gtest.h>
+#include "workload/render_pgbackrest.h"
 
-#include "workload/render.h"
+#include <gtest/gtest.h>
 
 namespace pgherd {
 namespace {

@@ -1,0 +1,15 @@
+// The two processes of an agent.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace pgherd::app {
+
+// `pgherd agent CONFIG.yml`: the guard, which starts the brain below.
+int agent_main(const std::vector<std::string>& args);
+// The brain: what the guard runs. `args`: the member's name, which is there for readers of `ps`, and the
+// configuration. The line to the guard is an inherited descriptor.
+int brain_main(const std::vector<std::string>& args);
+
+}  // namespace pgherd::app
