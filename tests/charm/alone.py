@@ -155,7 +155,7 @@ class Alone(Local):
         container = self.containers["pgherd/0"]
         folder = os.path.join(container.folder, "s3")
         os.mkdir(folder)
-        s3.program()  # The first call builds it, for which the member's network has no way out.
+        s3.program()  # Fetches it, or skips the test: the member's network has no way out.
         self.s3 = subprocess.Popen(container.inside([sys.executable, os.path.join(HERE, "s3_inside.py"), folder]), text=True, stdin=subprocess.PIPE,
                                    stdout=subprocess.PIPE, env={**os.environ, "PYTHONPATH": os.path.dirname(HERE)})
         port = self.s3.stdout.readline().strip()

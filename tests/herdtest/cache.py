@@ -1,15 +1,27 @@
 """Where what takes long to make is kept: outside the checkout, so that every clone shares it.
 
-A folder there is named by a hash of what it was made from, is made beside and renamed when whole, so that it is there entirely
-or not at all."""
+A folder there is named by a hash of what it was made from. It is made in its place, since programs remember where they were
+installed, and counts only once it is marked as complete."""
 import contextlib
 import fcntl
 import hashlib
 import os
+import pathlib
 import shutil
+import stat
+import subprocess
+
+
+def _is_open_to_all(path):
+    folders = [folder for folder in (pathlib.Path(path), *pathlib.Path(path).parents) if folder.exists()]
+    return all(folder.stat().st_mode & stat.S_IXOTH for folder in folders)
+
 
 ROOT = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "pgherd")
 KUBE = os.path.join(ROOT, "kube")
+# For programs that run as the user postgres, who cannot enter root's home.
+PUBLIC = ROOT if _is_open_to_all(ROOT) else "/var/cache/pgherd"
+_COMPLETE = ".complete"
 
 
 def digest(*parts):
@@ -21,41 +33,39 @@ def digest(*parts):
     return whole.hexdigest()[:16]
 
 
-def digest_files(*folders):
-    parts = []
-    for folder in folders:
-        for path, folders_below, files in os.walk(folder):
-            folders_below.sort()
-            for name in sorted(files):
-                with open(os.path.join(path, name), "rb") as file:
-                    parts += [os.path.relpath(os.path.join(path, name), folder), file.read()]
-    return digest(*parts)
-
-
 @contextlib.contextmanager
-def locked(name):
+def _locked(place):
     """One process at a time makes a thing; the others wait and find it."""
-    path = os.path.join(ROOT, f"{name}.lock")
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path, "w") as lock:
+    os.makedirs(place, exist_ok=True)
+    with open(f"{place}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
-def folder(kind, key, make, keep=2):
-    """The folder `kind`/`key`, made by make(path) when it is missing. Of each kind the `keep` youngest stay."""
-    place = os.path.join(ROOT, kind)
+def folder(kind, key, make, keep=2, public=False):
+    """The folder `kind`/`key`, made by make(path) when it is missing. Of each kind the `keep` youngest stay.
+
+    Every user can read a `public` one, and run its programs."""
+    place = os.path.join(PUBLIC if public else ROOT, kind)
     path = os.path.join(place, key)
-    if not os.path.isdir(path):
-        with locked(kind):
-            if not os.path.isdir(path):
-                unfinished = f"{path}.unfinished"
-                shutil.rmtree(unfinished, ignore_errors=True)
-                os.makedirs(unfinished)
-                make(unfinished)
-                os.rename(unfinished, path)
+    complete = pathlib.Path(path, _COMPLETE)
+    if not complete.exists():
+        with _locked(place):
+            if not complete.exists():
+                shutil.rmtree(path, ignore_errors=True)
+                os.makedirs(path)
+                make(path)
+                if public:
+                    _open_to_all(path)
+                complete.touch()
                 _forget_old(place, keep)
     return path
+
+
+def _open_to_all(path):
+    above = [parent for parent in pathlib.Path(path).parents if parent.is_relative_to(PUBLIC)]
+    subprocess.run(["chmod", "a+rx", *above], check=True)
+    subprocess.run(["chmod", "-R", "a+rX", path], check=True)
 
 
 def _forget_old(place, keep):

@@ -9,7 +9,7 @@ VERSION = "3.9.0"
 
 
 def environment():
-    return pypi.environment(f"ops-{VERSION}", f"ops=={VERSION}")
+    return pypi.environment("ops", f"ops=={VERSION}")
 
 
 def use():

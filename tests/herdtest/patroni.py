@@ -8,7 +8,7 @@ VERSION = "4.1.5"
 
 def environment():
     """The bin directory of the virtual environment."""
-    return os.path.join(pypi.environment(f"patroni-{VERSION}", f"patroni[etcd3]=={VERSION}", "psycopg2-binary"), "bin")
+    return os.path.join(pypi.environment("patroni", f"patroni[etcd3]=={VERSION}", "psycopg2-binary"), "bin")
 
 
 def agent():

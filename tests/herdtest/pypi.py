@@ -1,18 +1,15 @@
-"""Packages from PyPI, in virtual environments below build/."""
+"""Packages from PyPI, in virtual environments in the cache."""
 import os
 import subprocess
+import sys
 
-from . import cache, paths
+from . import cache
 
 
 def environment(name, *packages):
     """The folder of the environment `name`, made on first use."""
-    directory = os.path.join(paths.ROOT, "build", name)
-    marker = os.path.join(directory, "complete")
-    if not os.path.exists(marker):
-        with cache.locked(name):
-            if not os.path.exists(marker):
-                subprocess.run(["/usr/bin/python3", "-m", "venv", "--clear", directory], check=True)
-                subprocess.run([os.path.join(directory, "bin", "pip"), "install", "--quiet", *packages], check=True)
-                open(marker, "w").close()
-    return directory
+    def install(folder):
+        print(f"fetching {', '.join(packages)} from PyPI", file=sys.stderr, flush=True)
+        subprocess.run(["/usr/bin/python3", "-m", "venv", folder], check=True)
+        subprocess.run([os.path.join(folder, "bin", "pip"), "install", "--quiet", *packages], check=True)
+    return cache.folder(f"pypi/{name}", cache.digest(*packages), install, public=True)

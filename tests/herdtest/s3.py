@@ -1,34 +1,20 @@
-"""A real S3 server (versitygw) over TLS with an authority of its own, on a free port. A bucket is a directory.
-
-`python3 -m herdtest.s3 is-built` tells whether the program is in the cache, and `build` puts it there, which takes minutes."""
+"""A real S3 server (MinIO) over TLS with a CA of its own, on a free port. It has one bucket, `backups`."""
 import contextlib
 import os
 import subprocess
-import sys
 
-from . import cache, golang, processes
+from . import conda, processes
 from .cluster import free_ports
 from .waiting import wait_for
 
-SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "s3server")
-PACKAGE = "github.com/versity/versitygw/cmd/versitygw"
-
-
-def _key():
-    return cache.digest_files(SOURCE)
-
-
-def is_built():
-    return os.path.isdir(os.path.join(cache.ROOT, "s3server", _key()))
+VERSION = "2025.01.20.14.49.07"
+# It neither looks for updates nor reports to its makers, and takes the memory of a test instead of a server's.
+SETTINGS = {"MINIO_ROOT_USER": "backup", "MINIO_ROOT_PASSWORD": "the-right-secret", "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
+            "MINIO_BROWSER": "off", "MINIO_CI_CD": "on"}
 
 
 def program():
-    return os.path.join(cache.folder("s3server", _key(), _build, keep=1), "versitygw")
-
-
-def _build(folder):
-    print("building the S3 server for the tests (the first time takes minutes)", file=sys.stderr)
-    golang.build(SOURCE, PACKAGE, os.path.join(folder, "versitygw"))
+    return os.path.join(conda.environment("s3", f"minio-server={VERSION}"), "bin", "minio")
 
 
 class S3Server:
@@ -41,6 +27,7 @@ class S3Server:
         self.host, self.inside = host, inside
         self.data = os.path.join(folder, "data")
         os.makedirs(os.path.join(self.data, "backups"))
+        os.makedirs(self.path("tls"))
         self.ca_file = self.path("ca.crt")
         self._certify()
         self.use_secret("the-right-secret")
@@ -66,8 +53,8 @@ class S3Server:
     def _certify(self):
         key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"]
         authority = ["-x509", *key, "-keyout", self.path("ca.key"), "-out", self.ca_file, "-subj", "/CN=test authority"]
-        server = ["-x509", "-CA", self.ca_file, "-CAkey", self.path("ca.key"), *key, "-keyout", self.path("s3.key"),
-                  "-out", self.path("s3.crt"), "-subj", f"/CN={self.host}", "-addext", f"subjectAltName=DNS:{self.host}",
+        server = ["-x509", "-CA", self.ca_file, "-CAkey", self.path("ca.key"), *key, "-keyout", self.path("tls/private.key"),
+                  "-out", self.path("tls/public.crt"), "-subj", f"/CN={self.host}", "-addext", f"subjectAltName=DNS:{self.host}",
                   "-addext", "basicConstraints=critical,CA:FALSE"]
         for words in (authority, server):
             subprocess.run(["openssl", "req", *words], check=True, capture_output=True)
@@ -75,19 +62,20 @@ class S3Server:
     def start(self):
         with open(self.path("log"), "ab") as log:
             self.process = subprocess.Popen(
-                self.inside([program(), "--port", f"{self.host.replace('localhost', '127.0.0.1')}:{self.port}",
-                             "--cert", self.path("s3.crt"), "--key", self.path("s3.key"),
-                             "--access", "backup", "--secret", "the-right-secret", "--keep-alive", "posix", self.data]),
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-        wait_for("the S3 server answers", self._answers, 30)
+                self.inside([program(), "server", "--address", f"{self.host.replace('localhost', '127.0.0.1')}:{self.port}",
+                             "--certs-dir", self.path("tls"), self.data]),
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL, env={**os.environ, **SETTINGS})
+        wait_for("the S3 server answers", self._answers, 30, every=0.1)
         return self
 
     def _answers(self):
         if self.process.poll() is not None:
             with open(self.path("log")) as log:
                 raise AssertionError(f"the S3 server has ended:\n{log.read()}")
-        return subprocess.run(self.inside(["openssl", "s_client", "-connect", f"{self.host}:{self.port}", "-CAfile", self.ca_file]),
-                              stdin=subprocess.DEVNULL, capture_output=True).returncode == 0
+        # It listens before it can store anything.
+        ask = self.inside(["openssl", "s_client", "-quiet", "-connect", f"{self.host}:{self.port}", "-CAfile", self.ca_file])
+        answer = subprocess.run(ask, input=b"GET /minio/health/cluster HTTP/1.0\r\n\r\n", capture_output=True, timeout=10).stdout
+        return answer.startswith(b"HTTP/1.0 200")
 
     @contextlib.contextmanager
     def full(self):
@@ -116,9 +104,3 @@ class S3Server:
         if self.process:
             processes.end(self.process, 10)
             self.process = None
-
-
-if __name__ == "__main__":
-    if sys.argv[1:] == ["build"]:
-        program()
-    sys.exit(0 if is_built() else 1)

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -62,7 +63,7 @@ pg1-user=backup
 
     def note(self, name, text):
         """The charm keeps notes of its own between the objects of pgBackRest."""
-        self.bucket.write(os.path.join("data/backups", PATH.strip("/"), name), text)
+        subprocess.run([PGBACKREST, f"--config={self.configuration}", "repo-put", name], input=text, text=True, check=True)
 
     def live(self):
         """A backup, and what happens after it."""

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from . import binaries, say
+from . import say
 from .cluster import Cluster
 from .network import MOST_NODES
 
@@ -13,7 +13,7 @@ STATE = os.path.join(ROOT, "build", "kube")
 IMAGES = os.path.join(ROOT, "build", "image")
 EXAMPLES = """\
 examples:
-  ./dev kube up                  three nodes; the first time builds Kubernetes, which takes minutes
+  ./dev kube up                  three nodes; the first time fetches Kubernetes with micromamba
   ./dev kubectl get nodes        as any kubectl with --kubeconfig build/kube/kubeconfig
   ./dev image && ./dev kube load build the workload image and put it on the nodes as pgherd:dev
   ./dev kube node 2 off          node2 loses power; also on, cut, cut-in, cut-out, heal
@@ -111,11 +111,6 @@ def parse(words):
 
 
 def main():
-    # For ./dev.
-    if sys.argv[1:] == ["is-built"]:
-        sys.exit(0 if binaries.are_built() else 1)
-    if sys.argv[1:] == ["programs"]:
-        return print(binaries.ensure().bin)
     options = argparse.Namespace(state=STATE) if sys.argv[1:] and sys.argv[1] in PASSED_ON else parse(sys.argv[1:])
     if os.geteuid() != 0:
         sys.exit("namespaces and nodes need root: sudo ./dev kube …")

@@ -103,7 +103,8 @@ class ControlPlane:
 
     def start_etcd(self):
         # A test host's crash may take the cluster with it; waiting for the disk would only make every test slower.
-        self._inside("etcd", "etcd", "--name=only", f"--data-dir={self.state}/etcd", "--unsafe-no-fsync", "--log-level=warn",
+        self._inside("etcd", "etcd", "--name=only", f"--data-dir={self.state}/etcd", "--unsafe-no-fsync",
+                     "--logger=zap", "--log-level=warn",
                      "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://127.0.0.1:2379",
                      "--listen-peer-urls=http://127.0.0.1:2380", "--initial-advertise-peer-urls=http://127.0.0.1:2380",
                      "--initial-cluster=only=http://127.0.0.1:2380")

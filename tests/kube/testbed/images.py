@@ -96,7 +96,7 @@ def prototype(programs, bases):
     """The cached store with the cluster's own images and the tar files `bases`."""
     def identity(path):
         return f"{os.path.basename(path)} {os.stat(path).st_size} {os.stat(path).st_mtime_ns}"
-    key = cache.digest(programs.bin, *map(identity, sorted(bases)))
+    key = cache.digest(programs.path, *map(identity, sorted(bases)))
     return cache.folder("kube/stores", key, lambda folder: _make_prototype(programs, bases, folder), keep=3)
 
 
@@ -106,7 +106,7 @@ def _make_prototype(programs, bases, folder):
         own = []
         for name in ("pause", "coredns"):
             own.append(os.path.join(work, f"{name}.tar"))
-            pack_program(os.path.join(programs.bin, name), f"docker.io/library/{name}:1", own[-1])
+            pack_program(programs[name], f"docker.io/library/{name}:1", own[-1])
         socket = os.path.join(work, "s")
         with open(os.path.join(work, "config.toml"), "w") as file:
             file.write(f'version = 2\nroot = "{folder}"\nstate = "{work}/state"\noom_score = 0\n'

@@ -1,0 +1,54 @@
+"""Fetches what tests need into the cache, so that they can run without a network.
+
+usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
+
+  s3        the S3 server
+  kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins
+  pypi      Patroni and ops
+  newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
+  postgres  every major version of PostgreSQL
+
+Without a group it fetches the first four. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
+trouble is that micromamba is missing, and else with 1."""
+import functools
+import os
+import subprocess
+import sys
+
+from . import conda, ops, paths, patroni, programs, s3
+
+SKIPPED = 77
+
+
+def _kube():
+    sys.path.append(os.path.join(paths.ROOT, "tests", "kube"))
+    from testbed import binaries
+    binaries.ensure()
+
+
+GROUPS = {
+    "s3": [s3.program],
+    "kube": [_kube],
+    "pypi": [patroni.environment, ops.environment],
+    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian],
+    "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS],
+}
+
+
+def main(groups):
+    if not set(groups) <= set(GROUPS):
+        print(__doc__, file=sys.stderr)
+        return 1
+    status = 0
+    for group in groups or ["s3", "kube", "pypi", "newest"]:
+        for fetch in GROUPS[group]:
+            try:
+                fetch()
+            except (OSError, RuntimeError, subprocess.CalledProcessError) as error:
+                print(f"{group}: {error}", file=sys.stderr)
+                status = SKIPPED if isinstance(error, conda.NoMicromambaError) and status != 1 else 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,122 @@
+"""The versions of the programs that pgherd runs or talks to, and the way to test with other ones than the machine has.
+
+The oldest are Debian 12's, which are installed. The newest come from conda-forge (PostgreSQL) and Debian 13, and lie in the cache.
+pgherd looks for some programs where Debian puts them, so a chosen one is mounted over that place, in a mount namespace of the
+testing process. The rest of the machine sees nothing of it.
+
+  PGHERD_PROGRAMS=newest                  a whole run with the newest of each
+  PGHERD_PROGRAMS=newest,postgres=16      the same, but with PostgreSQL 16; also pgbouncer=newest, postgres=14 and so on
+  with programs.using(postgres=17): ...   a part of a test, or a fixture
+  @pytest.mark.programs(pgbouncer=ENDS)   one test, once for each value; see conftest.py
+  programs.postgres_bin(14)               only the folder, for a test that needs two versions at once"""
+import contextlib
+import ctypes
+import functools
+import os
+import typing
+
+from . import cache, conda, debian
+from .namespaces import sh
+
+
+class Program(typing.NamedTuple):
+    oldest: str
+    newest: str
+    package: str
+    path: str
+
+
+# Debian's updates may add to a version: 15 stands for 15.20, too.
+TABLE = {
+    "postgres": Program("15", "18", "postgresql", "/usr/lib/postgresql"),
+    "pgbouncer": Program("1.18", "1.24", "pgbouncer", "/usr/sbin/pgbouncer"),
+    "pgbackrest": Program("2.45", "2.55", "pgbackrest", "/usr/bin/pgbackrest"),
+    "exporter": Program("0.11", "0.17", "prometheus-postgres-exporter", "/usr/bin/prometheus-postgres-exporter"),
+    "etcd": Program("3.4", "3.5", "etcd-server", "/usr/bin/etcd"),
+}
+CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
+NEWER_DEBIAN = "trixie"
+
+ENDS = ("oldest", "newest")
+POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES]))
+_CLONE_NEWNS = 0x20000
+_mounted = {}  # the version of each program that is not the machine's own now
+
+
+def version(name, wanted):
+    """The version that `wanted` means: an end, or a major version of PostgreSQL."""
+    if name not in TABLE:
+        raise ValueError(f"there is no program {name!r}; there are {', '.join(TABLE)}")
+    possible = (*ENDS, *(POSTGRES_MAJORS if name == "postgres" else ()))
+    if str(wanted) not in possible:
+        raise ValueError(f"there is no {name} {wanted!r}; there are {', '.join(possible)}")
+    return getattr(TABLE[name], wanted) if wanted in ENDS else str(wanted)
+
+
+def in_use(name):
+    return _mounted.get(name, TABLE[name].oldest)
+
+
+def parse(text):
+    """The arguments of using() that a value of PGHERD_PROGRAMS stands for."""
+    choice = {}
+    for word in filter(None, text.split(",")):
+        name, _, wanted = word.rpartition("=")
+        choice |= {name: wanted} if name else dict.fromkeys(TABLE, wanted)
+    return choice
+
+
+def postgres_bin(wanted):
+    """The folder with the programs of that PostgreSQL."""
+    major = version("postgres", wanted)
+    if major not in CONDA_POSTGRES:
+        return f"{TABLE['postgres'].path}/{major}/bin"
+    return os.path.join(conda.environment(f"postgres/{major}", f"postgresql={CONDA_POSTGRES[major]}", public=True), "bin")
+
+
+def newer_debian():
+    """The folder in which the newest of all programs but PostgreSQL are unpacked."""
+    wanted = [program for name, program in TABLE.items() if name != "postgres"]
+    paths = {program.package: program.path for program in wanted}
+    return cache.folder("newer-debian", cache.digest(NEWER_DEBIAN, repr(wanted)),
+                        lambda folder: debian.unpack_newer(folder, NEWER_DEBIAN, paths), public=True)
+
+
+@contextlib.contextmanager
+def using(**choice):
+    """Meanwhile this thread, and all that it starts, finds these versions in place of the machine's. So does a cluster that
+    runs already when it starts a program again: start a cluster inside, and end it there."""
+    before = dict(_mounted)
+    try:
+        _mount({**before, **{name: version(name, wanted) for name, wanted in choice.items()}})
+        yield
+    finally:
+        _mount(before)
+
+
+def _mount(versions):
+    for name, program in TABLE.items():
+        wanted = versions.get(name, program.oldest)
+        if wanted == in_use(name):
+            continue
+        if _mounted.pop(name, None):
+            sh("umount", "--lazy", program.path)
+        if wanted != program.oldest:
+            source = _alone(wanted) if name == "postgres" else newer_debian() + program.path
+            _own_mounts()
+            sh("mount", "--bind", source, program.path)
+            _mounted[name] = wanted
+
+
+def _alone(major):
+    """A folder like Debian's /usr/lib/postgresql with this version only."""
+    installed = os.path.dirname(postgres_bin(major))
+    return cache.folder(f"postgres/{major}-alone", cache.digest(installed),
+                        lambda folder: os.symlink(installed, os.path.join(folder, major)), public=True)
+
+
+@functools.cache
+def _own_mounts():
+    if ctypes.CDLL(None, use_errno=True).unshare(_CLONE_NEWNS):
+        raise OSError(ctypes.get_errno(), "cannot make a mount namespace")
+    sh("mount", "--make-rslave", "/")
