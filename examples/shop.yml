@@ -1,5 +1,9 @@
-# A shop's cluster. Start it from the root of a checkout:   ./dev up examples/shop.yml
-# Change this file and bring the change in while it runs:   ./dev pgherd ctl apply examples/shop.yml
+# A shop's cluster. It gets a directory of its own, so it can run next to the cluster of the README. From the root of a checkout:
+#
+#   ./dev up --detach --dir /var/tmp/pgherd-shop examples/shop.yml
+#   ./dev pgherd ctl --dir /var/tmp/pgherd-shop apply --force examples/shop.yml     # after you have edited this file
+#   ./dev pgherd down --dir /var/tmp/pgherd-shop --purge                            # stops it and deletes its data
+#
 # All keys: docs/reference/cluster-spec.md
 name: shop
 members: 3
@@ -10,7 +14,7 @@ databases:
     extensions: [pg_trgm]
 
 users:
-  shop:                   # the application; `up` makes the password
+  shop:                   # the application; `up` generates the password
     connections: 80
   reporting:
     reads: [shop]

@@ -138,9 +138,9 @@ def test_a_document_of_another_cluster_is_refused(place, herd):
     assert refused.returncode == 1 and 'has the cluster "shop" already' in refused.stderr
 
 
-@pytest.mark.parametrize("page", ["backups", "cluster-document", "databases-and-users"])
+@pytest.mark.parametrize("page", ["operate/backups", "operate/databases-and-users", "operate/pooling", "reference/cluster-spec"])
 def test_the_documents_of_the_guide_are_good(page, tmp_path):
-    with open(os.path.join(paths.ROOT, "docs", "guide", f"{page}.md")) as file:
+    with open(os.path.join(paths.ROOT, "docs", f"{page}.md")) as file:
         examples = re.findall("```yaml\n(.*?)```", file.read(), re.DOTALL)
     assert examples
     for example in map(yaml.safe_load, examples):
