@@ -25,7 +25,6 @@ include(CTest)
 include(PgherdThirdParty)
 include(PgherdModule)
 
-# Layers, lowest first; a module may depend on modules of its own or of a lower layer (cmake/PgherdModule.cmake checks it).
 add_subdirectory(src)
 if(EXISTS ${CMAKE_SOURCE_DIR}/sim/CMakeLists.txt)
   add_subdirectory(sim)

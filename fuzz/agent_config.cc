@@ -1,10 +1,10 @@
 // An agent's configuration file, as people write it.
-#include "codec/agent_config.h"
+#include "cluster/patroni/agent_config.h"
 
 #include <cstdint>
 #include <string_view>
 
-#include "document/yaml.h"
+#include "lib/json/yaml.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(data), size);

@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "http/server.h"
+#include "lib/http/server.h"
 
 namespace pgherd::fuzz {
 

@@ -1,12 +1,12 @@
 // JSON bodies of the API: every field that some endpoint reads, of every type, from any JSON.
-#include "supervisor/json_body.h"
+#include "supervisor/daemon/json_body.h"
 
 #include <cstdint>
 #include <string_view>
 
-#include "document/json.h"
-#include "supervise/identities.h"
-#include "supervise/wire.h"
+#include "lib/json/json.h"
+#include "supervisor/plan/identities.h"
+#include "supervisor/plan/wire.h"
 
 using namespace pgherd;
 

@@ -1,13 +1,13 @@
 // A layer as clients and files bring it. What is taken must come back the same from its own rendering, and
 // combining it with itself must not break the plan.
-#include "supervise/layer_yaml.h"
+#include "supervisor/plan/layer_yaml.h"
 
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
 
-#include "supervise/layer_stack.h"
-#include "supervise/plan.h"
+#include "supervisor/plan/layer_stack.h"
+#include "supervisor/plan/plan.h"
 
 using namespace pgherd::supervise;
 

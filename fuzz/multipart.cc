@@ -1,5 +1,5 @@
 // A multipart body, in pieces of any size: the pieces must not matter.
-#include "http/multipart.h"
+#include "lib/http/multipart.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -1,5 +1,5 @@
 // The store's records: one input stands at every key, as whoever has the store's password can write anything.
-#include "codec/records.h"
+#include "cluster/patroni/records.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -1,16 +1,16 @@
 // The small texts of the API: durations, times, commands, queries, URLs. What is printed must be read back
 // the same.
-#include "base/text.h"
+#include "lib/base/text.h"
 
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
 
-#include "base/command_words.h"
-#include "http/url.h"
-#include "supervise/command.h"
-#include "supervise/go_yaml.h"
-#include "supervise/texts.h"
+#include "lib/base/command_words.h"
+#include "lib/http/url.h"
+#include "supervisor/plan/command.h"
+#include "supervisor/plan/go_yaml.h"
+#include "supervisor/plan/texts.h"
 
 using namespace pgherd;
 

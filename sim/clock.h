@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "ports/clock.h"
+#include "lib/ports/clock.h"
 
 namespace pgherd::sim {
 

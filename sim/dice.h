@@ -1,8 +1,8 @@
 // Chance, from a seed: every choice of a run comes from a Dice, so the seed repeats the run.
 #pragma once
 
-#include "base/time.h"
-#include "ports/random.h"
+#include "lib/base/time.h"
+#include "lib/ports/random.h"
 
 namespace pgherd::sim {
 

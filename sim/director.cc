@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "base/assert.h"
-#include "base/text.h"
+#include "lib/base/assert.h"
+#include "lib/base/text.h"
 
 namespace pgherd::sim {
 

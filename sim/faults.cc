@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "document/json.h"
+#include "lib/json/json.h"
 
 namespace pgherd::sim {
 

@@ -7,7 +7,7 @@
 #include <deque>
 #include <memory>
 
-#include "ports/clock.h"
+#include "lib/ports/clock.h"
 
 namespace pgherd::sim {
 

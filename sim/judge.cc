@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "codec/dynamic_config.h"
-#include "codec/records.h"
-#include "document/fields.h"
-#include "document/json.h"
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/records.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/json/json.h"
 
 namespace pgherd::sim {
 
@@ -151,7 +151,7 @@ void Judge::deposed(int member) {
 // --- PostgreSQL
 
 // Whether the member knows of a pause, and not of its end, because it is cut off. Nothing ends such a primary
-// (docs/internals/status.md, "Open, foundation", 5).
+// (docs/limits.md, "Ending a pause can create a second primary").
 bool Judge::still_paused(const Server& server) const {
     const auto calm_since = calm_since_[static_cast<std::size_t>(server.member())];
     return server.armed_until() == Instant::max() && clock_.now() - kHears < calm_since;

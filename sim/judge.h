@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "model/cluster.h"
-#include "ports/store.h"
+#include "cluster/model/cluster.h"
+#include "lib/ports/store.h"
 #include "sim/postgres/server.h"
 
 namespace pgherd::sim {

@@ -10,9 +10,9 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "command_line/argument_parser.h"
-#include "ha/decision.h"
+#include "agent/ha/decision.h"
+#include "lib/base/text.h"
+#include "lib/command_line/argument_parser.h"
 #include "sim/mutations.h"
 #include "sim/run.h"
 

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "codec/tags.h"
-#include "document/fields.h"
+#include "cluster/patroni/tags.h"
+#include "lib/json/fields.h"
 #include "sim/pooler.h"
 
 namespace pgherd::sim {

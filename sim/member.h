@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "agent/agent.h"
+#include "agent/brain/agent.h"
 #include "sim/judge.h"
 #include "sim/member_store.h"
 #include "sim/peers.h"

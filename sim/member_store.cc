@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "ports/pending.h"
+#include "lib/ports/pending.h"
 
 namespace pgherd::sim {
 

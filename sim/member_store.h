@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "ports/store.h"
+#include "lib/ports/store.h"
 #include "sim/clock.h"
 #include "sim/gate.h"
 #include "sim/network.h"

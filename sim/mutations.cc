@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "ha/decision.h"
+#include "agent/ha/decision.h"
+#include "lib/base/text.h"
 #include "sim/run.h"
 #include "sim/scenario.h"
 

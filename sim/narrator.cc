@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "codec/peer.h"
+#include "cluster/patroni/peer.h"
 
 namespace pgherd::sim {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "ha/decision.h"
-#include "ports/http.h"
+#include "agent/ha/decision.h"
+#include "lib/ports/http.h"
 #include "sim/store/sim_store.h"
 #include "sim/trace.h"
 

@@ -1,7 +1,7 @@
 #include "sim/peers.h"
 
-#include "codec/peer.h"
-#include "ports/pending.h"
+#include "cluster/patroni/peer.h"
+#include "lib/ports/pending.h"
 #include "sim/postgres/server.h"
 
 namespace pgherd::sim {

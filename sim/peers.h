@@ -5,8 +5,8 @@
 
 #include <functional>
 
-#include "agent_ports/peers.h"
-#include "ports/http.h"
+#include "cluster/ports/peers.h"
+#include "lib/ports/http.h"
 #include "sim/clock.h"
 #include "sim/gate.h"
 #include "sim/network.h"

@@ -3,7 +3,7 @@
 // late, and some never say anything.
 #pragma once
 
-#include "agent/events.h"
+#include "agent/brain/events.h"
 #include "sim/clock.h"
 #include "sim/dice.h"
 #include "sim/gate.h"

@@ -1,6 +1,6 @@
 #include "sim/remote_primary.h"
 
-#include "base/assert.h"
+#include "lib/base/assert.h"
 
 namespace pgherd::sim {
 

@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "codec/tags.h"
-#include "document/json.h"
-#include "document/section.h"
+#include "cluster/patroni/tags.h"
+#include "lib/base/text.h"
+#include "lib/json/json.h"
+#include "lib/json/section.h"
 #include "sim/clients.h"
 #include "sim/director.h"
 #include "sim/faults.h"

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "document/json.h"
+#include "lib/base/text.h"
+#include "lib/json/json.h"
 #include "sim/director.h"
 
 namespace pgherd::sim {

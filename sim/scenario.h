@@ -20,9 +20,9 @@
 #include <string>
 #include <vector>
 
-#include "base/result.h"
-#include "base/time.h"
-#include "model/member.h"
+#include "cluster/model/member.h"
+#include "lib/base/result.h"
+#include "lib/base/time.h"
 
 namespace pgherd::sim {
 

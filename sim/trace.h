@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/time.h"
-#include "ports/clock.h"
+#include "lib/base/time.h"
+#include "lib/ports/clock.h"
 
 namespace pgherd::sim {
 

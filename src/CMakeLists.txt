@@ -1,70 +1,91 @@
-# The whole dependency graph on one page. A new edge is a one-line change here.
+# The whole dependency graph on one page: the wings in their order, and in each wing its modules. A new edge is a one-line change here.
+# Every module may use lib/base. cmake/PgherdModule.cmake explains the words.
 
-# 0 base
-pgherd_module(NAME base LAYER 0 THIRD_PARTY fmt)
-# 1 values and their texts
-pgherd_module(NAME command_line LAYER 1 DEPS base)
-pgherd_module(NAME document LAYER 1 DEPS base THIRD_PARTY json yaml)
-pgherd_module(NAME model LAYER 1 DEPS base document)
-pgherd_module(NAME codec LAYER 1 DEPS base document model)
-pgherd_module(NAME metrics LAYER 1 DEPS base THIRD_PARTY fmt)
-# 2 core: pure
-pgherd_module(NAME syncrep LAYER 2 DEPS base model)
-pgherd_module(NAME ha LAYER 2 DEPS base model syncrep)
-pgherd_module(NAME supervise LAYER 2 DEPS base document THIRD_PARTY yaml crypt)
-pgherd_module(NAME cluster_document LAYER 2 DEPS base document model)
-pgherd_module(NAME workload LAYER 2 DEPS base cluster_document document model codec supervise)
-pgherd_module(NAME care LAYER 2 DEPS base cluster_document document)
-pgherd_module(NAME rollout LAYER 2 DEPS base document)
-pgherd_module(NAME story LAYER 2 DEPS base document)
-pgherd_module(NAME scram LAYER 2 DEPS base cluster_document THIRD_PARTY openssl)
-pgherd_module(NAME charm LAYER 2 DEPS base cluster_document document rollout scram)
-# 3 ports
-pgherd_module(NAME ports LAYER 3 DEPS base)
-pgherd_module(NAME page LAYER 3 DEPS base ports)
-pgherd_module(NAME agent_ports LAYER 3 DEPS base model ports)
-# 4 adapters
-pgherd_module(NAME eventloop LAYER 4 DEPS base ports THIRD_PARTY asio)
-pgherd_module(NAME sql LAYER 4 DEPS base ports eventloop THIRD_PARTY asio HIDDEN pq)
-pgherd_module(NAME http LAYER 4 DEPS base ports eventloop THIRD_PARTY asio openssl)
-pgherd_module(NAME member_client LAYER 4 DEPS base model codec ports agent_ports eventloop http THIRD_PARTY asio)
-pgherd_module(NAME store_sqlite LAYER 4 DEPS base ports eventloop THIRD_PARTY sqlite asio)
-pgherd_module(NAME store_etcd LAYER 4 DEPS base document model ports eventloop http)
-pgherd_module(NAME kube_api LAYER 4 DEPS base document model ports eventloop http THIRD_PARTY asio)
-pgherd_module(NAME store_kube LAYER 4 DEPS base document model codec ports eventloop http kube_api THIRD_PARTY asio)
-pgherd_module(NAME guard LAYER 4 DEPS base)
-pgherd_module(NAME postgres LAYER 4 DEPS base care cluster_document document model codec ports agent_ports eventloop scram sql guard THIRD_PARTY asio)
-pgherd_module(NAME certificates LAYER 4 DEPS base care command_line document THIRD_PARTY openssl)
-pgherd_module(NAME process LAYER 4 DEPS base ports eventloop THIRD_PARTY asio)
-pgherd_module(NAME logs LAYER 4 DEPS base ports eventloop http process THIRD_PARTY asio json)
-pgherd_module(NAME pebble_client LAYER 4 DEPS base document ports eventloop http supervise THIRD_PARTY asio)
-# 5 shells
-pgherd_module(NAME agent LAYER 5 DEPS base document metrics model codec cluster_document ports agent_ports ha syncrep story)
-pgherd_module(NAME ctl LAYER 5
-  DEPS base cluster_document command_line document model codec ports eventloop http member_client scram sql store_sqlite store_etcd store_kube story)
-pgherd_module(NAME supervisor LAYER 5 DEPS base document metrics ports supervise process logs eventloop http THIRD_PARTY asio openssl)
-pgherd_module(NAME local LAYER 5
-  DEPS base certificates cluster_document command_line document model codec ports eventloop http scram workload store_sqlite supervise supervisor process logs
-       THIRD_PARTY asio)
-pgherd_module(NAME pebble_cli LAYER 5 DEPS base document ports eventloop http supervise pebble_client)
-pgherd_module(NAME container LAYER 5
-  DEPS base certificates cluster_document command_line document model codec ports eventloop http kube_api member_client rollout workload supervise supervisor THIRD_PARTY asio)
-pgherd_module(NAME writes LAYER 5 DEPS base command_line document eventloop sql THIRD_PARTY asio)
-pgherd_module(NAME exporter LAYER 5 DEPS base command_line document metrics ports eventloop http sql THIRD_PARTY asio crypt)
-pgherd_module(NAME steward LAYER 5
-  DEPS base care certificates cluster_document command_line document metrics model codec scram supervise workload ports eventloop http member_client sql postgres
-       THIRD_PARTY asio)
-pgherd_module(NAME juju LAYER 5
-  DEPS base certificates charm document rollout model ports process eventloop http supervise pebble_client kube_api THIRD_PARTY asio)
-# 6 program
-pgherd_module(NAME app LAYER 6
-  DEPS base certificates cluster_document command_line model codec ports agent story page guard scram workload ctl local writes exporter steward container supervisor pebble_cli eventloop http member_client store_sqlite store_etcd
-       store_kube postgres)
+pgherd_wing(lib)
+pgherd_module(NAME lib/base SYNCHRONOUS THIRD_PARTY fmt)
+pgherd_module(NAME lib/command_line PURE)
+pgherd_module(NAME lib/json PURE THIRD_PARTY json yaml)
+pgherd_module(NAME lib/metrics PURE)
+pgherd_module(NAME lib/ports PURE)
+pgherd_module(NAME lib/eventloop DEPS lib/ports THIRD_PARTY asio)
+pgherd_module(NAME lib/http DEPS lib/ports lib/eventloop THIRD_PARTY openssl)
+pgherd_module(NAME lib/process DEPS lib/eventloop)
+pgherd_module(NAME lib/x509 THIRD_PARTY openssl)
 
-add_executable(pgherd ${CMAKE_SOURCE_DIR}/src/app/main/main.cc)
-target_link_libraries(pgherd PRIVATE pgherd::app pgherd_warnings)
-target_compile_definitions(pgherd_app PRIVATE PGHERD_VERSION="${PROJECT_VERSION}")
-foreach(module local pebble_cli)
+pgherd_wing(cluster USES lib)
+pgherd_module(NAME cluster/model PURE DEPS lib/json)
+pgherd_module(NAME cluster/patroni SYNCHRONOUS DEPS lib/json cluster/model)
+pgherd_module(NAME cluster/spec PURE DEPS lib/json cluster/model)
+pgherd_module(NAME cluster/history PURE DEPS lib/json)
+pgherd_module(NAME cluster/ports PURE DEPS lib/ports cluster/model)
+pgherd_module(NAME cluster/client DEPS lib/eventloop lib/http cluster/model cluster/patroni cluster/ports)
+pgherd_module(NAME cluster/kube_api DEPS lib/json lib/eventloop lib/http cluster/model)
+pgherd_module(NAME cluster/store_sqlite DEPS lib/ports lib/eventloop THIRD_PARTY sqlite)
+pgherd_module(NAME cluster/store_etcd DEPS lib/json lib/ports lib/eventloop lib/http cluster/model)
+pgherd_module(NAME cluster/store_kube DEPS lib/json lib/ports lib/eventloop lib/http cluster/model cluster/patroni cluster/kube_api)
+
+pgherd_wing(postgres USES lib cluster)
+pgherd_module(NAME postgres/scram SYNCHRONOUS DEPS cluster/spec THIRD_PARTY openssl)
+pgherd_module(NAME postgres/backups PURE DEPS lib/json cluster/model cluster/spec)
+pgherd_module(NAME postgres/guard SYNCHRONOUS)
+pgherd_module(NAME postgres/sql DEPS lib/eventloop HIDDEN pq)
+pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
+  postgres/backups postgres/guard postgres/sql)
+
+pgherd_wing(supervisor USES lib)
+pgherd_module(NAME supervisor/plan PURE DEPS lib/json THIRD_PARTY yaml crypt)
+pgherd_module(NAME supervisor/logs DEPS lib/ports lib/eventloop lib/http lib/process THIRD_PARTY json)
+pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/plan supervisor/logs
+  THIRD_PARTY openssl)
+pgherd_module(NAME supervisor/client DEPS lib/json lib/eventloop lib/http)
+pgherd_module(NAME supervisor/cli DEPS lib/json lib/eventloop supervisor/plan supervisor/client)
+
+pgherd_wing(agent USES lib cluster postgres)
+pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
+pgherd_module(NAME agent/ha PURE DEPS cluster/model agent/syncrep)
+pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
+  cluster/ports agent/syncrep agent/ha)
+pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports)
+pgherd_module(NAME agent/main DEPS lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
+  cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
+
+pgherd_wing(steward USES lib cluster postgres supervisor)
+pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/spec supervisor/plan)
+pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http cluster/model cluster/patroni cluster/spec
+  cluster/client postgres/sql postgres/server supervisor/plan steward/policy)
+pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/spec postgres/backups postgres/sql postgres/server
+  steward/policy steward/core)
+pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/client postgres/scram postgres/sql steward/policy steward/core)
+pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/server steward/policy steward/core)
+pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
+  steward/pooler steward/duties)
+pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http postgres/sql THIRD_PARTY
+  crypt)
+
+pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
+pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni supervisor/plan)
+pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
+pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
+pgherd_module(NAME platform/rollout PURE DEPS lib/json)
+pgherd_module(NAME platform/charm PURE DEPS lib/json cluster/spec postgres/scram platform/rollout)
+pgherd_module(NAME platform/local DEPS lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni cluster/spec
+  cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
+pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/x509 cluster/model cluster/patroni cluster/spec
+  cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
+pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
+  platform/rollout platform/charm)
+
+pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
+pgherd_module(NAME cli/ctl DEPS lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec cluster/history
+  cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql)
+pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
+pgherd_module(NAME cli/main DEPS lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/server supervisor/daemon
+  supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes platform/local
+  platform/container cli/ctl cli/writes)
+
+add_executable(pgherd cli/pgherd.cc)
+target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
+foreach(module cli_main platform_local supervisor_cli)
   target_compile_definitions(pgherd_${module} PRIVATE PGHERD_VERSION="${PROJECT_VERSION}")
 endforeach()
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
@@ -73,7 +94,7 @@ install(CODE "set(CMAKE_INSTALL_DO_STRIP ON)")
 install(TARGETS pgherd RUNTIME)
 
 # The charm's program: static, because the charm's container holds nothing that it could need.
-add_executable(dispatch ${CMAKE_SOURCE_DIR}/src/juju/main/main.cc)
-target_link_libraries(dispatch PRIVATE pgherd::juju pgherd_warnings)
+add_executable(dispatch platform/dispatch.cc)
+target_link_libraries(dispatch PRIVATE pgherd::platform_charm_hooks pgherd_warnings)
 target_link_options(dispatch PRIVATE -static -s)
 set_target_properties(dispatch PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR} PGHERD_STATIC ON EXCLUDE_FROM_ALL ON)

@@ -30,8 +30,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "pebble_client/exec.h"
-#include "pebble_client/files.h"
+#include "supervisor/client/exec.h"
+#include "supervisor/client/files.h"
 
 namespace {
 

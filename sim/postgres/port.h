@@ -2,7 +2,7 @@
 // what the model answers comes back through the brain's gate.
 #pragma once
 
-#include "agent_ports/postgres.h"
+#include "cluster/ports/postgres.h"
 #include "sim/gate.h"
 #include "sim/postgres/server.h"
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "lib/base/text.h"
 #include "sim/postgres/server_detail.h"
 
 namespace pgherd::sim {

@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
-#include "agent_ports/postgres.h"
-#include "model/postgres_state.h"
+#include "cluster/model/postgres_state.h"
+#include "cluster/ports/postgres.h"
 #include "sim/clock.h"
 #include "sim/dice.h"
 #include "sim/network.h"

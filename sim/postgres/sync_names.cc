@@ -2,7 +2,7 @@
 
 #include <cctype>
 
-#include "base/text.h"
+#include "lib/base/text.h"
 
 namespace pgherd::sim {
 

@@ -9,8 +9,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/lsn.h"
+#include "lib/base/assert.h"
+#include "lib/base/lsn.h"
 
 namespace pgherd::sim {
 

@@ -1,10 +1,10 @@
 // The store of a simulation: one server that holds the truth, and a client for each who talks to it.
 //
-// `StoreServer` does what the contract of ports/store.h says, at once and without faults; leases end by the
-// virtual clock. `SimStore` is the Store port on it, with a way there and back that the simulation spoils:
-// requests and answers are late or lost (so that a write is maybe done, or is done long after its caller gave
-// up), the server is out of reach or refuses, watches lag, stall and break. Faults may be changed at any
-// moment; without any, answers come in the next step.
+// `StoreServer` does what the contract of lib/ports/store.h says, at once and without faults; leases end by
+// the virtual clock. `SimStore` is the Store port on it, with a way there and back that the simulation
+// spoils: requests and answers are late or lost (so that a write is maybe done, or is done long after its
+// caller gave up), the server is out of reach or refuses, watches lag, stall and break. Faults may be changed
+// at any moment; without any, answers come in the next step.
 #pragma once
 
 #include <functional>
@@ -13,8 +13,8 @@
 #include <memory>
 #include <string>
 
-#include "ports/random.h"
-#include "ports/store.h"
+#include "lib/ports/random.h"
+#include "lib/ports/store.h"
 #include "sim/clock.h"
 
 namespace pgherd::sim {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "agent_ports/postgres.h"
-#include "ports/clock.h"
-#include "ports/log.h"
+#include "cluster/ports/postgres.h"
+#include "lib/ports/clock.h"
+#include "lib/ports/log.h"
 
 namespace pgherd::sim {
 

@@ -1,4 +1,4 @@
-#include "agent/instance.h"
+#include "agent/brain/instance.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // How an agent judges the silence of its leader.
-#include "agent/leader_watch.h"
+#include "agent/brain/leader_watch.h"
 
 #include <gtest/gtest.h>
 

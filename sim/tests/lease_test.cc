@@ -1,5 +1,5 @@
 // The lease and its lock on the simulated store, which may refuse what it is asked for.
-#include "agent/lease.h"
+#include "agent/brain/lease.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // Questions whose answers come from whoever has the address by now.
-#include "agent/questions.h"
+#include "agent/brain/questions.h"
 
 #include <gtest/gtest.h>
 

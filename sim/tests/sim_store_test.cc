@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ports/testing/store_conformance.h"
+#include "lib/ports/testing/store_conformance.h"
 #include "sim/dice.h"
 
 namespace pgherd::sim {

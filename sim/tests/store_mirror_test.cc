@@ -1,5 +1,5 @@
 // What an agent makes of a store that was restored or has lost its data.
-#include "agent/store_mirror.h"
+#include "agent/brain/store_mirror.h"
 
 #include <gtest/gtest.h>
 

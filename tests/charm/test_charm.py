@@ -122,7 +122,7 @@ def test_pgbouncer_k8s_can_make_databases_and_users_for_its_clients(charm):
                                                 env={**os.environ, "PGUSER": login[0], "PGPASSWORD": login[1]})
         return (done.stderr if done.returncode else done.stdout).strip()
 
-    def add_client(name, database):  # the steps of src/care/pgbouncer_charm.h
+    def add_client(name, database):  # the steps of src/steward/policy/pgbouncer_charm.h
         assert run(own, database, "set role charmed_databases_owner", "select set_up_predefined_catalog_roles()", "reset role",
                    f"create user {name} password 'x' in role relation_access, charmed_{database}_admin, charmed_{database}_dml",
                    "create schema if not exists lookup") == ""

@@ -1,0 +1,347 @@
+// Carries out the actions of a decision: writes to the store and questions at once, operations of PostgreSQL
+// one at a time. What is to be done was decided in src/agent/ha.
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "agent/brain/agent.h"
+#include "agent/ha/failsafe.h"
+#include "cluster/patroni/records.h"
+#include "lib/base/text.h"
+#include "lib/json/json.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+using ha::Operation;
+
+namespace {
+
+constexpr Duration kBriefly = 400ms;  // for questions that whoever is well answers at once
+
+template <class... Handlers>
+struct Overloaded : Handlers... {
+    using Handlers::operator()...;
+};
+
+Expectation unchanged_since(Revision modified) {
+    return modified.value() == 0 ? Expectation(IfAbsent{}) : Expectation(IfRevision{modified});
+}
+
+}  // namespace
+
+// There is no handler for "anything else": an action that nobody carries out does not compile.
+void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
+    const std::string_view rule = decision.operation_rule;
+    const bool stops = std::holds_alternative<ha::Stop>(action);
+    if (ha::is_operation(action) && instance_.running() && !stops) return;
+    std::visit(
+        Overloaded{
+            [&](const ha::AcquireLock&) { lease_.acquire(); },
+            [&](const ha::TakeOverLock& from) { lease_.take_over(from.modified); },
+            [&](const ha::RenewLock&) { renew_lock_ = true; },
+            [&](const ha::ReleaseLock&) { release_lock(); },
+            [&](const ha::TakeInitialize&) { take_initialize(); },
+            [&](const ha::WriteInitialize& wanted) {
+                write("initialize", as_seen("initialize"), std::to_string(wanted.id.value()));
+            },
+            [&](const ha::DropInitialize&) { write("initialize", as_seen("initialize"), std::nullopt); },
+            [&](const ha::WriteConfig&) { write_config(); },
+            [&](const ha::ClearRequest& request) {
+                state_.request_refusal = decision.text;
+                write("failover", IfRevision{request.modified}, std::nullopt);
+            },
+            [&](const ha::WriteSync& wanted) { write_sync_record(wanted.record); },
+            [&](const ha::ClaimTimeline& wanted) {
+                write("timeline", unchanged_since(state_.seen.cluster->claim.modified),
+                      write_timeline({.timeline = wanted.timeline,
+                                      .member = state_.config.name,
+                                      .modified = {},
+                                      .restored = wanted.restored}));
+            },
+            [&](const ha::AskPeers& ask) {
+                ask_peers(ask.members, ask.briefly ? kBriefly : question_limit());
+            },
+            [&](const ha::AskFailsafe& ask) { ask_failsafe(ask.members); },
+            [&](const ha::AskUpstream& ask) {
+                ask_upstream(ask.member, ask.briefly ? kBriefly : 2 * question_limit());
+            },
+            [&](const ha::Bootstrap&) { bootstrap(rule); },
+            [&](const ha::Clone& clone) { this->clone(clone.source, rule); },
+            [&](const ha::StartPrimary&) { start_postgres({.standby = false, .upstream = {}}, rule); },
+            [&](const ha::StartStandby& start) {
+                start_postgres({.standby = true, .upstream = upstream(start.upstream)}, rule);
+            },
+            [&](const ha::Stop& stop) { this->stop(stop.kind, rule); },
+            [&](const ha::Promote& wanted) { promote(wanted.timeline, rule); },
+            [&](const ha::Follow& follow) {
+                pointed_to_ = upstream(follow.upstream);
+                instance_.run(Operation::follow, rule,
+                              [to = *pointed_to_](Postgres& postgres, Done<void> done) {
+                                  postgres.follow(to, std::move(done));
+                              });
+            },
+            [&](const ha::Rewind& rewind) {
+                instance_.run(Operation::rewind, rule,
+                              [this, source = upstream(rewind.source)](Postgres& postgres, Done<void> done) {
+                                  postgres.rewind(source, instance_.progress_sink(), std::move(done));
+                              });
+            },
+            [&](const ha::Quarantine&) {
+                instance_.run(Operation::quarantine, rule, [](Postgres& postgres, Done<void> done) {
+                    postgres.quarantine(std::move(done));
+                });
+            },
+            [&](const ha::Checkpoint&) {
+                instance_.run(Operation::checkpoint, rule, [](Postgres& postgres, Done<void> done) {
+                    postgres.checkpoint(std::move(done));
+                });
+            },
+            [&](const ha::Restart& restart) { this->restart(restart.as_primary, rule); },
+            [&](const ha::Reinitialize&) { reinitialize(rule); },
+            [&](const ha::CopySlots&) { copy_slots(rule); },
+            [&](const ha::Reload&) { reload_postgres(rule); },
+            [&](const ha::RefuseRestart&) { requests_.refuse_restart(decision.text); },
+            [&](const ha::RefuseReinitialize&) { requests_.refuse_reinitialize(decision.text); },
+            [&](const ha::GiveUpLease&) { give_up_lease(); },
+            [&](const ha::FollowStore&) { follow_store(); },
+            [&](const ha::EndAgent&) { end_agent(); },
+            [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },
+            [&](const ha::Exit& exit) { exit_why_ = exit.why; },
+        },
+        action);
+}
+
+// --- records of the store
+
+void Agent::release_lock() {
+    publisher_.publish_final_position(state_.seen.pg.control);
+    lease_.release();
+}
+
+void Agent::take_initialize() {
+    // Without a lease the record would stay for ever if this agent died now.
+    if (lease_.id().value() != 0) write("initialize", IfAbsent{}, "", lease_.id());
+}
+
+void Agent::write_sync_record(const SyncRecord& record) {
+    if (mirror_.writing("sync")) return;
+    const Revision modified = record.modified;
+    sync_attempts_.push_back(record);
+    write("sync", unchanged_since(modified), write_sync(record), {}, [this, modified](const Error& error) {
+        if (error.maybe_done())
+            uncertain_sync_ = modified;
+        else if (!sync_attempts_.empty() && sync_attempts_.back().modified == modified)
+            sync_attempts_.pop_back();
+    });
+}
+
+// --- questions
+
+void Agent::ask_peers(const std::vector<MemberName>& members, Duration limit) {
+    const auto& view = state_.seen.cluster;
+    if (!view) return;
+    bool as_candidate =
+        !instance_.state().primary() && (view->unlocked() || view->led_by(state_.config.name));
+    questions_.ask_peers(*view, members, limit, as_candidate);
+}
+
+void Agent::ask_failsafe(const std::vector<MemberName>& members) {
+    const auto& view = state_.seen.cluster;
+    if (!view) return;
+    FailsafeMessage message{
+        .name = state_.config.name,
+        .conn_url = state_.published.conn_url,
+        .api_url = state_.published.api_url,
+        .slots = view->status.slots,
+        .ttl = state_.seen.config.ttl,
+        .leadership = view->leader ? view->leader->modified : Revision(),
+    };
+    questions_.ask_failsafe(*view, members, message, question_limit());
+}
+
+void Agent::ask_upstream(const MemberName& member, Duration limit) {
+    const auto& view = state_.seen.cluster;
+    Revision leadership = view && view->leader ? view->leader->modified : Revision();
+    questions_.ask_upstream(member, upstream(member), leadership, limit);
+}
+
+// --- operations of PostgreSQL
+
+void Agent::bootstrap(std::string_view rule) {
+    // The primary may run only as long as our lease, and an old one would end too soon: wait for its renewal.
+    if (lease_.end() < ports_.clock.now() + state_.seen.config.ttl / 2) return;
+    configure_postgres();
+    auto start = [this](Postgres& postgres, Done<void> done) {
+        postgres.arm(lease_.end(),
+                     scope_.bind([this, &postgres, done = std::move(done)](Status armed) mutable {
+                         if (!armed) return done(std::move(armed));
+                         postgres.bootstrap(instance_.progress_sink(), std::move(done));
+                     }));
+    };
+    instance_.run(Operation::bootstrap, rule, start, true);
+}
+
+void Agent::clone(const MemberName& source, std::string_view rule) {
+    auto start = [this, from = upstream(source)](Postgres& postgres, Done<void> done) {
+        postgres.clone(from, instance_.progress_sink(), std::move(done));
+    };
+    instance_.run(Operation::clone, rule, start);
+}
+
+void Agent::restart(bool as_primary, std::string_view rule) {
+    auto wanted = requests_.take_restart();
+    const Timeline restored = wanted.restored;
+    auto start = [timeout = wanted.timeout, restored](Postgres& postgres, Done<void> done) {
+        if (restored.known()) return postgres.restart_restored(timeout, std::move(done));
+        postgres.restart(timeout, std::move(done));
+    };
+    instance_.run(Operation::restart, rule, start, as_primary,
+                  [this, restored, answer = std::move(wanted.answer)](Status result) mutable {
+                      if (result && restored.known())
+                          return requests_.answer_restored(restored, std::move(answer));
+                      answer(result ? CommandAnswer{200, "restarted successfully"}
+                                    : CommandAnswer{503, "restart failed: " + result.error().message});
+                  });
+}
+
+void Agent::reinitialize(std::string_view rule) {
+    requests_.take_reinitialize();
+    auto start = [this](Postgres& postgres, Done<void> done) {
+        auto move_aside = [&postgres, done = std::move(done)](Status) mutable {
+            postgres.quarantine(std::move(done));
+        };
+        postgres.stop(StopMode::fast, {}, ports_.clock.now() + 30s, scope_.bind(std::move(move_aside)));
+    };
+    instance_.run(Operation::quarantine, rule, start);
+}
+
+// A new standby may lack the WAL that a slot needs. Then it waits until the subscriber has moved the slot on.
+void Agent::copy_slots(std::string_view rule) {
+    auto start = [this, from = upstream(state_.seen.cluster->leader->name), names = logical_slots_to_copy()](
+                     Postgres& postgres, Done<void> done) {
+        auto tell = [this, done = std::move(done)](Result<bool> copied) mutable {
+            const bool in_vain = copied && !*copied;
+            copy_slots_not_before_ = ports_.clock.now() + (in_vain ? Duration(15s) : Duration(5min));
+            done(copied ? Status{} : std::unexpected(copied.error()));
+        };
+        postgres.copy_slots(from, names, state_.config.postgres.pg_ctl_timeout, scope_.bind(std::move(tell)));
+    };
+    instance_.run(Operation::restart, rule, start);
+}
+
+void Agent::reload_postgres(std::string_view rule) {
+    reload_.begin();
+    configure_postgres();
+    auto start = [](Postgres& postgres, Done<void> done) { postgres.reload(std::move(done)); };
+    auto tell = [this](Status result) {
+        if (result) {
+            reload_.succeeded();
+            ports_.postgres.callback("on_reload", state_.published.role);
+        } else if (reload_.failed(result.error().message, ports_.clock.now())) {
+            ports_.log.warning("reload-failed",
+                               fmt::format("{} (the new settings are not in force; PostgreSQL is told again "
+                                           "until they are)",
+                                           result.error().message));
+        }
+    };
+    instance_.run(Operation::reload, rule, start, instance_.state().primary(), tell);
+}
+
+// The lock and the record of this member go with the lease.
+void Agent::give_up_lease() {
+    if (lease_.holds()) {
+        publisher_.publish_final_position(state_.seen.pg.control);
+        publisher_.leave_failsafe_list();
+    }
+    lease_.give_up();
+}
+
+void Agent::stop(ha::StopKind kind, std::string_view rule) {
+    if (instance_.running()) {
+        // Something else is under way. Only the loss of the right to be a primary is more urgent than that.
+        if (kind == ha::StopKind::immediate) instance_.fence(rule);
+        return;
+    }
+    StopMode mode = kind == ha::StopKind::immediate ? StopMode::immediate : StopMode::fast;
+    Duration patience = state_.seen.config.primary_stop_timeout > Duration::zero()
+                            ? state_.seen.config.primary_stop_timeout
+                            : state_.config.postgres.pg_ctl_timeout;
+    Instant deadline = state_.seen.now + patience;
+    if (kind == ha::StopKind::offline)
+        deadline =
+            std::min(deadline, std::max(state_.seen.lock_valid_until, ha::failsafe_until(state_.seen)));
+    std::optional<MemberName> successor;
+    if (kind == ha::StopKind::graceful) successor = memory_.handing_over_to.value_or(MemberName());
+    instance_.run(Operation::stop, rule, [mode, successor, deadline](Postgres& postgres, Done<void> done) {
+        postgres.stop(mode, successor, deadline, std::move(done));
+    });
+}
+
+void Agent::end_agent() {
+    if (!on_end_) return;
+    Then done = std::exchange(on_end_, nullptr);
+    // Where a steward is configured, a supervisor ends everything together.
+    const bool alone = !state_.config.document.contains("steward");
+    if (state_.paused() && alone && instance_.state().running())
+        return ports_.postgres.let_go(std::move(done));
+    // on_stop takes an address from this host, so it may end before the agent does.
+    ports_.postgres.finish_callback(ports_.clock.now() + 10s, std::move(done));
+}
+
+void Agent::start_postgres(const StartSpec& spec, std::string_view rule) {
+    configure_postgres(spec.standby);
+    pointed_to_ = spec.upstream;
+    Duration timeout = state_.seen.config.primary_start_timeout;
+    if (timeout <= Duration::zero()) timeout = state_.config.postgres.pg_ctl_timeout;
+    auto start = [this, spec, timeout](Postgres& postgres, Done<void> done) {
+        // Who holds the lock is promoted next, and needs the deadline for that.
+        if (!spec.standby || lease_.holds()) return postgres.start(spec, timeout, std::move(done));
+        // A standby needs no lease: a deadline of its former life must not end it.
+        postgres.disarm(scope_.bind([&postgres, spec, timeout, done = std::move(done)](Status) mutable {
+            postgres.start(spec, timeout, std::move(done));
+        }));
+    };
+    instance_.run(Operation::start, rule, start, !spec.standby);
+}
+
+void Agent::promote(Timeline timeline, std::string_view rule) {
+    configure_postgres();
+    auto start = [this, timeline](Postgres& postgres, Done<void> done) {
+        postgres.pre_promote(
+            scope_.bind([this, timeline, &postgres, done = std::move(done)](Status allowed) mutable {
+                if (!allowed) return done(std::unexpected(allowed.error()));
+                if (lease_.valid_until() <= ports_.clock.now() && !state_.paused())
+                    return done(fail(ErrorCode::cancelled, "the lock was lost before the promotion"));
+                postgres.promote(timeline, std::move(done));
+            }));
+    };
+    instance_.run(Operation::promote, rule, start, true);
+}
+
+void Agent::write(const std::string& key, Expectation expect, std::optional<std::string> value, LeaseId lease,
+                  std::function<void(const Error&)> failed) {
+    if (mirror_.writing(key)) return;
+    mirror_.write({key, std::move(expect), std::move(value), lease}, 2s,
+                  [this, key, failed = std::move(failed)](Result<Revision> result) {
+                      if (!result && failed) failed(result.error());
+                      if (!result && result.error().code != ErrorCode::conflict)
+                          ports_.log.warning("write-failed",
+                                             fmt::format("cannot write {}: {}", key, result.error().message));
+                  });
+}
+
+Expectation Agent::as_seen(const std::string& key) const {
+    const Record* record = mirror_.record(key);
+    return record ? Expectation(IfRevision{record->modified}) : Expectation(IfAbsent{});
+}
+
+void Agent::write_config() {
+    JsonObject document = state_.seen.config.document;
+    if (document.empty()) document = {{"ttl", 30}, {"loop_wait", 10}, {"retry_timeout", 10}};
+    write("config", IfAbsent{}, to_text(Json(document)));
+}
+
+}  // namespace pgherd::agent

@@ -1,0 +1,171 @@
+// The agent of one member (see README.md). It has no thread and no clock of its own: everything comes through
+// ports. agent.cc is the cycle (see, decide, act, tell), actions.cc carries out what was decided, upkeep.cc
+// does what needs no decision.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "agent/brain/callbacks.h"
+#include "agent/brain/commands.h"
+#include "agent/brain/events.h"
+#include "agent/brain/instance.h"
+#include "agent/brain/journal.h"
+#include "agent/brain/kept_voters.h"
+#include "agent/brain/leader_watch.h"
+#include "agent/brain/lease.h"
+#include "agent/brain/owed_reload.h"
+#include "agent/brain/publisher.h"
+#include "agent/brain/questions.h"
+#include "agent/brain/requests.h"
+#include "agent/brain/rest.h"
+#include "agent/brain/state.h"
+#include "agent/brain/store_mirror.h"
+#include "agent/brain/takeover_clock.h"
+#include "cluster/model/agent_config.h"
+#include "cluster/ports/peers.h"
+#include "cluster/ports/postgres.h"
+#include "lib/base/scope.h"
+#include "lib/ports/clock.h"
+#include "lib/ports/log.h"
+#include "lib/ports/random.h"
+#include "lib/ports/store.h"
+
+namespace pgherd::agent {
+
+// They all outlive the agent.
+struct Ports {
+    Clock& clock;
+    Random& random;
+    Store& store;
+    Postgres& postgres;
+    Peers& peers;
+    Log& log;
+    KeptVoters& voters;
+    // For people and programs that follow this agent, and for those who ask later. May be missing.
+    Events* events = nullptr;
+    Journal* journal = nullptr;
+};
+
+// ha::decide, or, in the simulator, ha::decide_without a rule.
+using Decide = std::function<ha::Decision(const ha::Observation&, const ha::Memory&)>;
+
+class Agent {
+  public:
+    // `on_exit` is called when this agent cannot go on. To destroy it is to let it crash: PostgreSQL stays as
+    // it is.
+    Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::string why)> on_exit,
+          Decide decide = ha::decide);
+
+    void start();
+    // After SIGTERM. Stops PostgreSQL, unless the cluster is paused, and gives up the lock.
+    void shutdown(Then done);
+    // After SIGHUP.
+    void reload(AgentConfig config);
+    // `call` is called when a user wants the configuration file to be read again.
+    void on_reload(std::function<void()> call) { requests_.on_reload = std::move(call); }
+    void handle(HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
+        rest_.handle(std::move(request), std::move(reply));
+    }
+    const AgentState& state() const { return state_; }
+
+  private:
+    // --- the cycle
+    void changed();
+    void step();
+    void tick();
+    void observe();
+    void observe_self();
+    void observe_sync_record();
+    void observe_leader();
+    void observe_failsafe();
+    bool lost_to_the_primary() const;
+    void begin_anew(const std::string& what);
+    bool led() const;  // whether the copy of the store names this member as the leader
+    bool stepped_down() const;
+    void follow_store();
+    void note(const ha::Decision& decision);
+    void schedule(std::optional<Instant> wake);
+    // --- actions
+    void perform(const ha::Action& action, const ha::Decision& decision);
+    void release_lock();
+    void take_initialize();
+    void write_sync_record(const SyncRecord& record);
+    void ask_peers(const std::vector<MemberName>& members, Duration limit);
+    void ask_failsafe(const std::vector<MemberName>& members);
+    void ask_upstream(const MemberName& member, Duration limit);
+    void bootstrap(std::string_view rule);
+    void clone(const MemberName& source, std::string_view rule);
+    void restart(bool as_primary, std::string_view rule);
+    void reinitialize(std::string_view rule);
+    void copy_slots(std::string_view rule);
+    void reload_postgres(std::string_view rule);
+    void give_up_lease();
+    void stop(ha::StopKind kind, std::string_view rule);
+    void start_postgres(const StartSpec& spec, std::string_view rule);
+    void promote(Timeline timeline, std::string_view rule);
+    void write(const std::string& key, Expectation expect, std::optional<std::string> value,
+               LeaseId lease = {}, std::function<void(const Error&)> failed = {});
+    // The record may be replaced only if it is still as the decision has seen it.
+    Expectation as_seen(const std::string& key) const;
+    void write_config();
+    // --- what needs no decision
+    void apply_config();
+    void complete_config();
+    void configure_postgres(bool before_standby_starts = false);
+    void maintain();
+    void notice_standbys();
+    void sync_slots();
+    void keep_logical_slots();
+    std::vector<std::string> logical_slots_to_copy() const;
+    void call_back();
+    void end_agent();
+    Upstream upstream(const MemberName& member) const;
+    std::optional<MemberName> following() const;
+    Duration question_limit() const;
+
+    AgentState state_;
+    PostgresConfig own_postgres_;  // the section of the member's own file
+    Requests requests_;
+    RestApi rest_;
+    Ports ports_;
+    std::move_only_function<void(std::string)> on_exit_;
+    Decide decide_;
+    StoreMirror mirror_;
+    Lease lease_;
+    Instance instance_;
+    Questions questions_;
+    LeaderWatch leader_watch_;
+    Publisher publisher_;
+    TakeoverClock takeover_clock_;
+    ha::Memory memory_;
+    Timer timer_;
+    bool step_pending_ = false;
+    bool renew_lock_ = false;  // the latest decision keeps the lock
+    OwedReload reload_;
+    std::optional<Revision> found_sync_;       // the revision of `sync` when this agent started
+    std::vector<SyncRecord> sync_attempts_;    // writes of `sync` that may still happen
+    std::optional<Revision> uncertain_sync_;   // a write that replaces this revision may still happen
+    std::optional<Revision> config_revision_;  // of the configuration that was last looked at
+    std::string applied_config_;
+    Callbacks callbacks_;
+    std::optional<Upstream> pointed_to_;  // what PostgreSQL was last told to follow
+    std::set<MemberName> streaming_;      // who says that it streams
+    std::map<std::string, Lsn> slots_;    // the replication slots that were last asked for
+    Instant slots_synced_;
+    bool syncing_slots_ = false;
+    std::map<std::string, Instant> slots_last_seen_;  // of members
+    Instant copy_slots_not_before_;
+    std::string logical_slots_failure_;  // that was last logged
+    Timer begins_anew_;
+    std::optional<std::string> exit_why_;  // the agent exits as soon as no write is under way
+    std::optional<Instant> ending_;        // when shutdown() was called
+    Then on_end_;
+    Scope scope_;
+};
+
+}  // namespace pgherd::agent

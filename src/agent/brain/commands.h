@@ -1,0 +1,68 @@
+// What users and other members may ask of an agent over the REST API.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "cluster/model/cluster.h"
+#include "cluster/model/peer.h"
+#include "lib/base/time.h"
+#include "lib/ports/completion.h"
+
+namespace pgherd::agent {
+
+struct RestartRequest {
+    std::optional<WallTime> schedule;
+    std::optional<Role> role;
+    std::string postgres_version;
+    std::optional<Duration> timeout;
+    bool restart_pending = false;
+    // If known: the restored instance takes the place of the data directory. This timeline was claimed for
+    // it.
+    Timeline restored_timeline;
+};
+
+// The answer to a command: an HTTP status and a line for people.
+struct CommandAnswer {
+    int status = 200;
+    std::string text;
+};
+
+// How long the store may take to write what somebody has asked for.
+inline constexpr Duration kWriteLimit = std::chrono::seconds(5);
+
+class Commands {
+  public:
+    virtual ~Commands() = default;
+    using Answer = std::move_only_function<void(CommandAnswer)>;
+
+    // Merge into the dynamic configuration, or replace it. The answer has the new document as its text.
+    virtual void patch_config(JsonObject patch, Answer answer) = 0;
+    virtual void put_config(JsonObject document, Answer answer) = 0;
+    // Answers whether this document would be accepted (status 200), and changes nothing.
+    virtual void check_config(JsonObject document, Answer answer) = 0;
+    // A switchover names the leader, a failover does not. Answers when it is done, has failed, or is
+    // scheduled.
+    virtual void switchover(FailoverRequest request, Answer answer) = 0;
+    virtual void cancel_switchover(Answer answer) = 0;
+    // The pooler of a member holds its clients, because this leader is about to hand over or to restart.
+    virtual void pooler_holds(const MemberName& member, Answer answer) = 0;
+    virtual void restart(RestartRequest request, Answer answer) = 0;
+    virtual void cancel_restart(Answer answer) = 0;
+    virtual void reload(Answer answer) = 0;
+    virtual void reinitialize(bool force, bool from_leader, Answer answer) = 0;
+    // A leader that cannot reach the store asks this member to confirm it. An error says why it does not.
+    virtual Result<FailsafeAnswer> failsafe(const FailsafeMessage& message) = 0;
+    // The steward beside this agent tells how its duties do, and its metrics.
+    virtual void take_steward_report(JsonObject duties, std::string metrics) = 0;
+    // Claims the number of a timeline that nobody has, for an instance that is being restored. The answer has
+    // it as its text.
+    virtual void claim_timeline(Answer answer) = 0;
+    // Something for the steward beside this agent to do.
+    virtual void order(JsonObject order, Answer answer) = 0;
+    // A candidate has asked for this member's state, and relies on the answer for a while.
+    virtual void asked_by_candidate() = 0;
+};
+
+}  // namespace pgherd::agent

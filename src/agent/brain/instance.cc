@@ -1,0 +1,154 @@
+#include "agent/brain/instance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/base/assert.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+Instance::Instance(Postgres& postgres, Clock& clock, Log& log, std::function<void()> changed)
+    : postgres_(postgres), clock_(clock), log_(log), changed_(std::move(changed)) {
+    postgres_.on_event(scope_.bind([this](PostgresEvent event) { on_event(event); }));
+}
+
+namespace {
+
+// The data directory could not be read this time. What is known of it from before still holds.
+void keep_what_was_known(PostgresState& now, const PostgresState& before) {
+    if (now.data != DataDirectory::unreadable) return;
+    now.unregistered = before.unregistered;
+    now.standby_configured = before.standby_configured;
+    now.newest_timeline = std::max(now.newest_timeline, before.newest_timeline);
+    if (now.timeline == before.timeline && now.timeline_history.empty())
+        now.timeline_history = before.timeline_history;
+}
+
+}  // namespace
+
+void Instance::observe() {
+    if (observing_) {
+        observe_again_ = true;
+        return;
+    }
+    observing_ = true;
+    observe_again_ = false;
+    const Instant begin = clock_.now();
+    postgres_.observe(begin + 2s, scope_.bind([this, begin](Result<PostgresState> result) {
+        observations_.add(clock_.now() - begin);
+        observation(std::move(result));
+    }));
+}
+
+void Instance::observation(Result<PostgresState> result) {
+    observing_ = false;
+    if (result) {
+        bool crashed = state_.crashed && result->postmaster == Postmaster::stopped;
+        if (observed_) keep_what_was_known(*result, state_);
+        wal_stands_still_ = result->primary() && result->flush_awaited && state_.flush_awaited &&
+                            result->position == state_.position;
+        state_ = std::move(*result);
+        // After a restart of the agent, the value that an earlier agent has set is in force.
+        if (!sync_names_ && state_.in_recovery) sync_names_ = state_.synchronous_standby_names;
+        state_.crashed = state_.crashed || crashed;
+        observed_ = true;
+    } else {
+        log_.warning("postgres-not-observed",
+                     with_context(result.error(), "cannot observe PostgreSQL").message);
+    }
+    if (observe_again_) return observe();
+    if (ended_) {
+        finished_ = std::exchange(ended_, std::nullopt);
+        running_.reset();
+        progress_.clear();
+    }
+    if (state_.synchronous_standby_names != sync_names_.value_or("") && !setting_sync_names_)
+        sync_noted_.reset();
+    changed_();
+}
+
+void Instance::on_event(PostgresEvent event) {
+    switch (event) {
+        case PostgresEvent::postmaster_died:
+            log_.warning("postgres-died", "PostgreSQL has ended without being told to");
+            break;
+        case PostgresEvent::guard_fenced:
+            log_.error("guard-fenced", "the guard has ended the primary, because its lease had run out");
+            break;
+        case PostgresEvent::receiver_changed: return observe();
+    }
+    state_.postmaster = Postmaster::stopped;
+    state_.crashed = true;
+    // It was read before the server started, and may say "shut down in order as a primary" of a standby.
+    state_.control.reset();
+    observe();
+}
+
+void Instance::run(ha::Operation operation, std::string_view rule, Start start, bool as_primary,
+                   Done<void> done) {
+    PGHERD_ASSERT(!running_ && !ended_, "two operations of PostgreSQL at once");
+    running_ = ha::RunningOperation{operation, clock_.now(), rule, as_primary};
+    fenced_ = false;
+    progress_.clear();
+    log_.write({LogLevel::info,
+                "operation-begins",
+                std::string(ha::to_string(operation)),
+                {{"rule", std::string(rule)}}});
+    start(postgres_, scope_.bind([this, operation, rule, done = std::move(done)](Status result) mutable {
+        PGHERD_ASSERT(running_ && !ended_, "an operation of PostgreSQL has ended twice");
+        ended_ =
+            ha::FinishedOperation{operation,          rule,
+                                  result.has_value(), result ? "" : result.error().message,
+                                  clock_.now(),       !result && result.error().code != ErrorCode::invalid};
+        Duration took = clock_.now() - running_->since;
+        if (result) {
+            took_[std::string(ha::to_string(operation))] = took;
+            log_.info("operation-done", fmt::format("{} took {}", ha::to_string(operation), to_text(took)));
+        } else if (operation != ha::Operation::reload) {  // the agent logs that, but not each time
+            log_.error("operation-failed", fmt::format("{} failed after {}: {}", ha::to_string(operation),
+                                                       to_text(took), result.error().message));
+        }
+        if (operation == ha::Operation::start && result) state_.crashed = false;
+        if (done) done(std::move(result));
+        observe();
+    }));
+}
+
+void Instance::fence(std::string_view rule) {
+    // Killed processes stay for as long as their disk hangs. To ask again would not end them sooner.
+    if (std::exchange(fenced_, true) && state_.postmaster == Postmaster::stopping) return;
+    log_.warning("fence", fmt::format("the guard is told to end PostgreSQL at once ({})", rule));
+    postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
+}
+
+void Instance::set_sync_names(std::string names) {
+    if (setting_sync_names_ || clock_.now() < sync_names_not_before_) return;
+    setting_sync_names_ = true;
+    // The position that was noted for the earlier value does not hold for this one.
+    sync_noted_.reset();
+    postgres_.set_synchronous_standby_names(names, scope_.bind([this, names](Result<Lsn> noted) {
+        setting_sync_names_ = false;
+        if (noted) {
+            log_.info("synchronous-standbys",
+                      names.empty() ? "replication is asynchronous now" : "synchronous standbys: " + names);
+            sync_names_ = names;
+            sync_noted_ = *noted;
+            state_.synchronous_standby_names = names;
+        } else {
+            sync_names_not_before_ = clock_.now() + 1s;
+            log_.warning("synchronous-standbys",
+                         with_context(noted.error(), "cannot set synchronous_standby_names").message);
+        }
+        changed_();
+    }));
+}
+
+Postgres::Progress Instance::progress_sink() {
+    return scope_.bind([this](std::string text) { progress_ = std::move(text); });
+}
+
+}  // namespace pgherd::agent

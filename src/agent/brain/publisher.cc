@@ -1,0 +1,254 @@
+#include "agent/brain/publisher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/ha/slots.h"
+#include "cluster/patroni/records.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::string_view kFailsafe = "failsafe";
+
+MemberState member_state(const ha::Observation& seen) {
+    if (seen.running) switch (seen.running->operation) {
+            case ha::Operation::bootstrap: return MemberState::initdb;
+            case ha::Operation::clone: return MemberState::creating_replica;
+            case ha::Operation::start: return MemberState::starting;
+            case ha::Operation::stop: return MemberState::stopping;
+            case ha::Operation::restart: return MemberState::restarting;
+            case ha::Operation::rewind:
+            case ha::Operation::quarantine: return MemberState::stopped;
+            case ha::Operation::promote:
+            case ha::Operation::follow:
+            case ha::Operation::reload:
+            case ha::Operation::checkpoint: break;
+        }
+    switch (seen.pg.postmaster) {
+        case Postmaster::running: return MemberState::running;
+        case Postmaster::starting: return MemberState::starting;
+        case Postmaster::stopping: return MemberState::stopping;
+        case Postmaster::stopped: break;
+    }
+    if (seen.finished && seen.finished->operation == ha::Operation::start && !seen.finished->ok)
+        return MemberState::start_failed;
+    // In a pause an operator stops it, and nobody restarts it.
+    return seen.pg.crashed && !seen.config.pause ? MemberState::crashed : MemberState::stopped;
+}
+
+Role member_role(const ha::Observation& seen, const ha::Memory& memory, const MemberName& self) {
+    bool leads = seen.cluster && seen.cluster->led_by(self);
+    if (seen.pg.primary()) return Role::primary;
+    // A primary that is being started again, or that does not answer, is still shown as one: others must not
+    // conclude that it no longer leads.
+    bool returns = seen.running && seen.running->as_primary;
+    bool mute = seen.pg.running() && !seen.pg.in_recovery && memory.was_primary;
+    if (returns || mute) return Role::primary;
+    if (seen.pg.standby()) return leads && seen.config.standby_cluster ? Role::standby_leader : Role::replica;
+    if (seen.pg.data != DataDirectory::valid && seen.pg.data != DataDirectory::unreadable)
+        return Role::uninitialized;
+    if (memory.was_primary) return leads ? Role::primary : Role::demoted;
+    return Role::replica;
+}
+
+// Whether the primary here stops, or does so as soon as the poolers hold their clients: to hand over, to
+// restart, or with its agent.
+bool will_stop(const AgentState& state, const ha::Memory& memory) {
+    const auto& running = state.seen.running;
+    const bool stops = running && (running->operation == ha::Operation::restart ||
+                                   running->operation == ha::Operation::stop);
+    return stops || memory.poolers_asked || memory.handing_over_to;
+}
+
+// Whether this member offers TLS. While its server does not answer, what it has said last still counts.
+bool offers_tls(const AgentState& state) {
+    const bool before = state.published.tls.value_or(true);
+    return !state.config.restapi.tls.cert_file.empty() && state.seen.pg.offers_tls.value_or(before);
+}
+
+// A member that has no certificates yet cannot verify those of others. So all speak plainly until the last
+// one has said that it offers TLS.
+bool everybody_offers_tls(const AgentState& state, const Member& self) {
+    if (self.tls != true || !state.seen.cluster) return false;
+    return std::ranges::all_of(state.seen.cluster->members, [&](const auto& entry) {
+        return entry.first == self.name || entry.second.tls == true;
+    });
+}
+
+}  // namespace
+
+Member describe_member(const AgentState& state, const ha::Memory& memory) {
+    const AgentConfig& config = state.config;
+    const ha::Observation& seen = state.seen;
+    const PostgresState& pg = seen.pg;
+    Member member;
+    member.name = config.name;
+    member.conn_url = fmt::format("postgres://{}/postgres", to_string(config.postgres.connect_address));
+    if (config.restapi.accept_http) member.tls = offers_tls(state);
+    member.api_url = config.restapi.url(config.restapi.only_tls() || everybody_offers_tls(state, member));
+    if (!config.postgres.proxy_address.host.empty())
+        member.proxy_url = fmt::format("postgres://{}/postgres", to_string(config.postgres.proxy_address));
+    member.state = member_state(seen);
+    const bool down = member.state == MemberState::stopped || member.state == MemberState::crashed;
+    if (state.decision.needs_operator && down) member.state = MemberState::start_failed;
+    member.role = member_role(seen, memory, config.name);
+    member.version = kPatroniVersion;
+    member.tags = config.tags;
+    // It is about to give up its data or to end, so nobody may count on it. The record is written from `all`.
+    if (seen.asked.to_reinitialize || state.standby_leaves())
+        member.tags.all["nosync"] = member.tags.nosync = true;
+    if (state.standby_leaves()) member.tags.all["nofailover"] = member.tags.nofailover = true;
+    member.pending_restart = !pg.pending_restart.empty();
+    member.pending_restart_reason = pg.pending_restart;
+    member.scheduled_restart = state.scheduled_restart;
+    member.pause = seen.config.pause;
+    member.failsafe_votes = seen.config.failsafe_mode;
+    member.handing_over = member.role == Role::primary && state.leads() && will_stop(state, memory);
+    member.leaves_former_leaders = true;
+    if (memory.asks_leader) member.asks_leader = ha::question_to_leader(memory);
+    if (state.leads())
+        for (const auto& [name, other] : seen.cluster->members)
+            if (other.asks_leader) member.answered[name] = *other.asks_leader;
+    if (pg.running() && pg.in_recovery) {
+        member.xlog_location = pg.position;
+        if (pg.timeline.known()) member.timeline = pg.timeline;
+        if (*pg.in_recovery) {
+            member.receive_lsn = pg.received;
+            member.replay_lsn = pg.replayed;
+            member.replication_state = pg.streaming()           ? "streaming"
+                                       : pg.in_archive_recovery ? "in archive recovery"
+                                                                : "";
+        }
+    }
+    // Others rewind to a new primary only after its first checkpoint. While it is being promoted, it has not
+    // made one.
+    if (member.role == Role::primary && (memory.checkpoint_due || !pg.primary()))
+        member.checkpoint_after_promote = false;
+    return member;
+}
+
+std::vector<HistoryLine> merge_history(const std::vector<HistoryLine>& published,
+                                       const std::vector<HistoryLine>& timelines, WallTime now,
+                                       const MemberName& leader, int limit) {
+    std::vector<HistoryLine> merged;
+    for (const HistoryLine& line : timelines) {
+        auto known = std::ranges::find_if(published, [&](const HistoryLine& old) {
+            return old.timeline == line.timeline && old.lsn == line.lsn;
+        });
+        merged.push_back(known == published.end() ? line : *known);
+    }
+    if (!merged.empty() && merged.back().timestamp.empty()) {
+        merged.back().timestamp = to_iso(now);
+        merged.back().leader = leader;
+    }
+    if (limit > 0 && merged.size() > std::size_t(limit)) merged.erase(merged.begin(), merged.end() - limit);
+    return merged;
+}
+
+void Publisher::put(const std::string& key, std::string value, LeaseId lease) {
+    const Record* record = mirror_.record(key);
+    if (mirror_.writing(key) || (record && record->value == value && record->lease == lease)) return;
+    mirror_.write({key, Always{}, std::move(value), lease}, 2s);
+}
+
+void Publisher::publish(AgentState& state) {
+    if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0) return;
+    Instant now = clock_.now();
+    bool positions_due = now - positions_written_ >= std::min<Duration>(state.seen.config.loop_wait, 10s);
+    if (positions_due) positions_written_ = now;
+    publish_member(state, positions_due);
+    const auto& leader = state.seen.cluster->leader;
+    if (leader && leader->name != state.config.name) listed_ = false;
+    const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
+    if (!state.leads() || !in_office) return;
+    if (positions_due) publish_status(state);
+    if (!state.seen.pg.primary()) return;
+    publish_history(state);
+    publish_failsafe(state);
+}
+
+void Publisher::publish_member(AgentState& state, bool positions_due) {
+    std::string key = "members/" + state.config.name.text();
+    Member fixed = state.published;
+    fixed.xlog_location = fixed.receive_lsn = fixed.replay_lsn = std::nullopt;
+    std::string text = write_member(fixed);
+    const Record* record = mirror_.record(key);
+    bool moved = !record || record->lease != lease_.id();
+    if (mirror_.writing(key) || !(moved || positions_due || text != last_member_)) return;
+    last_member_ = std::move(text);
+    put(key, write_member(state.published), lease_.id());
+}
+
+void Publisher::publish_status(const AgentState& state) {
+    StatusRecord status;
+    status.optime = state.seen.pg.position;
+    for (const SlotState& slot : state.seen.pg.slots) {
+        auto position = slot.logical ? slot.confirmed_flush_lsn : slot.restart_lsn;
+        if (position && !slot.lost) status.slots[slot.name] = *position;
+    }
+    status.retain_slots = state.retained_slots;
+    // Standbys keep a slot for this member, too, because it may have to follow one of them.
+    if (state.seen.config.use_slots) status.slots[ha::slot_name(state.config.name)] = state.seen.pg.position;
+    put("status", write_status(status));
+}
+
+void Publisher::publish_final_position(const std::optional<ControlData>& control) {
+    // After a crash the WAL goes on behind the latest checkpoint, and the position that is in the store
+    // counts.
+    if (!control || control->state != ControlState::shut_down) return;
+    if (!mirror_.view() || mirror_.writing("status")) return;
+    StatusRecord status = mirror_.view()->status;
+    status.optime = control->checkpoint;
+    put("status", write_status(status));
+}
+
+void Publisher::publish_history(const AgentState& state) {
+    const auto& timelines = state.seen.pg.timeline_history;
+    if (timelines.empty() || timelines.back().timeline >= state.seen.pg.timeline) return;
+    auto merged = merge_history(state.seen.cluster->history, timelines, state.seen.wall, state.config.name,
+                                state.seen.config.max_timelines_history);
+    put("history", write_history(merged));
+}
+
+void Publisher::publish_failsafe(const AgentState& state) {
+    if (!state.seen.config.failsafe_mode) return;
+    std::map<MemberName, std::string> members;
+    for (const auto& [name, member] : state.seen.cluster->members) members[name] = member.api_url;
+    members[state.config.name] = state.published.api_url;
+    const Record* record = mirror_.record(std::string(kFailsafe));
+    std::string text = write_failsafe(members);
+    bool as_written = failsafe_list_certain() && record->value == text;
+    if (mirror_.writing(std::string(kFailsafe)) || as_written) return;
+    Expectation expect = record ? Expectation(IfRevision{record->modified}) : Expectation(IfAbsent{});
+    list_.clear();
+    mirror_.write({std::string(kFailsafe), std::move(expect), text, {}}, 2s,
+                  [this, text](Result<Revision> result) {
+                      if (!result) return;
+                      listed_ = true;
+                      list_ = text;
+                  });
+}
+
+void Publisher::leave_failsafe_list() {
+    std::string key(kFailsafe);
+    const Record* record = mirror_.record(key);
+    if (!record || mirror_.writing(key)) return;
+    auto members = mirror_.view()->failsafe;
+    // A list without members would let anybody lead, also one with an older state who was never in it.
+    if (members.erase(self_) == 0 || members.empty()) return;
+    listed_ = false;
+    mirror_.write({key, IfRevision{record->modified}, write_failsafe(members), {}}, 2s);
+}
+
+bool Publisher::failsafe_list_certain() const {
+    const Record* record = mirror_.record(std::string(kFailsafe));
+    return listed_ && record && record->value == list_;
+}
+
+}  // namespace pgherd::agent

@@ -1,0 +1,328 @@
+#include "agent/brain/requests.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/ha/failsafe.h"
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/records.h"
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/assert.h"
+#include "lib/base/text.h"
+#include "lib/json/json.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr std::string_view kConfig = "config";
+constexpr std::string_view kTimeline = "timeline";
+}  // namespace
+
+Requests::Requests(AgentState& state, StoreMirror& mirror, Instance& instance, Clock& clock, Log& log,
+                   std::function<void()> changed)
+    : state_(state),
+      mirror_(mirror),
+      instance_(instance),
+      clock_(clock),
+      log_(log),
+      changed_(std::move(changed)),
+      switchovers_(state, mirror, clock) {}
+
+void Requests::step() {
+    switchovers_.step();
+    forget_poolers();
+    look_at_restored();
+    if (instance_.running()) return;
+    // The copy has been made.
+    if (!asked_.to_reinitialize && instance_.state().running()) asked_.clone_from_leader = false;
+    look_at_schedule();
+}
+
+// --- configuration
+
+void Requests::patch_config(JsonObject patch, Answer answer) {
+    const Record* record = mirror_.record(std::string(kConfig));
+    auto document = record ? parse_json_object(record->value)
+                           : fail(ErrorCode::not_found, "no configuration in the store");
+    if (!document) return answer({503, "cannot change the configuration: " + document.error().message});
+    if (!merge_patch(*document, patch)) return answer({200, to_text(*document)});
+    write_config(std::move(*document), IfRevision{record->modified}, std::move(answer));
+}
+
+void Requests::put_config(JsonObject document, Answer answer) {
+    write_config(std::move(document), Always{}, std::move(answer));
+}
+
+// Only what changes is looked at closely, by PostgreSQL if it is a parameter: a mistake of yesterday does not
+// forbid other changes.
+void Requests::check_config(JsonObject document, Answer answer) {
+    auto understood = parse_dynamic_config(document);
+    if (!understood) return answer({400, "cannot accept the configuration: " + understood.error().message});
+    const Json* wanted = document.if_contains("pgherd");
+    const Json* present = state_.seen.config.document.if_contains("pgherd");
+    const bool as_before = wanted && present && *wanted == *present;
+    if (const auto care = read_care(document); !care && !as_before)
+        return answer({400, "cannot accept the configuration: " + care.error().message});
+    auto changed = std::move(understood->parameters);
+    for (const auto& [name, value] : state_.seen.config.parameters)
+        if (auto found = changed.find(name); found != changed.end() && found->second == value)
+            changed.erase(found);
+    if (changed.empty()) return answer({200, ""});
+    instance_.port().check_parameters(
+        std::move(changed),
+        scope_.bind([answer = std::move(answer)](Result<std::map<std::string, std::string>> refused) mutable {
+            if (!refused) return answer({503, refused.error().message});
+            std::vector<std::string> reasons;
+            for (const auto& [name, why] : *refused)
+                reasons.push_back(fmt::format("key \"postgresql.parameters.{}\": {}", name, why));
+            if (reasons.empty()) return answer({200, ""});
+            answer({400, "cannot accept the configuration: " + join(reasons, "; ")});
+        }));
+}
+
+void Requests::write_config(JsonObject document, Expectation expect, Answer answer) {
+    std::string text = to_text(document);
+    check_config(std::move(document),
+                 [this, text, expect, answer = std::move(answer)](CommandAnswer checked) mutable {
+                     if (checked.status == 200)
+                         write_checked_config(std::move(text), std::move(expect), std::move(answer));
+                     else
+                         answer(std::move(checked));
+                 });
+}
+
+void Requests::write_checked_config(std::string text, Expectation expect, Answer answer) {
+    std::string key(kConfig);
+    if (mirror_.writing(key)) return answer({409, "another change of the configuration is under way"});
+    mirror_.write({key, std::move(expect), text, {}}, kWriteLimit,
+                  [text, answer = std::move(answer)](Result<Revision> result) mutable {
+                      if (result)
+                          answer({200, text});
+                      else if (result.error().code == ErrorCode::conflict)
+                          answer({409, "the configuration was changed by somebody else meanwhile"});
+                      else
+                          answer({502, "cannot write the configuration: " + result.error().message});
+                  });
+}
+
+// --- poolers
+
+void Requests::pooler_holds(const MemberName& member, Answer answer) {
+    if (!state_.leads()) return answer({409, "this member does not lead"});
+    if (!mirror_.view()->member(member)) return answer({404, "there is no member " + member.text()});
+    poolers_that_hold_[member] = clock_.now();
+    answer({200, "noted"});
+    changed_();
+}
+
+// What a pooler has said is about one handover or restart. It may have heard of that a moment before this
+// agent has.
+void Requests::forget_poolers() {
+    const auto view = mirror_.view();
+    const bool planned = asked_.to_restart || state_.seen.asked.to_end || (view && view->failover);
+    if (planned) return;
+    std::erase_if(poolers_that_hold_, [&](const auto& entry) { return clock_.now() - entry.second > 2s; });
+}
+
+std::set<MemberName> Requests::poolers_that_hold() const {
+    const auto names = std::views::keys(poolers_that_hold_);
+    return {names.begin(), names.end()};
+}
+
+// --- restart, reinitialise, reload
+
+bool Requests::meets_conditions(const RestartRequest& request) const {
+    const PostgresState& pg = instance_.state();
+    if (request.role && *request.role != state_.published.role) return false;
+    if (request.restart_pending && pg.pending_restart.empty()) return false;
+    if (request.postgres_version.empty()) return true;
+    auto parts = split(request.postgres_version, '.');
+    std::int64_t wanted =
+        parse_int(parts[0]).value_or(0) * 10000 + (parts.size() > 1 ? parse_int(parts[1]).value_or(0) : 0);
+    return pg.server_version < wanted;
+}
+
+void Requests::restart(RestartRequest request, Answer answer) {
+    if (request.schedule) {
+        if (state_.paused()) return answer({500, "Can't schedule restart in the paused state"});
+        if (state_.scheduled_restart) return answer({409, "Another restart is already scheduled"});
+        const auto& started = instance_.state().postmaster_start_time;
+        state_.scheduled_restart =
+            ScheduledRestart{*request.schedule, started ? to_iso_with_blank(*started) : "",
+                             request.role,      request.postgres_version,
+                             request.timeout,   request.restart_pending};
+        return answer({202, "Restart scheduled"});
+    }
+    ask_restart(request, std::move(answer));
+}
+
+// Restored data takes the place of everybody's, so nobody may have led since its timeline was claimed.
+std::optional<CommandAnswer> Requests::refuse_restored(const RestartRequest& request) const {
+    if (!request.restored_timeline.known()) return std::nullopt;
+    auto view = mirror_.view();
+    if (!view || !state_.leads() || !instance_.state().primary())
+        return CommandAnswer{409,
+                             "only the leader can take over restored data, and this member does not lead"};
+    if (view->claim.member != state_.config.name || view->claim.timeline != request.restored_timeline)
+        return CommandAnswer{409, "another timeline was claimed since the restore began"};
+    return std::nullopt;
+}
+
+void Requests::claim_timeline(Answer answer) {
+    auto view = mirror_.view();
+    const std::string key(kTimeline);
+    if (!view || !state_.leads()) return answer({409, "this member does not lead"});
+    if (mirror_.writing(key)) return answer({409, "another timeline is being claimed"});
+    const Timeline claimed = ha::unused_timeline(state_.seen);
+    const Record* record = mirror_.record(key);
+    mirror_.write({key,
+                   record ? Expectation(IfRevision{record->modified}) : Expectation(IfAbsent{}),
+                   write_timeline({.timeline = claimed,
+                                   .member = state_.config.name,
+                                   .modified = {},
+                                   .for_restore = true,
+                                   .restored = view->claim.restored}),
+                   {}},
+                  kWriteLimit, [claimed, answer = std::move(answer)](Result<Revision> result) mutable {
+                      answer(result
+                                 ? CommandAnswer{200, std::to_string(claimed.value)}
+                                 : CommandAnswer{502, "cannot claim a timeline: " + result.error().message});
+                  });
+}
+
+void Requests::ask_restart(const RestartRequest& request, Answer answer) {
+    if (auto refusal = refuse_restored(request)) return answer(std::move(*refusal));
+    if (!meets_conditions(request)) return answer({503, "restart conditions are not satisfied"});
+    // A reload takes a moment, after which the restart begins.
+    if (const auto& running = instance_.running(); running && running->operation != ha::Operation::reload)
+        return answer({503, fmt::format("{} already in progress", ha::to_string(running->operation))});
+    if (restart_) return answer({503, "restart already in progress"});
+    Duration timeout = request.timeout.value_or(state_.seen.config.primary_start_timeout);
+    if (timeout <= Duration::zero()) timeout = 60s;
+    restart_ = Restart{timeout, request.restored_timeline, std::move(answer)};
+    asked_.to_restart = true;
+    changed_();
+}
+
+Requests::Restart Requests::take_restart() {
+    PGHERD_ASSERT(restart_, "a restart that nobody has asked for");
+    asked_.to_restart = false;
+    Restart granted = std::move(*restart_);
+    restart_.reset();
+    return granted;
+}
+
+void Requests::answer_restored(Timeline restored, Answer answer) {
+    restored_ = Restored{restored, clock_.now() + 2 * kWriteLimit, std::move(answer)};
+    changed_();
+}
+
+void Requests::look_at_restored() {
+    if (!restored_) return;
+    const auto view = mirror_.view();
+    const bool recorded = view && view->claim.restored == restored_->timeline;
+    if (!recorded && clock_.now() < restored_->until) return;
+    Restored done = std::move(*std::exchange(restored_, std::nullopt));
+    if (recorded) return done.answer({200, "restarted successfully"});
+    done.answer({503,
+                 "PostgreSQL runs with the restored data, but the store does not say so yet: a failover may "
+                 "still bring back the data from before the restore"});
+}
+
+void Requests::refuse_restart(const std::string& why) {
+    take_restart().answer({503, why});
+}
+
+void Requests::look_at_schedule() {
+    auto& scheduled = state_.scheduled_restart;
+    if (!scheduled || state_.paused() || clock_.wall() < scheduled->at) return;
+    ScheduledRestart due = *std::exchange(scheduled, std::nullopt);
+    // PostgreSQL has been restarted meanwhile, so this restart is no longer needed.
+    const auto& started = instance_.state().postmaster_start_time;
+    if (!due.postmaster_start_time.empty() &&
+        (!started || to_iso_with_blank(*started) != due.postmaster_start_time))
+        return;
+    ask_restart({std::nullopt, due.role, due.postgres_version, due.timeout, due.restart_pending},
+                scope_.bind([this](CommandAnswer result) { log_.info("scheduled-restart", result.text); }));
+}
+
+void Requests::cancel_restart(Answer answer) {
+    if (!state_.scheduled_restart) return answer({404, "no restarts are scheduled"});
+    state_.scheduled_restart.reset();
+    answer({200, "scheduled restart deleted"});
+}
+
+void Requests::reload(Answer answer) {
+    if (on_reload) clock_.post(scope_.bind([this] { on_reload(); }));
+    answer({202, "reload scheduled"});
+}
+
+void Requests::reinitialize(bool force, bool from_leader, Answer answer) {
+    auto view = mirror_.view();
+    if (!view || view->unlocked()) return answer({503, "Cluster has no leader, can not reinitialize"});
+    if (view->led_by(state_.config.name)) return answer({503, "I am the leader, can not reinitialize"});
+    if (instance_.state().data == DataDirectory::foreign)
+        return answer(
+            {503, "The data directory holds something that is no PostgreSQL instance, can not reinitialize"});
+    if (const auto& running = instance_.running(); (running && !force) || asked_.to_reinitialize)
+        return answer({503, fmt::format("{} already in progress",
+                                        running ? ha::to_string(running->operation) : "reinitialize")});
+    asked_.to_reinitialize = true;
+    asked_.by_force = force;
+    // As long as the leader may take to replace this member in the synchronous set.
+    asked_.reinitialize_until = clock_.now() + std::max<Duration>(10s, 3 * state_.seen.config.loop_wait);
+    asked_.clone_from_leader = from_leader;
+    answer({200, "reinitialize started"});
+    changed_();
+}
+
+void Requests::refuse_reinitialize(const std::string& why) {
+    asked_.to_reinitialize = false;
+    log_.error("reinitialize", why);
+}
+
+// --- failsafe
+
+Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
+    if (!state_.seen.config.failsafe_mode) return fail(ErrorCode::invalid, "failsafe mode is off");
+    if (state_.leads() || instance_.state().primary())
+        return fail(ErrorCode::conflict, "Running as a leader");
+    auto view = mirror_.view();
+    if (view && mirror_.ok() && !view->unlocked() && !view->led_by(message.name) &&
+        view->leader->modified > message.leadership)
+        return fail(ErrorCode::conflict, view->leader->name.text() + " leads");
+    Instant now = clock_.now();
+    // An earlier confirmation holds until its end.
+    failsafe_leader_ = message.name;
+    failsafe_leader_until_ =
+        std::max(failsafe_leader_until_, now + std::max(state_.seen.config.ttl, message.ttl));
+    // A candidate may ask before the next round, and must be told already.
+    state_.seen.failsafe_leader = failsafe_leader_;
+    state_.seen.failsafe_leader_until = failsafe_leader_until_;
+    bool voted = now < std::max(voted_until_, state_.started + ha::kVoteIsKept);
+    return FailsafeAnswer{instance_.state().position, voted};
+}
+
+void Requests::take_steward_report(JsonObject duties, std::string metrics) {
+    state_.steward_duties = std::move(duties);
+    state_.steward_metrics = std::move(metrics);
+}
+
+void Requests::order(JsonObject order, Answer answer) {
+    if (state_.steward_duties.empty() || !on_order)
+        return answer({503, "no steward has reported to this agent, so there is nobody who could do this"});
+    on_order(std::move(order));
+    answer({202, "the steward is told"});
+}
+
+void Requests::asked_by_candidate() {
+    if (!state_.bound_in_failsafe() && !state_.unsure_in_failsafe())
+        voted_until_ = clock_.now() + ha::kVoteIsKept;
+}
+
+}  // namespace pgherd::agent

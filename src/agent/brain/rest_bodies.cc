@@ -1,0 +1,239 @@
+#include "agent/brain/rest_bodies.h"
+
+#include <algorithm>
+
+#include <boost/json/array.hpp>
+#include <fmt/format.h>
+
+#include "cluster/patroni/records.h"
+#include "lib/base/hash.h"
+#include "lib/json/fields.h"
+#include "lib/json/json.h"
+
+namespace pgherd::agent {
+namespace {
+
+Json number(Lsn lsn) {
+    return lsn.value;
+}
+Json text(std::string_view value) {
+    return Json(value);
+}
+
+JsonObject xlog(const PostgresState& pg) {
+    if (!*pg.in_recovery) return {{"location", number(pg.position)}};
+    Json at = nullptr;
+    if (pg.replayed_timestamp) at = to_iso_with_blank(*pg.replayed_timestamp);
+    return {{"received_location", number(pg.received)},
+            {"replayed_location", number(pg.replayed)},
+            {"replayed_timestamp", at},
+            {"paused", pg.replay_paused}};
+}
+
+boost::json::array replication(const PostgresState& pg) {
+    boost::json::array rows;
+    for (const ReplicationRow& row : pg.replication)
+        rows.push_back(
+            JsonObject{{"usename", row.usename},
+                       {"application_name", row.application_name},
+                       {"client_addr", row.client_addr.empty() ? Json(nullptr) : Json(row.client_addr)},
+                       {"state", row.state},
+                       {"sync_state", row.sync_state},
+                       {"sync_priority", row.sync_priority}});
+    return rows;
+}
+
+// What PostgreSQL says of itself.
+void add_server(JsonObject& body, const AgentState& state) {
+    const PostgresState& pg = state.seen.pg;
+    if (pg.postmaster_start_time)
+        body["postmaster_start_time"] = to_iso_with_blank(*pg.postmaster_start_time);
+    body["server_version"] = pg.server_version;
+    body["xlog"] = xlog(pg);
+    if (pg.reads_own_wal) body["reads_own_wal"] = true;
+    if (is_sync_standby(state, false)) body["sync_standby"] = true;
+    if (is_sync_standby(state, true)) body["quorum_standby"] = true;
+    if (pg.timeline.known()) body["timeline"] = pg.timeline.value;
+    if (!state.published.replication_state.empty())
+        body["replication_state"] = state.published.replication_state;
+    if (!pg.replication.empty()) body["replication"] = replication(pg);
+}
+
+JsonObject as_json(const ScheduledRestart& restart) {
+    JsonObject body{{"schedule", to_iso(restart.at)}};
+    if (restart.role) body["role"] = text(to_string(*restart.role));
+    if (!restart.postgres_version.empty()) body["postgres_version"] = restart.postgres_version;
+    if (restart.timeout)
+        body["timeout"] = std::chrono::duration_cast<std::chrono::seconds>(*restart.timeout).count();
+    if (restart.restart_pending) body["restart_pending"] = true;
+    return body;
+}
+
+JsonObject as_json(const std::map<std::string, PendingRestartReason>& reasons) {
+    JsonObject body;
+    for (const auto& [parameter, reason] : reasons)
+        body[parameter] = JsonObject{{"old_value", reason.old_value}, {"new_value", reason.new_value}};
+    return body;
+}
+
+JsonObject as_json(const std::map<std::string, std::string>& texts) {
+    JsonObject body;
+    for (const auto& [name, value] : texts) body[name] = value;
+    return body;
+}
+
+void add_cluster_state(JsonObject& body, const AgentState& state) {
+    if (state.paused()) body["pause"] = true;
+    if (!state.seen.cluster || state.seen.cluster->unlocked()) body["cluster_unlocked"] = true;
+    if (state.failsafe_active || state.bound_in_failsafe()) body["failsafe_mode_is_active"] = true;
+    if (state.unsure_in_failsafe() && !state.leads()) body["failsafe_mode_unknown"] = true;
+    if (state.seen.pulse != ha::Pulse::heard && state.seen.cluster && !state.seen.cluster->unlocked())
+        body["leader_missed"] = state.seen.cluster->leader->modified.value();
+    if (const Revision left = state.decision.memory.left; left != Revision())
+        body["former_leaders_left"] = left.value();
+    body["dcs_last_seen"] = epoch_seconds(state.store_last_seen);
+}
+
+void add_agent(JsonObject& body, const AgentState& state) {
+    JsonObject tags = state.config.tags.all;
+    if (state.standby_leaves()) tags["nofailover"] = true;
+    if (!tags.empty()) body["tags"] = std::move(tags);
+    if (auto id = system_id(state)) body["database_system_identifier"] = std::to_string(id->value());
+    if (state.published.pending_restart) {
+        body["pending_restart"] = true;
+        body["pending_restart_reason"] = as_json(state.published.pending_restart_reason);
+    }
+    if (state.settings_due) body["settings_due"] = true;
+    if (!state.seen.pg.not_in_force.empty())
+        body["parameters_not_in_force"] = as_json(state.seen.pg.not_in_force);
+    if (state.scheduled_restart) body["scheduled_restart"] = as_json(*state.scheduled_restart);
+    if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
+    if (state.seen.pg.room) body["room"] = *state.seen.pg.room;
+    if (state.decision.needs_operator) body["needs_operator"] = state.decision.text;
+    body["patroni"] = JsonObject{{"version", text(kPatroniVersion)},
+                                 {"scope", state.config.scope},
+                                 {"name", state.config.name.text()}};
+}
+
+// --- GET /cluster
+
+void add_position(JsonObject& body, std::string_view prefix, std::optional<Lsn> position,
+                  std::optional<std::uint64_t> lag) {
+    auto key = [&](std::string_view name) { return std::string(prefix).append(name); };
+    body[key("lsn")] = position ? to_string(*position) : std::string("unknown");
+    body[key("lag")] = lag ? Json(*lag) : Json("unknown");
+}
+
+JsonObject cluster_member(const AgentState& state, const ClusterView& view, const Member& member) {
+    const Listing listing = list_member(view, state.seen.config, member);
+    JsonObject body{{"name", member.name.text()},
+                    {"role", text(listing.role)},
+                    {"state", text(listing.state)},
+                    {"api_url", member.api_url}};
+    if (auto host = member.host(); !host.empty()) {
+        body["host"] = host;
+        body["port"] = member.port();
+    }
+    if (member.timeline) body["timeline"] = member.timeline->value;
+    if (member.pending_restart) {
+        body["pending_restart"] = true;
+        body["pending_restart_reason"] = as_json(member.pending_restart_reason);
+    }
+    if (member.scheduled_restart) body["scheduled_restart"] = as_json(*member.scheduled_restart);
+    if (!member.tags.all.empty()) body["tags"] = member.tags.all;
+    if (member.tls) body["tls"] = *member.tls;
+    if (view.led_by(member.name)) return body;
+    add_position(body, "receive_", member.receive_lsn, listing.receive_lag);
+    add_position(body, "replay_", member.replay_lsn, listing.replay_lag);
+    add_position(body, "", member.xlog_location, listing.lag);
+    return body;
+}
+
+}  // namespace
+
+bool answers(const AgentState& state) {
+    return state.seen.pg.running() && state.seen.pg.in_recovery.has_value();
+}
+
+std::string_view state_text(const AgentState& state) {
+    if (state.published.state == MemberState::running && !answers(state)) return "unknown";
+    return to_string(state.published.state);
+}
+
+bool is_sync_standby(const AgentState& state, bool quorum) {
+    auto wanted = quorum ? SynchronousMode::quorum : SynchronousMode::on;
+    return state.seen.pg.standby() && state.seen.config.synchronous_mode == wanted && state.seen.cluster &&
+           state.seen.cluster->sync.contains(state.config.name);
+}
+
+std::optional<SystemId> system_id(const AgentState& state) {
+    if (state.seen.pg.system_id) return state.seen.pg.system_id;
+    if (state.seen.pg.control) return state.seen.pg.control->system_id;
+    return state.seen.cluster ? state.seen.cluster->initialize : std::nullopt;
+}
+
+PeerIdentity identity(const AgentState& state) {
+    return {state.config.name, state.config.scope, system_id(state).value_or(SystemId())};
+}
+
+std::int64_t epoch_seconds(WallTime time) {
+    return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
+}
+
+std::string mark_of(const AgentState& state) {
+    std::string shown = fmt::format("serves: {}\n", state.serves_as_leader());
+    if (const auto& view = state.seen.cluster)
+        for (const auto& [name, member] : view->members) {
+            const Listing listing = list_member(*view, state.seen.config, member);
+            shown += fmt::format("{}: {} {}\n", name.text(), view->led_by(name), listing.state);
+        }
+    if (state.decision.needs_operator) shown += state.decision.text + "\n";
+    for (const auto& [name, duty] : state.steward_duties)
+        if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
+            shown += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
+    // A rollout that waits needs a person, too (platform/rollout/pause.h).
+    if (const auto pods = number_in(object_or_empty(state.seen.config.document, "rollout"), "waits_after"))
+        shown += fmt::format("rollout: {}\n", pods);
+    return fmt::format("{:016x}", hash_of(shown));
+}
+
+JsonObject patroni_body(const AgentState& state) {
+    JsonObject body{{"state", text(state_text(state))}, {"role", text(to_string(state.published.role))}};
+    if (answers(state)) add_server(body, state);
+    add_cluster_state(body, state);
+    add_agent(body, state);
+    return body;
+}
+
+JsonObject cluster_body(const AgentState& state) {
+    JsonObject body;
+    boost::json::array members;
+    const auto& view = state.seen.cluster;
+    if (view)
+        for (const auto& [name, member] : view->members)
+            members.push_back(cluster_member(state, *view, member));
+    body["members"] = std::move(members);
+    if (state.paused()) body["pause"] = true;
+    if (view && view->failover && view->failover->scheduled_at) {
+        JsonObject planned{{"at", to_iso(*view->failover->scheduled_at)}};
+        if (!view->failover->leader.empty()) planned["from"] = view->failover->leader.text();
+        if (!view->failover->candidate.empty()) planned["to"] = view->failover->candidate.text();
+        body["scheduled_switchover"] = std::move(planned);
+    }
+    body["scope"] = state.config.scope;
+    return body;
+}
+
+std::optional<JsonObject> config_body(const AgentState& state) {
+    if (!state.seen.cluster || !state.seen.cluster->config) return std::nullopt;
+    return state.seen.cluster->config->document;
+}
+
+std::optional<JsonObject> failsafe_body(const AgentState& state) {
+    if (!state.seen.config.failsafe_mode || !state.seen.cluster) return std::nullopt;
+    JsonObject body;
+    for (const auto& [name, url] : state.seen.cluster->failsafe) body[name.text()] = url;
+    return body;
+}
+
+}  // namespace pgherd::agent

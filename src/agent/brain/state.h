@@ -1,0 +1,76 @@
+// What the REST API shows of the agent.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agent/ha/decision.h"
+#include "agent/ha/failsafe.h"
+#include "agent/ha/observation.h"
+#include "cluster/model/agent_config.h"
+#include "cluster/model/cluster.h"
+#include "lib/base/histogram.h"
+
+namespace pgherd::agent {
+
+// The version of Patroni whose behaviour the REST API has.
+inline constexpr std::string_view kPatroniVersion = "4.1.0";
+
+struct AgentState {
+    AgentConfig config;
+    ha::Observation seen;   // the latest
+    ha::Decision decision;  // the latest
+    Member published;       // the record of this member
+    Instant started;
+    Instant last_decision;     // for /liveness
+    WallTime store_last_seen;  // for dcs_last_seen
+    std::string progress;      // of the running operation; empty: none
+    bool failsafe_active = false;
+    bool settings_due = false;    // PostgreSQL has not read the newest ones yet, or has not told since
+    std::string request_refusal;  // why this leader last refused a switchover
+    std::optional<ScheduledRestart> scheduled_restart;
+    std::vector<std::string> retained_slots;           // slots of members, also of some that are away
+    std::map<std::string, std::uint64_t> rule_counts;  // how often each rule decided
+    std::map<std::string, Duration> operation_took;    // the last successful one of each kind
+    std::map<std::string, Histogram> takeovers;        // by this member, each of their phases
+    Histogram renewals;                                // of the lease, by the store
+    Histogram observations;                            // of PostgreSQL
+    // What the steward beside this agent has last told of itself. The agent only shows it.
+    JsonObject steward_duties;
+    std::string steward_metrics;
+
+    bool paused() const { return seen.config.pause; }
+    // This member has the lock, and its time has not run out.
+    bool leads() const {
+        return seen.cluster && seen.cluster->led_by(config.name) && seen.now < seen.lock_valid_until;
+    }
+    // It leads, or members have confirmed it while the store is silent. Clients need not know the difference.
+    bool serves_as_leader() const {
+        bool kept = seen.config.failsafe_mode && seen.cluster && seen.pg.primary() &&
+                    (seen.cluster->unlocked() || seen.cluster->led_by(config.name)) &&
+                    seen.now < ha::failsafe_until(seen);
+        return leads() || kept;
+    }
+    // This member has confirmed a leader that cannot reach the store …
+    bool bound_in_failsafe() const {
+        return seen.failsafe_leader && *seen.failsafe_leader != config.name &&
+               seen.now < seen.failsafe_leader_until;
+    }
+    // … or may have done so before its agent was started. Candidates must know that.
+    bool unsure_in_failsafe() const {
+        return (seen.config.failsafe_mode || !seen.cluster) && seen.now < seen.failsafe_unsure_until;
+    }
+    // This standby is told to end. It may still vote, but nobody shall count on it from now on, unless
+    // the lock is free and no other standby may take it.
+    bool standby_leaves() const {
+        if (!seen.asked.to_end || !seen.pg.standby() || paused() || !seen.cluster) return false;
+        const ClusterView& view = *seen.cluster;
+        const bool only_heir = view.unlocked() && view.sync.standbys == std::vector{config.name};
+        return !view.sync.empty() && !view.led_by(config.name) && !only_heir;
+    }
+    bool standby_cluster() const { return seen.config.standby_cluster.has_value(); }
+};
+
+}  // namespace pgherd::agent

@@ -1,0 +1,176 @@
+#include "agent/brain/switchovers.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/patroni/records.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr Duration kSynchronousSoon = 10s;
+constexpr std::string_view kFailover = "failover";
+
+std::string_view kind_of(const FailoverRequest& request) {
+    return request.leader.empty() ? "failover" : "switchover";
+}
+// The same for the beginning of a sentence.
+std::string_view kind_in_capitals(const FailoverRequest& request) {
+    return request.leader.empty() ? "Failover" : "Switchover";
+}
+}  // namespace
+
+Switchovers::Switchovers(const AgentState& state, StoreMirror& mirror, Clock& clock)
+    : state_(state), mirror_(mirror), clock_(clock) {}
+
+void Switchovers::step() {
+    early_.remove_if([this](Early& early) { return begin(early); });
+    for (auto it = waiting_.begin(); it != waiting_.end();) {
+        auto answer = outcome(*it);
+        if (answer) it->answer(std::move(*answer));
+        it = answer ? waiting_.erase(it) : std::next(it);
+    }
+}
+
+std::optional<CommandAnswer> Switchovers::refuse(const FailoverRequest& request) const {
+    auto view = mirror_.view();
+    if (!view || !mirror_.ok())
+        return CommandAnswer{503, "the store cannot be reached, so nothing can be handed over"};
+    bool paused = view->config && view->config->pause;
+    if (paused && request.scheduled_at)
+        return CommandAnswer{400, fmt::format("Can't schedule {} in the paused state", kind_of(request))};
+    if (paused && request.candidate.empty())
+        return CommandAnswer{400, fmt::format("{} is possible only to a specific candidate in a paused state",
+                                              kind_in_capitals(request))};
+    if (!request.leader.empty() && !view->led_by(request.leader))
+        return CommandAnswer{412, "leader name does not match"};
+    if (!request.candidate.empty()) {
+        const Member* candidate = view->member(request.candidate);
+        if (view->led_by(request.candidate)) return CommandAnswer{400, "the candidate is the leader already"};
+        if (!candidate) return CommandAnswer{412, "candidate does not exists"};
+        if (!candidate->tags.may_lead())
+            return CommandAnswer{412, "the candidate has a tag that forbids it to lead"};
+        return std::nullopt;
+    }
+    bool others = std::ranges::any_of(view->members, [&](const auto& entry) {
+        return !view->led_by(entry.first) && entry.second.tags.may_lead();
+    });
+    if (!others)
+        return CommandAnswer{
+            412,
+            fmt::format("{} is not possible: cluster does not have members except leader", kind_of(request))};
+    return std::nullopt;
+}
+
+// Only a synchronous standby is sure to have all that was acknowledged.
+std::optional<CommandAnswer> Switchovers::lacks_synchronous(const FailoverRequest& request) const {
+    const auto view = mirror_.view();
+    if (request.leader.empty() || !view->config || view->config->synchronous_mode == SynchronousMode::off)
+        return std::nullopt;
+    if (request.candidate.empty() && view->sync.standbys.empty())
+        return CommandAnswer{412, "switchover is not possible: can not find sync_standby"};
+    if (!request.candidate.empty() && !view->sync.contains(request.candidate))
+        return CommandAnswer{412, "candidate name does not match with sync_standby"};
+    return std::nullopt;
+}
+
+// After a change of the leader, or a restart of its PostgreSQL, it takes a moment until standbys are
+// synchronous.
+bool Switchovers::synchronous_soon(const FailoverRequest& request) const {
+    const auto view = mirror_.view();
+    if (view->config->synchronous_mode != SynchronousMode::quorum && !view->sync.standbys.empty())
+        return false;
+    return std::ranges::any_of(view->members, [&](const auto& entry) {
+        const auto& [name, member] = entry;
+        const bool wanted = request.candidate.empty() || request.candidate == name;
+        return wanted && !view->led_by(name) && member.running() && member.tags.may_lead() &&
+               member.tags.may_sync();
+    });
+}
+
+void Switchovers::ask(FailoverRequest request, Answer answer) {
+    early_.push_back({std::move(request), clock_.now() + kSynchronousSoon, std::move(answer)});
+    if (begin(early_.back())) early_.pop_back();
+}
+
+// Gives false as long as the request has to wait.
+bool Switchovers::begin(Early& early) {
+    auto refusal = refuse(early.request);
+    if (!refusal) {
+        refusal = lacks_synchronous(early.request);
+        if (refusal && clock_.now() < early.until && synchronous_soon(early.request)) return false;
+    }
+    if (refusal)
+        early.answer(std::move(*refusal));
+    else
+        write(std::move(early.request), std::move(early.answer));
+    return true;
+}
+
+void Switchovers::write(FailoverRequest request, Answer answer) {
+    std::string key(kFailover);
+    if (mirror_.writing(key)) return answer({503, "another request is being written"});
+    auto view = mirror_.view();
+    MemberName old_leader = view->leader ? view->leader->name : MemberName();
+    auto patience = 2 * std::max<Duration>(10s, state_.seen.config.loop_wait);
+    waiting_.push_back({request, old_leader, clock_.now() + patience, false, std::move(answer)});
+    auto entry = std::prev(waiting_.end());
+    mirror_.write(
+        {key, Always{}, write_failover(request), {}}, kWriteLimit, [this, entry](Result<Revision> result) {
+            entry->written = result.has_value();
+            if (result && !entry->request.scheduled_at) return;
+            CommandAnswer reply =
+                result
+                    ? CommandAnswer{202, fmt::format("{} scheduled", kind_in_capitals(entry->request))}
+                    : CommandAnswer{503, "failed to write failover key into DCS: " + result.error().message};
+            entry->answer(std::move(reply));
+            waiting_.erase(entry);
+        });
+}
+
+// Gives nothing as long as the outcome is not known.
+std::optional<CommandAnswer> Switchovers::outcome(const Waiting& waiting) const {
+    if (!waiting.written) return std::nullopt;
+    auto view = mirror_.view();
+    const MemberName& wanted = waiting.request.candidate;
+    std::string_view past = waiting.request.leader.empty() ? "failed" : "switched";
+    if (!view->unlocked() && !view->led_by(waiting.old_leader)) {
+        const std::string& leader = view->leader->name.text();
+        if (wanted.empty() || view->led_by(wanted))
+            return CommandAnswer{200, fmt::format("Successfully {} over to \"{}\"", past, leader)};
+        return CommandAnswer{
+            200, fmt::format("{} over to \"{}\" instead of \"{}\"", past == "failed" ? "Failed" : "Switched",
+                             leader, wanted.text())};
+    }
+    bool still_there = mirror_.record(std::string(kFailover)) != nullptr;
+    if (!still_there && view->led_by(waiting.old_leader))
+        return CommandAnswer{503, fmt::format("{} failed{}", kind_in_capitals(waiting.request),
+                                              state_.leads() ? ": " + state_.request_refusal : "")};
+    if (clock_.now() >= waiting.until)
+        return CommandAnswer{503,
+                             fmt::format("{} status unknown after {}; see the list of members",
+                                         kind_in_capitals(waiting.request),
+                                         to_text(2 * std::max<Duration>(10s, state_.seen.config.loop_wait)))};
+    return std::nullopt;
+}
+
+void Switchovers::cancel(Answer answer) {
+    auto view = mirror_.view();
+    std::string key(kFailover);
+    if (!view || !view->failover || !view->failover->scheduled_at)
+        return answer({404, "no pending scheduled switchover"});
+    if (mirror_.writing(key)) return answer({409, "another request is being written"});
+    mirror_.write({key, IfRevision{view->failover->modified}, std::nullopt, {}}, kWriteLimit,
+                  [answer = std::move(answer)](Result<Revision> result) mutable {
+                      answer(result ? CommandAnswer{200, "scheduled switchover deleted"}
+                                    : CommandAnswer{409, "cannot delete the scheduled switchover: " +
+                                                             result.error().message});
+                  });
+}
+
+}  // namespace pgherd::agent

@@ -1,0 +1,60 @@
+// What a member says of TLS, by which all of a cluster go over to it together.
+#include "agent/brain/publisher.h"
+
+#include <gtest/gtest.h>
+
+#include "rest_state.h"
+
+namespace pgherd::agent {
+namespace {
+
+class MemberWithTls : public ::testing::Test {
+  protected:
+    MemberWithTls() {
+        state_.config.restapi.connect_address = {"10.0.0.1", 8008};
+        state_.config.restapi.accept_http = true;
+        state_.config.restapi.tls.cert_file = "server.crt";
+        state_.seen.pg.offers_tls = true;
+    }
+    // Of the members c2 and c3.
+    void others_say(std::optional<bool> second, std::optional<bool> third) {
+        ClusterView view = three_members();
+        view.members[MemberName("c2")].tls = second;
+        view.members[MemberName("c3")].tls = third;
+        show(state_, std::move(view));
+    }
+    Member described() const { return describe_member(state_, {}); }
+
+    AgentState state_ = primary();
+};
+
+TEST_F(MemberWithTls, PublishesHttpsOnceEverybodyOffersTls) {
+    others_say(true, true);
+    EXPECT_EQ(described().api_url, "https://10.0.0.1:8008/patroni");
+    EXPECT_EQ(described().tls, true);
+    for (const std::optional<bool> last : {std::optional<bool>(false), std::optional<bool>()}) {
+        others_say(true, last);
+        EXPECT_EQ(described().api_url, "http://10.0.0.1:8008/patroni");
+        EXPECT_EQ(described().tls, true);
+    }
+}
+
+TEST_F(MemberWithTls, OffersItOnlyWithItsPostgres) {
+    others_say(true, true);
+    state_.seen.pg.offers_tls = false;
+    EXPECT_EQ(described().tls, false);
+    EXPECT_EQ(described().api_url, "http://10.0.0.1:8008/patroni");
+    state_.published.tls = true;
+    state_.seen.pg.offers_tls.reset();
+    EXPECT_EQ(described().tls, true) << "a server that does not answer has changed nothing";
+}
+
+TEST_F(MemberWithTls, SpeaksAsPatroniDoesUnlessItMayDoBoth) {
+    others_say({}, {});
+    state_.config.restapi.accept_http = false;
+    EXPECT_EQ(described().api_url, "https://10.0.0.1:8008/patroni");
+    EXPECT_EQ(described().tls, std::nullopt);
+}
+
+}  // namespace
+}  // namespace pgherd::agent

@@ -1,0 +1,251 @@
+// What the agent does without a decision: it puts the configuration in force, keeps the replication slots,
+// and runs the callback for a new role.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/brain/agent.h"
+#include "agent/ha/slots.h"
+#include "agent/syncrep/syncrep.h"
+#include "cluster/patroni/agent_config.h"
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/text.h"
+#include "lib/json/json.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// How long a primary that stops in order waits for poolers: as long as their transactions get, and a second
+// to hear of it and to answer. Nothing, unless stewards look after poolers.
+Duration pooler_patience(const Care& care) {
+    return care.pooler.enabled ? care.pooler.drain + 1s : Duration::zero();
+}
+
+constexpr std::string_view kSomebodyElse = "(somebody else)";
+
+// Members go over to TLS one after the other, or leave it. A standby that follows its upstream in the former
+// way has to begin anew.
+bool encrypts_as_it_should(const AgentConfig& config, const Member& upstream, const std::string& conninfo) {
+    const auto mode = config.postgres.replication.options.find("sslmode");
+    if (!upstream.tls || mode == config.postgres.replication.options.end()) return true;
+    return conninfo.contains(fmt::format("sslmode='{}'", *upstream.tls ? mode->second : "prefer"));
+}
+
+}  // namespace
+
+void Agent::apply_config() {
+    auto view = mirror_.view();
+    if (!view || !view->config_revision || view->config_revision == config_revision_) return;
+    config_revision_ = view->config_revision;
+    if (!view->config) {
+        if (std::exchange(applied_config_, view->config_error) != view->config_error)
+            ports_.log.error(
+                "config-refused",
+                "cannot understand the configuration in the store, so the last one stays in force: " +
+                    view->config_error);
+        return;
+    }
+    std::string text = to_text(Json(view->config->document));
+    if (text == applied_config_) return;
+    applied_config_ = std::move(text);
+    state_.seen.config = *view->config;
+    const Care care = read_care(view->config->document).value_or(Care{});
+    state_.seen.pooler_patience = pooler_patience(care);
+    state_.seen.replaces_silent_leaders = care.failover == FailoverPolicy::quorum;
+    lease_.configure(view->config->ttl, view->config->loop_wait, view->config->pause);
+    complete_config();
+    configure_postgres();
+    reload_.ask();
+    ports_.log.info("config-applied",
+                    fmt::format("configuration of revision {} is in force", view->config_revision->value()));
+}
+
+// What only the dynamic configuration says of this member's PostgreSQL counts as if its own file said it.
+void Agent::complete_config() {
+    auto completed = complete_postgres(state_.config, own_postgres_, state_.seen.config);
+    if (!completed)
+        ports_.log.error(
+            "config-refused",
+            "the section postgresql of the dynamic configuration is left out: " + completed.error().message);
+    state_.config.postgres = completed ? std::move(*completed) : own_postgres_;
+}
+
+void Agent::configure_postgres(bool before_standby_starts) {
+    InstanceConfig wanted{state_.seen.config, instance_.sync_names().value_or(""), state_.config.postgres};
+    auto view = mirror_.view();
+    // The record `sync` says which standbys have every acknowledged commit. A primary that starts, or that an
+    // earlier agent has configured, must wait for them from its first commit on.
+    bool own = instance_.state().running() && instance_.sync_names().has_value();
+    if (view && !view->sync.empty() && !own) {
+        const MemberName& self = state_.config.name;
+        const DynamicConfig& config = state_.seen.config;
+        SyncRecord record = view->sync;
+        // A standby starts with what it will need if it is promoted, which then takes less time.
+        if (before_standby_starts) record = syncrep::taken_over(std::move(record), self, config);
+        wanted.synchronous_standby_names = syncrep::render_names(syncrep::names_for(record, self, config));
+        instance_.will_start_with(wanted.synchronous_standby_names);
+    }
+    ports_.postgres.configure(wanted);
+}
+
+void Agent::maintain() {
+    const auto& pg = instance_.state();
+    if (pg.unregistered && mirror_.view() && mirror_.view()->initialize &&
+        mirror_.view()->initialize == pg.system_id)
+        ports_.postgres.registered();
+    notice_standbys();
+    if (!instance_.running() && instance_.state().running()) sync_slots();
+}
+
+// A standby that has begun to stream from this primary can join the synchronous set at once. It says so in
+// its record, before this PostgreSQL would be looked at again.
+void Agent::notice_standbys() {
+    std::set<MemberName> streaming;
+    if (const auto view = mirror_.view())
+        for (const auto& [name, member] : view->members)
+            if (member.replication_state == "streaming") streaming.insert(name);
+    const bool more = !std::ranges::includes(streaming_, streaming);
+    streaming_ = std::move(streaming);
+    if (more && instance_.state().primary()) instance_.observe();
+}
+
+void Agent::sync_slots() {
+    auto view = mirror_.view();
+    if (!view || syncing_slots_ || !instance_.state().in_recovery || state_.paused()) return;
+    Instant now = ports_.clock.now();
+    const bool leads_standbys = state_.standby_cluster() && view->led_by(state_.config.name);
+    ha::SlotInput input{.self = state_.config.name,
+                        .leads = instance_.state().primary() || leads_standbys,
+                        .may_lead = state_.config.tags.may_lead(),
+                        .cluster = view.get(),
+                        .config = &state_.seen.config,
+                        .last_seen = {},
+                        .now = now};
+    ha::note_slots(slots_last_seen_, input);
+    input.last_seen = slots_last_seen_;
+    state_.retained_slots = ha::retained_slots(input);
+    auto wanted = ha::wanted_slots(input);
+    bool due = now - slots_synced_ >= state_.seen.config.loop_wait;
+    if (wanted == slots_ && !due) return;
+    syncing_slots_ = true;
+    slots_synced_ = now;
+    keep_logical_slots();
+    slots_ = wanted;
+    ports_.postgres.sync_slots(std::move(wanted), scope_.bind([this](Status result) {
+        syncing_slots_ = false;
+        if (!result)
+            ports_.log.warning("slots",
+                               with_context(result.error(), "cannot keep the replication slots").message);
+    }));
+}
+
+void Agent::keep_logical_slots() {
+    std::map<std::string, LogicalSlot> wanted;
+    const auto view = mirror_.view();
+    for (const auto& [name, spec] : state_.seen.config.slots) {
+        const auto published = view->status.slots.find(name);
+        const bool known = published != view->status.slots.end();
+        if (spec.logical) wanted[name] = {spec, known ? published->second : Lsn{}};
+    }
+    if (state_.standby_cluster()) return;
+    ports_.postgres.keep_logical_slots(std::move(wanted), scope_.bind([this](Status result) {
+        std::string why = result ? "" : result.error().message;
+        if (std::exchange(logical_slots_failure_, why) != why && !result)
+            ports_.log.warning("logical-slots", std::move(why));
+    }));
+}
+
+// Permanent logical slots of the leader that this standby has no copy of. From version 17 on PostgreSQL
+// copies them itself.
+std::vector<std::string> Agent::logical_slots_to_copy() const {
+    const PostgresState& pg = instance_.state();
+    const auto view = mirror_.view();
+    const bool copies = pg.standby() && pg.server_version < 170000 && state_.config.tags.may_lead() &&
+                        !state_.standby_cluster() && view;
+    std::vector<std::string> missing;
+    if (!copies || ports_.clock.now() < copy_slots_not_before_) return missing;
+    for (const auto& [name, spec] : state_.seen.config.slots)
+        if (spec.logical && view->status.slots.contains(name) &&
+            std::ranges::find(pg.slots, name, &SlotState::name) == pg.slots.end())
+            missing.push_back(name);
+    return missing;
+}
+
+Upstream Agent::upstream(const MemberName& name) const {
+    const DynamicConfig& config = state_.seen.config;
+    if (name.empty()) {
+        const bool leads = led();
+        if (config.standby_cluster && (leads || state_.seen.initialize_mine))
+            return {{},
+                    config.standby_cluster->host,
+                    config.standby_cluster->port,
+                    config.standby_cluster->primary_slot_name};
+        return {};
+    }
+    const Member* member = mirror_.view() ? mirror_.view()->member(name) : nullptr;
+    if (!member) return {};
+    return {name, member->host(), member->port(), config.use_slots ? ha::slot_name(state_.config.name) : "",
+            member->tls.value_or(true)};
+}
+
+std::optional<MemberName> Agent::following() const {
+    const std::string& conninfo = state_.seen.pg.primary_conninfo;
+    const auto& remote = state_.seen.config.standby_cluster;
+    const bool from_archive = remote && remote->host.empty() && state_.leads();
+    if (conninfo.empty()) return from_archive ? std::nullopt : std::optional(MemberName());
+    std::string host, port = "5432";
+    for (const std::string& word : split(conninfo, ' ')) {
+        std::string_view text(word);
+        auto value = [&] { return std::string(text.substr(text.find('=') + 1)); };
+        if (text.starts_with("host=")) host = value();
+        if (text.starts_with("port=")) port = value();
+    }
+    std::erase(host, '\'');
+    std::erase(port, '\'');
+    if (mirror_.view())
+        for (const auto& [name, member] : mirror_.view()->members)
+            if (member.host() == host && std::to_string(member.port()) == port)
+                return encrypts_as_it_should(state_.config, member, conninfo) ? name
+                                                                              : MemberName(kSomebodyElse);
+    if (!remote) return std::nullopt;
+    // The leader of a standby cluster may still point to its predecessor, or to a former remote primary.
+    const bool as_wanted = remote->host == host && std::to_string(remote->port) == port &&
+                           (!pointed_to_ || *pointed_to_ == upstream({}));
+    return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));
+}
+
+void Agent::call_back() {
+    const PostgresState& pg = state_.seen.pg;
+    const Role role = state_.published.role;
+    const auto ran = [&](ha::Operation operation) {
+        return state_.seen.finished && state_.seen.finished->operation == operation;
+    };
+    const auto& running = state_.seen.running;
+    const bool comes_up = running && (running->operation == ha::Operation::bootstrap ||
+                                      running->operation == ha::Operation::start ||
+                                      running->operation == ha::Operation::restart);
+    // What becomes of the data after the stop does not matter.
+    const bool stays_down =
+        !running || running->operation == ha::Operation::clone || running->operation == ha::Operation::rewind;
+    const bool may_serve = role != Role::primary || state_.serves_as_leader() || state_.paused();
+    const ServerLook look{.serves = (pg.primary() || pg.standby()) && may_serve && !comes_up,
+                          .down = pg.postmaster == Postmaster::stopped && stays_down,
+                          .role = role,
+                          .leads = state_.leads() || state_.paused(),
+                          .started = pg.postmaster_start_time,
+                          .was_stopped = ran(ha::Operation::stop) || ran(ha::Operation::quarantine),
+                          .hands_over = memory_.handing_over_to.has_value(),
+                          .was_restarted = ran(ha::Operation::restart)};
+    if (const auto call = callbacks_.due(look)) ports_.postgres.callback(call->event, call->role);
+}
+
+Duration Agent::question_limit() const {
+    return std::clamp<Duration>(state_.seen.config.ttl / 5, 200ms, 2s);
+}
+
+}  // namespace pgherd::agent

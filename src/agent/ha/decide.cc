@@ -1,0 +1,159 @@
+// Walks through the tables. The first rule that applies decides; the duties that are due are added.
+#include <algorithm>
+#include <iterator>
+
+#include "agent/ha/decision.h"
+#include "agent/ha/rule.h"
+#include "lib/base/assert.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+bool any(const Facts&) {
+    return true;
+}
+
+template <class... Kinds>
+bool is_any(const Action& action) {
+    return (std::holds_alternative<Kinds>(action) || ...);
+}
+
+// What must hold for an action, whichever rule asks for it. Otherwise data could be lost.
+void check_action(const Facts& f, const Action& action) {
+    if (is_any<Promote, StartPrimary, WriteSync, SetSynchronousStandbyNames>(action))
+        PGHERD_ASSERT(f.lock_held, "only the holder of the lock may do this");
+    if (is_any<Promote>(action))
+        PGHERD_ASSERT(
+            f.timeline_claimed && !f.before_promotion && !f.failsafe_leader_lives && !f.takeover.must_recruit,
+            "a promotion needs a claimed timeline, the synchronous set, and no other leader");
+    if (is_any<AcquireLock>(action))
+        PGHERD_ASSERT(f.unlocked && (f.race.answered || f.memory.bootstrapping),
+                      "the lock is taken only when it is free and the other members have been asked");
+    if (is_any<TakeOverLock>(action))
+        PGHERD_ASSERT(f.takeover.leader_is_gone && f.race.recent,
+                      "the lock is taken from a leader only when nobody hears it any more");
+    if (const auto* restart = std::get_if<Restart>(&action); restart && restart->as_primary)
+        PGHERD_ASSERT(f.entitled || f.paused, "a primary starts again only with the right to lead");
+    if (is_any<GiveUpLease>(action)) PGHERD_ASSERT(f.down, "a running PostgreSQL keeps its lease");
+    if (is_any<ReleaseLock>(action))
+        PGHERD_ASSERT(!f.seen.pg.primary() && !f.busy, "a running primary keeps its lock");
+    if (is_any<Bootstrap, Clone, StartPrimary, StartStandby, Rewind, Quarantine, Reinitialize>(action))
+        PGHERD_ASSERT(f.seen.pg.data != DataDirectory::foreign && f.seen.pg.data != DataDirectory::unreadable,
+                      "a directory that is not known to be ours is not touched");
+}
+
+void check(const Facts& f, const Decision& decision) {
+    PGHERD_ASSERT(!decision.rule.empty(), "no rule applies");
+    for (const Action& action : decision.actions) check_action(f, action);
+}
+
+Decision search_tables(const Facts& f) {
+    Decision decision;
+    decision.memory = f.memory;
+    const auto applies = [&](const Rule& rule) { return !f.off(rule.name) && rule.when(f); };
+    for (const Table& table : tables()) {
+        if (!table.applies(f)) continue;
+        const auto found = std::ranges::find_if(table.rules, applies);
+        if (found == table.rules.end()) continue;
+        decision.rule = found->name;
+        decision.text = found->text;
+        found->then(f, decision);
+        break;
+    }
+    decision.operation_rule = decision.rule;
+    const bool stops =
+        std::ranges::any_of(decision.actions, [](const Action& action) { return is_any<Stop>(action); });
+    if (stops || f.ends) return decision;
+    const auto perform = [&](const Rule& duty) {
+        duty.then(f, decision);
+        decision.duties.push_back(duty.name);
+    };
+    for (const Rule& duty : duties())
+        if (applies(duty)) perform(duty);
+    if (f.busy || std::ranges::any_of(decision.actions, is_operation)) return decision;
+    if (const auto due = std::ranges::find_if(upkeep(), applies); due != upkeep().end()) {
+        perform(*due);
+        decision.operation_rule = due->name;
+    }
+    return decision;
+}
+
+std::vector<RuleInfo> describe() {
+    std::vector<RuleInfo> all;
+    auto add = [&](const Rule& rule) {
+        all.push_back({rule.name, rule.text, rule.source, rule.safety, rule.backs_up});
+    };
+    for (const Table& table : tables()) std::ranges::for_each(table.rules, add);
+    std::ranges::for_each(duties(), add);
+    std::ranges::for_each(upkeep(), add);
+    return all;
+}
+
+}  // namespace
+
+bool is_operation(const Action& action) {
+    return is_any<Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind, Quarantine,
+                  Checkpoint, Restart, Reinitialize, CopySlots, Reload>(action);
+}
+
+std::span<const Table> tables() {
+    static const Table all[] = {
+        {"The right to be a primary", [](const Facts& f) { return f.store_read; }, kAuthorityRules},
+        {"The agent is told to end", [](const Facts& f) { return f.ends; }, kEndingRules},
+        {"An operation is under way", [](const Facts& f) { return f.busy; }, kInFlightRules},
+        {"A user wants a restart or a new copy of the data", any, kUserRules},
+        {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},
+        // While the lease still runs, a crashed primary is treated as if the store answered.
+        {"The store is silent",
+         [](const Facts& f) { return !f.seen.store_ok && !(f.down && f.lock_held && f.now < f.stop_at); },
+         kSilenceRules},
+        {"PostgreSQL starts or stops by itself", [](const Facts& f) { return f.starting || f.stopping; },
+         kTransitionRules},
+        {"A new cluster",
+         [](const Facts& f) {
+             return f.memory.bootstrapping || f.seen.pg.unregistered ||
+                    (f.seen.initialize_mine && f.down && failed_bootstrap(f));
+         },
+         kBootstrapRules},
+        {"The data directory",
+         [](const Facts& f) { return !f.memory.bootstrapping || !f.data_valid || f.down; }, kDataRules},
+        {"Paused", [](const Facts& f) { return f.paused; }, kPauseRules},
+        {"The lock is recorded as ours", [](const Facts& f) { return f.lock_recorded; }, kOwnLockRules},
+        {"We have the lock, PostgreSQL is down", [](const Facts& f) { return f.lock_recorded && f.down; },
+         kRecoveryRules},
+        {"Nobody leads", [](const Facts& f) { return f.unlocked; }, kUnlockedRules},
+        {"Nobody leads: the race", [](const Facts& f) { return f.unlocked; }, kRaceRules},
+        {"We lead", [](const Facts& f) { return f.lock_recorded; }, kLeaderRules},
+        {"We have the lock and are a standby", [](const Facts& f) { return f.lock_recorded && f.standby; },
+         kPromotionRules},
+        {"The leader is silent, and its lease has not ended",
+         [](const Facts& f) { return f.takeover.leader_is_gone; }, kSilentLeaderRules},
+        {"Another member leads, PostgreSQL is down", [](const Facts& f) { return f.another_leads && f.down; },
+         kRejoinRules},
+        {"Another member leads", [](const Facts& f) { return f.another_leads; }, kReplicaRules},
+    };
+    return all;
+}
+
+Decision decide_without(std::string_view without, const Observation& seen, const Memory& memory) {
+    const Facts facts = derive(seen, memory, without);
+    Decision decision = search_tables(facts);
+    if (without.empty()) check(facts, decision);
+    PGHERD_ASSERT(std::ranges::count_if(decision.actions, is_operation) <= 1,
+                  "two operations of PostgreSQL in one decision");
+    // A moment that has already come needs no wake-up: deciding again at once would change nothing.
+    if (decision.wake && *decision.wake <= seen.now) decision.wake.reset();
+    return decision;
+}
+
+Decision decide(const Observation& seen, const Memory& memory) {
+    return decide_without({}, seen, memory);
+}
+
+const std::vector<RuleInfo>& rules() {
+    static const std::vector<RuleInfo> all = describe();
+    return all;
+}
+
+}  // namespace pgherd::ha

@@ -1,0 +1,217 @@
+// What the rules talk about: named facts, derived once from an observation and the memory.
+//
+// The condition of a rule reads like a sentence of these names, and all arithmetic is in one place. The
+// memory in here is already up to date with the observation (facts_memory.cc).
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agent/ha/failsafe.h"
+#include "agent/ha/observation.h"
+#include "agent/syncrep/syncrep.h"
+
+namespace pgherd::ha {
+
+inline constexpr Duration kAskAgain = std::chrono::seconds(1);  // the other members, once more
+inline constexpr Duration kAskUpstreamAgain = std::chrono::milliseconds(200);
+inline constexpr Duration kFlush = std::chrono::milliseconds(50);    // of a standby that joins the set
+inline constexpr Duration kCompareAgain = std::chrono::seconds(10);  // when a standby does not stream
+inline constexpr Duration kRoundIsFresh = std::chrono::seconds(5);   // how long a complete round counts
+inline constexpr Duration kUnanswered = std::chrono::seconds(10);    // or ttl, if that is longer
+inline constexpr Duration kUnfitStop = std::chrono::seconds(2);      // for the end of a killed primary
+inline constexpr Duration kCatchUp = std::chrono::seconds(10);  // for a candidate to report the primary's WAL
+inline constexpr Duration kSlowAnswer = std::chrono::seconds(4);  // for a candidate that has not answered
+inline constexpr Duration kHandover = std::chrono::seconds(10);   // or ttl, if that is shorter
+
+// What a disk needs to have left, in bytes. Below the first a member counts as full: PostgreSQL writes WAL in
+// pieces of 16 MB, and needs one or two of them to stop in order. It counts so until it has the second, and a
+// full primary hands over only to a member that has the third, so that neither begins anew at once.
+inline constexpr std::uint64_t kLeastRoom = 32 << 20;
+inline constexpr std::uint64_t kRoomAgain = 2 * kLeastRoom;
+inline constexpr std::uint64_t kRoomToTakeOver = 4 * kLeastRoom;
+// What others say of their disks counts this long after this member's has filled up.
+inline constexpr Duration kOthersFillUp = std::chrono::seconds(2);
+
+// What the answers of the other members mean for taking the lock or giving it away.
+struct RaceFacts {
+    std::vector<MemberName> others;  // whom to ask
+    bool in_progress = false;        // a round is under way
+    bool recent = false;        // the last round is complete, not old, and began after the lock became free
+    bool answered = false;      // `recent`, or there is nobody to ask
+    bool asked_lately = false;  // `recent`, or we have the lock and the last round is not old
+    bool ask_again = false;     // the last round is complete, and it is time for another one
+    std::optional<MemberName> primary;    // a member that still runs as a primary
+    bool primary_is_newer = false;        // … on a higher timeline than ours
+    std::optional<MemberName> ahead;      // has more WAL than this member, and may lead
+    std::optional<MemberName> preferred;  // has as much WAL and a higher priority
+    std::optional<MemberName> missing;    // a former voter that may have more WAL
+    bool votes_suffice = true;            // with quorum commit: no acknowledged commit is missing here
+    bool synchronous_set_allows = true;   // this member is in `sync`, or replication is asynchronous
+    bool lags = false;                    // by more than maximum_lag_on_failover
+    bool timeline_too_low = false;
+    bool failsafe_forbids = false;        // a leader may go on without the store, and we would not know
+    bool voters_may_keep_leader = false;  // the same, for the leader of `sync` and its voters
+    bool stands_back = false;             // this member has handed over, and the candidate still has time
+};
+
+// `failover`: what an operator has asked for.
+struct RequestFacts {
+    const FailoverRequest* wanted = nullptr;  // null: nothing
+    bool due = false;
+    bool too_late = false;
+    bool clear = false;  // this leader can never do it
+    std::string clear_why;
+    bool answered = false;             // the candidates were asked after the request was seen
+    bool possible = false;             // one of them could take over
+    bool may_become_possible = false;  // a candidate lacks WAL or does not answer, but the request is new
+    std::optional<MemberName> candidate_lives;  // nobody leads: the wanted member is there, wait for it
+    bool wants_me = false;                      // nobody leads: this member is wanted
+    bool ignores_lag = false;                   // nobody leads: maximum_lag_on_failover does not count
+};
+
+// A leader is replaced before its lease has ended (docs/internals/ha.md, "Before the lease ends").
+struct TakeoverFacts {
+    bool misses_leader = false;  // this member could replace the leader, and does not hear it
+    bool ask_due = false;        // … the others, and the leader's PostgreSQL
+    Instant look_again;          // when that, or the leader's silence in the store, is to be judged again
+    bool leader_is_gone = false;
+    // Here the lock is this member's already.
+    bool must_recruit = false;        // it was taken from a leader that may still have its lease
+    bool has_left = false;            // this standby gets no WAL from that leader any more …
+    bool recruited = false;           // … and so many voters that it can acknowledge nothing
+    std::optional<MemberName> ahead;  // one of these voters has more WAL
+};
+
+// How this data directory and the leader's history go together. `diverged`: it has WAL that the leader lacks.
+enum class History { unknown, shared, diverged, foreign };
+
+struct RejoinFacts {
+    bool remote = false;          // this member leads a standby cluster, whose remote primary can be asked
+    bool upstream_known = false;  // the present leader, or that one, has told its history
+    bool ask_due = false;
+    bool leader_promotes = false;  // it has led for a moment, and is a standby yet: there is nothing to ask
+    History history = History::unknown;
+    bool leader_has_moved = false;     // to another timeline than the one of this running member
+    bool leader_checkpointed = false;  // the leader has finished a checkpoint since its promotion
+    bool leader_cannot_start = false;  // the last start of the leader's PostgreSQL has failed
+    bool may_wait_in_vain = false;     // for a timeline that the leader's history passes over
+    MemberName upstream;  // whom to stream from; empty: nobody, or the remote host of a standby cluster
+    bool follows = false;
+    bool source_ready = false;  // there is a running member to clone from
+    MemberName clone_source;
+};
+
+struct Facts {
+    const Observation& seen;
+    const ClusterView& view;  // an empty one when the store was never read
+    Memory memory;
+    std::string_view without;  // the safety rules that are switched off, with commas between
+    Instant now;
+
+    // --- the store and the lock
+    bool store_read = false;
+    bool unlocked = false;
+    bool lock_recorded = false;   // the leader record names this member
+    bool lock_held = false;       // … and its deadline has not passed
+    bool failsafe_holds = false;  // the store is silent, but enough members have confirmed this leader
+    bool entitled = false;        // this member may run a primary: `lock_held` or `failsafe_holds`
+    Instant entitled_until;
+    bool another_leads = false;
+    MemberName leader;                   // empty: nobody
+    bool failsafe_leader_lives = false;  // this member has confirmed another leader, and is bound
+    bool failsafe_unsure = false;        // it may have done so before its agent was started
+    Instant stop_at;                     // when an orderly stop must begin
+
+    // --- settings
+    bool paused = false;
+    bool standby_cluster = false;
+    bool synchronous = false;  // `sync` names a leader
+
+    // --- PostgreSQL
+    bool busy = false;  // an operation is under way
+    bool stopping = false;
+    bool starting = false;
+    bool down = false;
+    bool primary = false;
+    bool standby = false;
+    bool may_write = false;  // it is a primary, or may become one: this needs the right to lead
+    bool in_office = false;  // it runs as a leader's does: as the primary, or a standby in a standby cluster
+    bool data_valid = false;
+    bool clean = false;           // stopped in an orderly way
+    bool former_primary = false;  // a primary was the last to write its data
+    WalPosition position;         // of the running instance
+    std::optional<SystemId> system_id;
+    bool wrong_system = false;              // its data belongs to another cluster
+    bool registered = false;                // its data belongs to this cluster
+    bool backed_off = false;                // something has failed a moment ago
+    std::optional<Instant> start_deadline;  // a crashed primary must be up again by then
+    bool start_expired = false;
+    bool start_failed = false;     // the last start did not succeed
+    bool makes_a_primary = false;  // the operation under way does
+    bool unanswered = false;       // the primary here has answered nothing, or written no WAL, for too long
+
+    bool ends = false;  // the agent is told to end, and the members that stay can do without this one
+    // Before this primary stops in order, it gives poolers a moment to hold their clients.
+    bool wait_for_poolers = false;
+    bool checkpoint_first = false;  // before the poolers are asked
+
+    // --- by the latest answers of the others, for an unplanned end of this primary
+    bool failover_known = false;  // the answers are recent
+    bool failover_possible = false;
+    bool room_elsewhere = false;  // … by a member that has much more room on its disk than a full one
+    // A standby could take over that lacks what was written on this primary's timeline.
+    bool failover_possible_with_loss = false;
+
+    bool won_on_old_news = false;   // another member may have led just before this one won the lock
+    bool timeline_claimed = false;  // by this member, under this lock, for a promotion that has not begun
+    Timeline unused_timeline;       // higher than all that are known to be used or claimed
+    // Where the history of restored data begins that this member leads with, or would lead with …
+    Timeline restored;
+    bool before_restore = false;                    // … and its data is from before the cluster was restored
+    std::optional<syncrep::Step> before_promotion;  // for a standby that holds the lock
+    std::optional<syncrep::Step> synchronous_step;  // for a leader that runs as a primary
+
+    RaceFacts race;
+    TakeoverFacts takeover;
+    RequestFacts request;
+    RejoinFacts rejoin;
+
+    bool off(std::string_view rule) const {
+        for (std::string_view left = without; !left.empty();) {
+            const auto comma = std::min(left.find(','), left.size());
+            if (left.substr(0, comma) == rule) return true;
+            left.remove_prefix(std::min(comma + 1, left.size()));
+        }
+        return false;
+    }
+    const MemberName& self() const { return seen.self.name; }
+};
+
+Facts derive(const Observation& seen, const Memory& memory, std::string_view without);
+
+// The parts of derive(), in this order.
+void derive_silence(Facts& facts);
+void derive_memory(Facts& facts);
+void derive_race(Facts& facts);
+void derive_takeover(Facts& facts);
+void derive_request(Facts& facts);
+void derive_rejoin(Facts& facts);
+void derive_ending(Facts& facts);
+void derive_synchronous(Facts& facts);
+void derive_old_news(Facts& facts);
+void derive_timeline(Facts& facts);
+void derive_restore(Facts& facts);
+// More bytes on an older timeline are not more history. If one of the timelines is not known, only the
+// positions count.
+bool is_ahead(const WalPosition& peer, const WalPosition& mine);
+// A stopped server tells the timeline of its latest checkpoint. If it was promoted after that, only the claim
+// of its timeline number shows it.
+Timeline own_timeline(const Facts& facts);
+// Whether a member could take over from this one without losing what is only on the latest timeline.
+bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
+
+}  // namespace pgherd::ha

@@ -1,0 +1,249 @@
+// Who may take the lock: the comparison with the other members.
+#include <algorithm>
+#include <utility>
+
+#include "agent/ha/facts.h"
+
+namespace pgherd::ha {
+
+Timeline own_timeline(const Facts& f) {
+    if (f.position.timeline.known()) return f.position.timeline;
+    const TimelineClaim& claim = f.view.claim;
+    if (claim.member == f.self() && claim.modified == f.memory.claim_used) return claim.timeline;
+    return f.seen.pg.control ? f.seen.pg.control->timeline : Timeline{};
+}
+
+namespace {
+
+bool in_synchronous_set(const Facts& f, const MemberName& name) {
+    return f.view.sync.leader == name || f.view.sync.contains(name);
+}
+
+// A member that does not say how much room it has counts as one that has enough.
+bool has_room(const PeerAnswer& answer, std::uint64_t wanted) {
+    return !answer.room || *answer.room >= wanted;
+}
+
+bool ignored(const PeerAnswer& answer) {
+    return !answer.reachable || answer.nofailover || answer.watchdog_failed;
+}
+
+void choose_others(Facts& f) {
+    for (const auto& [name, member] : f.view.members) {
+        if (name == f.self()) continue;
+        bool matters = member.tags.may_lead() || member.role == Role::primary ||
+                       (f.synchronous && in_synchronous_set(f, name)) ||
+                       std::ranges::count(f.seen.former_voters, name) > 0;
+        if (matters) f.race.others.push_back(name);
+    }
+    for (const auto& [name, url] : f.view.failsafe)
+        if (f.seen.config.failsafe_mode && name != f.self() && !f.view.member(name))
+            f.race.others.push_back(name);
+}
+
+// Whether a standby is well and close enough to take over from this member. Its timeline is not looked at.
+bool is_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    if (ignored(answer) || !answer.in_recovery || !answer.position.lsn.valid() || !f.view.member(name))
+        return false;
+    if (!has_room(answer, kLeastRoom)) return false;
+    if (f.synchronous && !f.view.sync.contains(name)) return false;
+    Lsn mine = f.seen.pg.position.valid() ? f.seen.pg.position : f.view.status.optime.value_or(Lsn{});
+    std::int64_t limit = f.seen.config.maximum_lag_on_failover;
+    return limit < 0 || bytes_between(answer.position.lsn, mine) <= std::uint64_t(limit);
+}
+
+// The standby has not followed this primary to its timeline yet, but everything that it has is in this
+// primary's history. A synchronous standby also has everything that was acknowledged.
+bool is_on_an_earlier_timeline(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    if (!is_close(f, name, answer) || f.seen.config.check_timeline) return false;
+    if (answer.position.timeline < f.view.claim.restored) return false;
+    auto left = std::ranges::find(f.view.history, answer.position.timeline, &HistoryLine::timeline);
+    return left != f.view.history.end() && (f.synchronous || answer.position.lsn <= left->lsn);
+}
+
+void judge_round(Facts& f) {
+    const PeerRound& round = f.seen.peers;
+    RaceFacts& race = f.race;
+    bool asked = round.asked != Instant{};
+    race.in_progress = asked && !round.complete;
+    bool recent = asked && round.complete && f.now - round.asked <= kRoundIsFresh;
+    const auto& since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
+    race.recent = recent && since && round.asked >= *since;
+    race.asked_lately = recent && (race.recent || f.lock_recorded);
+    race.answered = race.others.empty() || race.recent;
+    race.ask_again = !race.in_progress && !race.others.empty() && f.now - round.asked >= kAskAgain;
+    f.failover_known = race.others.empty() || recent;
+    if (!recent) return;
+    // What fills this disk may fill those of the others at the same time, which their answers tell a little
+    // later.
+    const auto& full_since = f.memory.disk_full_since;
+    const bool shows_others_room = !full_since || round.asked >= *full_since + kOthersFillUp;
+    for (const auto& [name, answer] : round.answers) {
+        if (can_take_over(f, name, answer)) {
+            f.failover_possible = true;
+            f.room_elsewhere = f.room_elsewhere || (shows_others_room && has_room(answer, kRoomToTakeOver));
+        }
+        if (is_on_an_earlier_timeline(f, name, answer)) f.failover_possible_with_loss = true;
+    }
+}
+
+// The record `sync` is this member's, and a candidate needs more votes than there are voters. So nobody else
+// may lead. That happens when the record was taken over for a promotion that never came. WAL that others have
+// beyond ours was never acknowledged, so it is no reason to wait.
+bool leads_alone(const Facts& f) {
+    const SyncRecord& sync = f.view.sync;
+    return f.synchronous && sync.leader == f.self() && !sync.standbys.empty() &&
+           sync.quorum >= static_cast<int>(sync.standbys.size());
+}
+
+void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    RaceFacts& race = f.race;
+    if (answer.reachable && !answer.in_recovery) {
+        if (!race.primary) race.primary = name;
+        if (answer.position.timeline > f.position.timeline) race.primary_is_newer = true;
+    }
+    if (ignored(answer) || !answer.in_recovery) return;
+    // Every member of the synchronous set has each acknowledged commit. So nobody outside of it can have one
+    // that we lack.
+    if (f.synchronous && (!in_synchronous_set(f, name) || f.view.sync.leader == name)) return;
+    // On a primary our own position may be older than the standby's answer, so only the timeline is compared.
+    bool ahead =
+        f.primary ? answer.position.timeline > f.position.timeline : is_ahead(answer.position, f.position);
+    if (ahead && !race.ahead && !leads_alone(f)) race.ahead = name;
+    bool equal = answer.position.lsn == f.position.lsn && !f.primary;
+    bool former_leader = f.view.sync.leader == f.self() && f.synchronous;
+    // Room on the disk counts before the priority, but never before data.
+    const auto rank = [](bool room, int priority) { return std::pair(room, priority); };
+    const bool better =
+        rank(has_room(answer, kLeastRoom), answer.priority) > rank(!f.memory.disk_full, f.seen.self.priority);
+    if (equal && !former_leader && better && !race.preferred) race.preferred = name;
+}
+
+// Whether a member may lead without the store, so that we do not see it. It does not if it says so itself, or
+// if its record (which ends with its lease) says so.
+bool may_lead_unseen(const Facts& f, const MemberName& name) {
+    if (name.empty() || name == f.self()) return false;
+    const Member* member = f.view.member(name);
+    auto answer = f.seen.peers.answers.find(name);
+    bool says_no = f.race.asked_lately && answer != f.seen.peers.answers.end() && answer->second.reachable &&
+                   answer->second.in_recovery;
+    return !says_no && (!member || member->role == Role::primary);
+}
+
+// Whether a member that is back may have WAL that only its PostgreSQL can tell of, once that runs.
+bool comes_up(const Facts& f, const MemberName& name) {
+    const Member* member = f.view.member(name);
+    if (!member || !member->tags.may_lead() || member->role == Role::uninitialized ||
+        member->state == MemberState::start_failed)
+        return false;
+    auto answer = f.seen.peers.answers.find(name);
+    return !f.race.asked_lately || answer == f.seen.peers.answers.end() ||
+           !answer->second.position.lsn.valid();
+}
+
+// A leader without the store asks everybody in the failsafe list. So a member of the list knows of it, unless
+// its agent was started later. Who is not in the list was away, and may lack what the others have written.
+void judge_failsafe(Facts& f) {
+    const auto& list = f.view.failsafe;
+    bool knows = list.contains(f.self()) && !f.failsafe_unsure;
+    if (!f.seen.config.failsafe_mode || list.empty() || knows) return;
+    for (const auto& [name, url] : list)
+        if (may_lead_unseen(f, name) || (!list.contains(f.self()) && name != f.self() && comes_up(f, name)))
+            f.race.failsafe_forbids = true;
+}
+
+// Counts the voters that have not confirmed the leader of the record. A candidate needs more than `quorum` of
+// them (failsafe.h).
+void count_free_voters(Facts& f) {
+    const SyncRecord& sync = f.view.sync;
+    const PeerRound& round = f.seen.peers;
+    bool listed = f.view.failsafe.contains(sync.leader);
+    if (!listed || !confirmations_needed(sync) || !may_lead_unseen(f, sync.leader)) return;
+    bool answers_hold = round.asked != Instant{} && f.now - round.asked <= kVoteHolds;
+    int free = 0;
+    bool bound = f.failsafe_leader_lives;
+    for (const MemberName& name : sync.standbys) {
+        if (name == f.self()) free += !f.failsafe_leader_lives && !f.failsafe_unsure;
+        auto found = round.answers.find(name);
+        if (!answers_hold || found == round.answers.end() || name == f.self()) continue;
+        const PeerAnswer& answer = found->second;
+        free += answer.reachable && !answer.failsafe_bound && !answer.failsafe_unsure;
+        bound = bound || answer.failsafe_bound;
+    }
+    f.race.voters_may_keep_leader = (f.seen.config.failsafe_mode || bound) && free <= sync.quorum;
+}
+
+bool by_quorum(const Facts& f) {
+    return f.view.sync.quorum > 0 || f.seen.config.synchronous_mode == SynchronousMode::quorum;
+}
+
+void count_votes(Facts& f) {
+    if (!f.synchronous || !by_quorum(f)) return;
+    const SyncRecord& sync = f.view.sync;
+    int votes = sync.contains(f.self()) ? 0 : -1;
+    for (const auto& [name, answer] : f.seen.peers.answers)
+        if (f.race.recent && sync.contains(name) && answer.reachable && answer.in_recovery &&
+            answer.position.lsn.valid() && !is_ahead(answer.position, f.position))
+            ++votes;
+    bool former_leader = sync.leader == f.self() && !f.race.ahead;
+    f.race.votes_suffice = votes >= sync.quorum || former_leader;
+}
+
+// The record that this member last saw may be older than the one that was lost, so no quorum of its members
+// is enough. A primary that still runs has every commit itself.
+void miss_former_voters(Facts& f) {
+    if (!f.standby) return;
+    for (const MemberName& name : f.seen.former_voters) {
+        const Member* member = f.view.member(name);
+        const bool cannot_help = member && member->role == Role::uninitialized;
+        const auto answer = f.seen.peers.answers.find(name);
+        const bool told =
+            f.race.recent && answer != f.seen.peers.answers.end() && answer->second.position.lsn.valid();
+        const bool has_no_more = told && !is_ahead(answer->second.position, f.position);
+        if (name != f.self() && !cannot_help && !has_no_more && !f.race.missing) f.race.missing = name;
+    }
+}
+
+void judge_self(Facts& f) {
+    RaceFacts& race = f.race;
+    const DynamicConfig& config = f.seen.config;
+    bool named = f.synchronous && !by_quorum(f);
+    race.synchronous_set_allows = !named || in_synchronous_set(f, f.self());
+    if (const auto& last = f.view.status.optime; last && config.maximum_lag_on_failover >= 0)
+        race.lags = !f.primary &&
+                    bytes_between(f.position.lsn, *last) > std::uint64_t(config.maximum_lag_on_failover);
+    if (!f.view.history.empty() && (config.check_timeline || f.primary))
+        race.timeline_too_low = f.position.timeline.value <= f.view.history.back().timeline.value;
+    bool asked_to_leave =
+        f.view.failover && f.view.failover->leader == f.self() && !f.view.failover->scheduled_at;
+    bool handing_over = f.memory.handing_over_to && !f.memory.handover_timed_out;
+    Duration chance = std::min<Duration>(kHandover, config.ttl);
+    bool chance_is_over = f.memory.unlocked_since && f.now >= *f.memory.unlocked_since + chance;
+    race.stands_back = handing_over || (asked_to_leave && !f.primary && !chance_is_over);
+}
+
+}  // namespace
+
+bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
+    if (!peer.lsn.valid()) return false;
+    return peer.timeline.known() && mine.timeline.known() ? peer > mine : peer.lsn > mine.lsn;
+}
+
+bool can_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    const Timeline theirs = answer.position.timeline, mine = own_timeline(f);
+    return is_close(f, name, answer) && (!theirs.known() || !mine.known() || theirs == mine);
+}
+
+void derive_race(Facts& f) {
+    choose_others(f);
+    judge_round(f);
+    judge_self(f);
+    judge_failsafe(f);
+    count_free_voters(f);
+    for (const auto& [name, answer] : f.seen.peers.answers)
+        if (f.race.recent && name != f.self()) compare_with(f, name, answer);
+    count_votes(f);
+    miss_former_voters(f);
+}
+
+}  // namespace pgherd::ha

@@ -1,0 +1,105 @@
+// What an operator's request for another leader (`failover`) means for this member.
+#include <algorithm>
+
+#include "agent/ha/facts.h"
+
+namespace pgherd::ha {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// In a pause a scheduled switchover is not carried out.
+bool is_due(const FailoverRequest& wanted, const DynamicConfig& config, WallTime now) {
+    return !wanted.scheduled_at || (*wanted.scheduled_at <= now && !config.pause);
+}
+
+void judge_schedule(Facts& f) {
+    RequestFacts& request = f.request;
+    const auto& at = request.wanted->scheduled_at;
+    request.due = is_due(*request.wanted, f.seen.config, f.seen.wall);
+    Duration grace = std::max<Duration>(3 * f.seen.config.loop_wait / 2, 5s);
+    const bool begun = f.memory.handing_over_to || f.memory.poolers_asked || f.memory.checkpoint_made;
+    request.too_late = at && f.seen.wall - *at > grace && !begun;
+}
+
+// Finds requests that this leader can never carry out.
+void judge_sense(Facts& f) {
+    RequestFacts& request = f.request;
+    const FailoverRequest& wanted = *request.wanted;
+    const Member* candidate = f.view.member(wanted.candidate);
+    auto clear = [&](std::string why) {
+        if (!request.clear) request.clear_why = std::move(why);
+        request.clear = true;
+    };
+    if (!wanted.leader.empty() && wanted.leader != f.self()) clear("it was meant for another leader");
+    if (wanted.candidate == f.self()) clear("the wanted member leads already");
+    if (f.paused && wanted.candidate.empty()) clear("a paused cluster needs a candidate");
+    if (request.too_late) clear("its time has passed");
+    if (wanted.candidate.empty() || !request.due) return;
+    if (!candidate)
+        clear("the candidate is no member");
+    else if (!candidate->tags.may_lead())
+        clear("the candidate must not lead");
+    bool needs_synchronous = f.synchronous && !wanted.leader.empty();
+    if (needs_synchronous && !f.view.sync.contains(wanted.candidate))
+        clear("the candidate is not synchronous");
+}
+
+void judge_candidates(Facts& f) {
+    RequestFacts& request = f.request;
+    const FailoverRequest& wanted = *request.wanted;
+    const PeerRound& round = f.seen.peers;
+    bool forced = wanted.leader.empty() && !wanted.candidate.empty();
+    // What was known before the poolers were waited for may have changed meanwhile.
+    const auto since = std::max(f.memory.request_since, f.memory.poolers_done);
+    request.answered =
+        round.complete && since && round.asked >= *since && f.now - round.asked <= kRoundIsFresh;
+    for (const auto& [name, answer] : round.answers) {
+        if (!wanted.candidate.empty() && name != wanted.candidate) continue;
+        bool lives = answer.reachable && answer.in_recovery && !answer.nofailover &&
+                     !answer.watchdog_failed && f.view.member(name);
+        if (can_take_over(f, name, answer) || (forced && lives && answer.position.lsn.valid()))
+            request.possible = true;
+        // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
+        // One that is busy may be too late with its answer once.
+        const bool may_be_slow = !answer.reachable && f.view.member(name);
+        const Duration patience = lives ? kCatchUp : may_be_slow ? kSlowAnswer : Duration{};
+        if (since && f.now < *since + patience) request.may_become_possible = true;
+        if (lives && !wanted.candidate.empty()) request.candidate_lives = name;
+    }
+}
+
+// Nobody leads: whether the request is for this member or for another one.
+void judge_turn(Facts& f) {
+    RequestFacts& request = f.request;
+    const FailoverRequest& wanted = *request.wanted;
+    bool switchover = !wanted.leader.empty();
+    request.wants_me = request.due && wanted.candidate == f.self();
+    request.ignores_lag = request.wants_me || (request.due && switchover && wanted.leader != f.self());
+    // An operator's failover may go to a member that is not synchronous; a switchover may not.
+    if (request.wants_me && !switchover) {
+        f.race.synchronous_set_allows = true;
+        f.race.votes_suffice = true;
+    }
+    // The wanted member may be unable to lead (because it lacks commits, for example). After a while the
+    // others stop waiting for it.
+    Duration chance = std::min<Duration>(kHandover, f.seen.config.ttl);
+    auto since = std::max(f.memory.unlocked_since, f.memory.request_since);
+    bool chance_is_over = since && f.now >= *since + chance;
+    if (!request.due || !f.race.answered || wanted.candidate == f.self() || chance_is_over)
+        request.candidate_lives.reset();
+}
+
+}  // namespace
+
+void derive_request(Facts& f) {
+    if (!f.view.failover || f.view.failover->empty()) return;
+    f.request.wanted = &*f.view.failover;
+    judge_schedule(f);
+    judge_sense(f);
+    judge_candidates(f);
+    if (f.unlocked) judge_turn(f);
+}
+
+}  // namespace pgherd::ha

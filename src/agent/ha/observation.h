@@ -1,0 +1,262 @@
+// Everything that a decision may depend on, as values.
+//
+// The agent fills it in from what it has heard so far. Nothing is fetched for a decision. A value that is not
+// known is absent; a rule then asks for it with an action (AskPeers, AskUpstream, …), and the next decision
+// has the answer.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/model/cluster.h"
+#include "cluster/model/postgres_state.h"
+#include "lib/base/lsn.h"
+#include "lib/base/strong.h"
+#include "lib/base/time.h"
+
+namespace pgherd::ha {
+
+// The operations of PostgreSQL that take time. Only one of them runs at a time.
+enum class Operation {
+    bootstrap,
+    clone,
+    start,
+    stop,
+    promote,
+    follow,
+    rewind,
+    quarantine,
+    restart,
+    reload,
+    checkpoint
+};
+std::string_view to_string(Operation operation);
+
+struct RunningOperation {
+    Operation operation;
+    Instant since;
+    std::string_view rule;    // the rule that began it
+    bool as_primary = false;  // for a start: PostgreSQL will be a primary
+};
+
+struct FinishedOperation {
+    Operation operation;
+    std::string_view rule;
+    bool ok = true;
+    std::string error;
+    Instant at;
+    bool may_retry = false;  // it failed, has changed nothing here, and may succeed later
+};
+
+// What a member answered when it was last asked.
+struct PeerAnswer {
+    bool reachable = false;
+    bool in_recovery = true;
+    WalPosition position;
+    bool nofailover = false;
+    int priority = 1;
+    bool watchdog_failed = false;
+    std::optional<std::uint64_t> room;  // bytes; absent: it does not say
+    // The member has confirmed a leader that may go on without the store.
+    bool failsafe_bound = false;
+    // The member's agent was started a moment ago and does not know whether it has confirmed one.
+    bool failsafe_unsure = false;
+    Revision misses;  // see PeerStatus
+    Revision left;
+};
+
+// What a member hears from the agent of the leader, which gives signs of life all the time.
+enum class Pulse {
+    heard,   // or nobody listens
+    missed,  // for a moment
+    silent,  // for so long that the leader is probably gone; or its machine says that the agent is
+};
+
+// A member has confirmed this leader, which cannot reach the store.
+struct Confirmation {
+    Instant until;  // counted from the sending of the question
+    // False: the member has told a candidate that it is free, so its word does not count as a voter's.
+    bool counts = true;
+};
+
+// Questions to the other members, asked together. The round is complete when each has answered or its
+// deadline has passed.
+struct PeerRound {
+    Instant asked;  // 0: never
+    bool complete = false;
+    std::map<MemberName, PeerAnswer> answers;
+};
+
+// The timeline history of a server that this member might follow.
+struct UpstreamAnswer {
+    MemberName member;
+    Revision
+        leader_revision;  // of the leader record when it was asked; another leadership needs a new answer
+    Instant at;
+    bool ok = false;
+    bool silent = false;  // nobody has answered at all
+    std::string error;
+    SystemId system_id;
+    Timeline timeline;
+    Lsn position;
+    bool in_recovery = false;
+    // Where each earlier timeline ended, oldest first.
+    std::vector<std::pair<Timeline, Lsn>> switchpoints;
+};
+
+// The configuration of this member.
+struct Self {
+    MemberName name;
+    bool may_lead = true;                   // no tag forbids it
+    bool may_bootstrap = true;              // there is a bootstrap section
+    int priority = 1;                       // failover_priority
+    bool bootstrap_without_leader = false;  // a replica method with no_leader is configured
+    // False: the data directory is kept, and an operator decides.
+    bool remove_data_on_rewind_failure = true;
+    bool remove_data_on_divergence = true;
+    bool can_rewind = true;  // pg_rewind is allowed, and the data directory is fit for it
+};
+
+// What this member was told to do and has not begun yet: by users over the REST API, by signals, by changed
+// settings.
+struct Asked {
+    std::optional<Instant> to_end;   // when the agent was told to end for good
+    bool to_restart = false;         // PostgreSQL
+    bool to_reinitialize = false;    // the data is to be replaced by a copy of the leader's …
+    bool by_force = false;           // … even if this member still counts as synchronous
+    Instant reinitialize_until;      // … but not later than this
+    bool clone_from_leader = false;  // the next copy is to come from the leader itself
+    bool to_reload = false;          // settings have changed that PostgreSQL has not read yet
+};
+
+struct Observation {
+    Self self;
+    Instant now;
+    WallTime wall;
+
+    // --- the store
+    std::shared_ptr<const ClusterView> cluster;  // null: not read since the agent started
+    bool store_ok = false;                       // the last contact succeeded
+    Instant store_silent_since;                  // meaningless while store_ok
+    // The store has lost its records, or was restored. `cluster` has the former ones, and the lease of their
+    // leader, who is this member, has ended.
+    bool store_forgot = false;
+    // The store has lost the record `sync`, which named these members when this one last saw it.
+    std::vector<MemberName> former_voters;
+    DynamicConfig config;  // the last one that was understood, or the defaults
+    // This member has won the race to make a new cluster: `initialize` is empty and hangs on its lease.
+    bool initialize_mine = false;
+
+    // --- the lock
+    Instant lock_valid_until;  // in the past: this member has no right to lead
+    bool lock_lost = false;    // the store says that another member, or nobody, has the lock
+    // The revision of the store that this member knew when it asked for the lock; 0: unknown.
+    Revision lock_decided_at;
+    // When the lock was taken from another leader, and the synchronous set is not this member's yet: until
+    // then that one may still have its lease.
+    std::optional<Instant> former_leader_until;
+
+    // --- the leader, if another member leads
+    bool replaces_silent_leaders = false;  // `pgherd.failover` is `quorum`
+    Pulse pulse = Pulse::heard;
+
+    // --- failsafe mode, for a leader that cannot reach the store (failsafe.h)
+    std::map<MemberName, Confirmation> confirmations;
+    // Who has published that it asks the voters before it leads. Members of Patroni do not.
+    std::map<MemberName, bool> asks_voters;
+    bool failsafe_vetoed = false;        // a member has said that there is another leader
+    Instant failsafe_round_until;        // how long the confirmations of the last round count
+    Instant failsafe_guarded_until;      // how long the guard has agreed to wait because of them
+    bool failsafe_listed = false;        // the failsafe list in the store names this member …
+    bool failsafe_list_certain = false;  // … and is the one that this member sees
+    // --- failsafe mode, for everybody else
+    std::optional<MemberName> failsafe_leader;  // a leader that this member has confirmed
+    Instant failsafe_leader_until;              // how long that binds this member
+    // Until then this agent does not know whom it may have confirmed before it was started.
+    Instant failsafe_unsure_until;
+
+    // --- PostgreSQL here
+    PostgresState pg;
+    bool wal_stands_still = false;  // sessions of the primary wait, and it writes no WAL to its disk
+    std::optional<RunningOperation> running;
+    std::optional<FinishedOperation> finished;  // the latest one
+    // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
+    // primary of a standby cluster, or outside of one an address that no member has.
+    std::optional<MemberName> following;
+    bool lacks_slots = false;     // the leader has permanent logical slots of which there is no copy here
+    bool watchdog_usable = true;  // false: the guard has refused a deadline not long ago
+    // A write of `sync` may still arrive, although the record does not show it.
+    bool sync_uncertain = false;
+    // What such writes would make of the record.
+    std::vector<SyncRecord> sync_attempts;
+    // The record has not changed since this agent started. An earlier agent here may have a write under way.
+    bool sync_as_found = false;
+    std::optional<Lsn> sync_noted_lsn;  // the WAL position when synchronous_standby_names last took effect
+
+    // --- poolers, which can hold their clients while this member hands over or restarts
+    Duration pooler_patience{};              // how long they get for it; 0: nobody looks after any
+    std::set<MemberName> poolers_that_hold;  // whose have said that they do
+
+    // --- what is asked of this member
+    Asked asked;
+    std::optional<Instant> lease_given_up;  // when the store was told that this agent ends
+
+    // --- the others
+    PeerRound peers;
+    std::optional<UpstreamAnswer> upstream;
+};
+
+// What the next decision must know of this one. Only decisions change it; it is lost when the agent ends.
+struct Memory {
+    enum class Rewind { unknown, check, needed, not_needed, done, failed };
+    Rewind rewind = Rewind::unknown;          // does this data directory share the leader's history?
+    Revision rewind_for;                      // the revision of the leader record that `rewind` is about
+    Revision restarted_for;                   // the leader record for whose timeline a standby was restarted
+    bool bootstrapping = false;               // this member makes a new cluster
+    bool was_primary = false;                 // PostgreSQL was a primary here when it was last seen
+    std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back
+    // PostgreSQL is the primary here, but answers nothing or writes no WAL.
+    std::optional<Instant> mute_since;
+    bool disk_full = false;  // hardly any room is left here for data or WAL …
+    std::optional<Instant> disk_full_since;
+    bool unfit = false;     // the primary here could not serve: another member shall lead
+    int failed_starts = 0;  // in a row, like the others
+    int failed_clones = 0;
+    int failed_bootstraps = 0;
+    int failed_rewinds = 0;              // for this leader
+    std::optional<Instant> retry_after;  // nothing that has failed is tried again before that
+    std::optional<Instant> unlocked_since;
+    Revision leadership;                  // the revision of the leader record when it was last seen …
+    Instant leader_since;                 // … and since when it is that one
+    std::optional<Instant> missed_since;  // this member could replace the leader, and does not hear it …
+    bool asks_leader = false;  // … and too few others confirm that, so the leader shall answer in the store …
+    std::optional<Instant> leader_asked;  // … where this question has stood since then
+    // This member gets no WAL any more from those who led before this revision of the leader record.
+    Revision left;
+    Revision claim_used;  // the claim of a timeline with which the latest promotion here has begun
+    std::optional<Instant> pre_promote_failed;
+    std::optional<MemberName> handing_over_to;  // a switchover is under way; an empty name: to anybody
+    std::optional<Instant> handover_released;   // when the lock was released for it
+    bool handover_timed_out = false;
+    bool checkpoint_due = false;  // after a promotion: others wait for it before they rewind
+    bool resumed = true;          // the cluster was not paused the last time
+    // This member has had the right to lead, without a break, since PostgreSQL last became a primary here.
+    bool led = false;
+    bool seen_initialized = false;  // the store has shown an initialized cluster
+    std::optional<Instant> failsafe_asked;
+    std::optional<Instant> finished_seen;  // the finished operation that is counted above already
+    Revision request_for;                  // the request (`failover`) that the next field is about
+    std::optional<Instant> request_since;
+    bool checkpoint_made = false;          // for the stop that is planned
+    std::optional<Instant> poolers_asked;  // since when this primary waits for poolers before it stops …
+    std::optional<Instant> poolers_done;   // … and when that was over
+    bool led_until_the_end = false;        // had the lock when this agent gave up its lease
+    bool returns_in_pause = false;         // PostgreSQL went down for an operator's request, and comes back
+    bool operator==(const Memory&) const = default;
+};
+
+}  // namespace pgherd::ha

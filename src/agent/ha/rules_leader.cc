@@ -1,0 +1,434 @@
+// This member has the lock, confirmed, and PostgreSQL runs: lead, hand over, or become a primary first.
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// What an operator has asked of this leader. A paused standby cluster is left alone.
+const FailoverRequest* request(const Facts& f) {
+    return f.in_office && !(f.standby_cluster && f.paused) ? f.request.wanted : nullptr;
+}
+
+void perform_step(Decision& d, const syncrep::Step& step) {
+    if (const auto* swap = std::get_if<syncrep::SwapRecord>(&step)) act(d, WriteSync{swap->record});
+    if (const auto* names = std::get_if<syncrep::SetNames>(&step))
+        act(d, SetSynchronousStandbyNames{names->names});
+}
+
+void clear_request(const Facts& f, Decision& d, std::string_view why) {
+    say(d, "The request for another leader is deleted: {}.", why);
+    keep_lock(f, d);
+    act(d, ClearRequest{f.request.wanted->modified});
+}
+
+// An empty name: to any member.
+void hand_over_to(const MemberName& candidate, const Facts& f, Decision& d) {
+    say(d, "PostgreSQL is stopped in order, to hand over to {}.",
+        candidate.empty() ? "any member" : candidate.text());
+    d.memory.handing_over_to = candidate;
+    d.memory.handover_released.reset();
+    d.memory.handover_timed_out = false;
+    d.memory.returns_in_pause = f.paused;
+    keep_lock(f, d);
+    act(d, Stop{StopKind::graceful});
+    if (f.off("release-after-clean-stop")) act(d, ReleaseLock{});
+}
+
+void hand_over(const Facts& f, Decision& d) {
+    hand_over_to(f.request.wanted->candidate, f, d);
+}
+
+constexpr Duration kRecruitAgain = std::chrono::milliseconds(20);
+
+std::vector<MemberName> voters(const Facts& f) {
+    std::vector<MemberName> others = f.view.sync.standbys;
+    std::erase(others, f.self());
+    return others;
+}
+
+bool full(const Facts& f) {
+    return f.primary && f.memory.disk_full && !f.standby_cluster;
+}
+
+constexpr Rule kLeader[] = {
+    {"leader-cannot-serve",
+     "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL "
+     "(its disk is full or hangs, for example). Another member can take over, so PostgreSQL is killed and "
+     "the lock released.",
+     "A primary that cannot serve", false,
+     [](const Facts& f) { return f.unanswered && f.failover_known && f.failover_possible; },
+     [](const Facts& f, Decision& d) {
+         d.memory.unfit = true;
+         keep_lock(f, d);
+         act(d, Stop{StopKind::immediate});
+     }},
+
+    {"ask-who-could-serve",
+     "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL. "
+     "The other members are asked whether one of them can take over.",
+     "A primary that cannot serve", false, [](const Facts& f) { return f.unanswered && f.race.ask_again; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, AskPeers{f.race.others});
+     }},
+
+    {"leader-does-not-answer",
+     "PostgreSQL runs, but it has not said whether it is a primary. The agent waits and keeps the lock.",
+     "A primary that cannot serve", false, [](const Facts& f) { return !f.primary && !f.standby; },
+     keep_lock},
+
+    {"standby-cluster-stops-its-primary",
+     "The cluster has become a standby cluster. Its primary is stopped, so that it can follow the remote "
+     "one.",
+     "Patroni: process_healthy_cluster", false,
+     [](const Facts& f) { return f.standby_cluster && f.primary && !f.paused; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Stop{StopKind::graceful});
+     }},
+
+    {"request-makes-no-sense",
+     "This leader cannot do what an operator has asked for. The request is deleted.",
+     "Patroni: process_manual_failover_from_leader", false,
+     [](const Facts& f) { return request(f) && f.request.clear; },
+     [](const Facts& f, Decision& d) { clear_request(f, d, f.request.clear_why); }},
+
+    {"request-waits-for-its-time", "A switchover is scheduled. This member leads until then.",
+     "Patroni: process_manual_failover_from_leader", false,
+     [](const Facts& f) { return request(f) && !f.request.due; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         Duration left = *f.request.wanted->scheduled_at - f.seen.wall;
+         if (left > Duration::zero()) wake_at(d, f.now + left);
+     }},
+
+    {"checkpoint-before-switchover",
+     "A switchover is due, and another member can take over. PostgreSQL writes a checkpoint while clients "
+     "still go on, so that it stops quickly afterwards.",
+     "A planned switchover", false,
+     [](const Facts& f) {
+         return f.primary && request(f) && f.checkpoint_first && f.request.answered && f.request.possible;
+     },
+     make_checkpoint},
+
+    {"switchover-waits-for-poolers",
+     "A switchover is due, and another member can take over. First the poolers get a moment to let "
+     "transactions end and to hold their clients.",
+     "A planned switchover", false,
+     [](const Facts& f) {
+         const bool begun = f.memory.poolers_asked.has_value();
+         return request(f) && f.wait_for_poolers && (begun || (f.request.answered && f.request.possible));
+     },
+     wait_for_poolers},
+
+    {"ask-the-candidates",
+     "A switchover is due. Before anything is stopped, the other members are asked whether one of them can "
+     "take over.",
+     "A planned switchover", false,
+     [](const Facts& f) { return request(f) && !f.request.answered && !f.race.others.empty(); },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, AskPeers{f.race.others});
+     }},
+
+    {"candidate-catches-up",
+     "A switchover is due, and the candidate has not answered yet, or lacks some of the primary's WAL. It is "
+     "asked again.",
+     "A planned switchover", false,
+     [](const Facts& f) { return request(f) && !f.request.possible && f.request.may_become_possible; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         ask_peers_again(f, d);
+     }},
+
+    {"no-candidate", "A switchover is due, but nobody can take over. The request is deleted.",
+     "Patroni: process_manual_failover_from_leader", false,
+     [](const Facts& f) { return request(f) && !f.request.possible; },
+     [](const Facts& f, Decision& d) { clear_request(f, d, "nobody is fit to take over"); }},
+
+    {"switchover-in-a-standby-cluster",
+     "A switchover is due in a standby cluster, and another member can take over. Nothing is written here, "
+     "so "
+     "PostgreSQL runs on, and the lock is released.",
+     "A planned switchover", false, [](const Facts& f) { return request(f) && f.standby_cluster; },
+     [](const Facts& f, Decision& d) {
+         d.memory.handing_over_to = f.request.wanted->candidate;
+         d.memory.handover_released.reset();
+         d.memory.handover_timed_out = false;
+         release_lock(f, d);
+     }},
+
+    {"switchover", "A switchover is due, and another member can take over. PostgreSQL is stopped in order.",
+     "A planned switchover", false, [](const Facts& f) { return request(f) != nullptr; }, hand_over},
+
+    {"full-disk-hands-over",
+     "Hardly any room is left on the disk of this primary, and a member that has room can take over. "
+     "PostgreSQL is stopped in order while it still can.",
+     "A primary that cannot serve", false,
+     [](const Facts& f) { return full(f) && !f.paused && f.failover_known && f.room_elsewhere; },
+     [](const Facts& f, Decision& d) { hand_over_to({}, f, d); }},
+
+    {"full-disk-stays",
+     "Hardly any room is left on the disk of this primary. It goes on until a member that has room can take "
+     "over. An operator must make room here, or on the disk of a standby.",
+     "A primary that cannot serve", false, full,
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         ask_peers_again(f, d);
+         wake_at(d, f.stop_at);
+         d.needs_operator = true;
+     }},
+
+    {"leading", "This member leads. It keeps the lock.", "The lease and the guard", false,
+     [](const Facts& f) { return f.primary; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         wake_at(d, f.stop_at);
+     }},
+
+    {"follow-the-remote-primary", "This member leads a standby cluster. It is pointed to the remote primary.",
+     "Patroni: enforce_follow_remote_member", false,
+     [](const Facts& f) { return f.standby_cluster && !f.rejoin.follows && !f.backed_off; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Follow{});
+     }},
+
+    {"diverged-from-the-remote-primary",
+     "This member leads a standby cluster and has WAL that the remote primary lacks. It is stopped for a "
+     "rewind.",
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
+                !f.paused && !f.backed_off;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Stop{StopKind::standby});
+     }},
+
+    {"compare-with-the-remote-primary",
+     "This member leads a standby cluster, and nothing streams. The remote primary is asked where the "
+     "histories have parted.",
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         return f.rejoin.remote && f.memory.rewind == Memory::Rewind::check && !f.seen.pg.streaming() &&
+                f.rejoin.ask_due && !f.paused;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, AskUpstream{});
+     }},
+
+    {"leading-a-standby-cluster", "This member leads a standby cluster. It keeps the lock.",
+     "Patroni: enforce_follow_remote_member", false, [](const Facts& f) { return f.standby_cluster; },
+     keep_lock},
+};
+
+// The mark of a restore is in the same record, and stays there.
+void claim_unused_timeline(const Facts& f, Decision& d) {
+    act(d, ClaimTimeline{f.unused_timeline, f.restored});
+}
+
+constexpr Rule kPromotion[] = {
+    {"must-not-promote", "This member has the lock, but its tags forbid it to lead. It gives the lock back.",
+     "Who may take the lock", false, [](const Facts& f) { return !f.seen.self.may_lead; }, release_lock},
+
+    {"promotion-failed",
+     "The promotion failed. This member gives the lock back and leaves it to others for a while.",
+     "Patroni: is_healthiest_node", false,
+     [](const Facts& f) {
+         return f.memory.pre_promote_failed && f.now < *f.memory.pre_promote_failed + f.seen.config.ttl;
+     },
+     release_lock},
+
+    {"won-on-an-old-picture",
+     "Another member has led between this member's last news and its winning of the lock. It gives the lock "
+     "back and looks again.",
+     "Who may take the lock", true, [](const Facts& f) { return f.won_on_old_news; }, release_lock},
+
+    {"lease-too-short-to-promote",
+     "The lease ends too soon for a promotion. The agent waits for its renewal.", "The lease and the guard",
+     false, [](const Facts& f) { return f.lock_held && f.now >= f.stop_at; }, keep_lock},
+
+    {"not-beside-a-failsafe-leader",
+     "This member has the lock, but the last leader may go on without the store. It asks the synchronous set "
+     "again, or gives the lock back.",
+     "When the store is silent", true,
+     [](const Facts& f) {
+         return f.failsafe_leader_lives || f.race.failsafe_forbids || f.race.voters_may_keep_leader;
+     },
+     [](const Facts& f, Decision& d) {
+         bool heard = f.race.asked_lately || f.race.others.empty();
+         if (f.failsafe_leader_lives || f.race.failsafe_forbids || heard) return release_lock(f, d);
+         keep_lock(f, d);
+         if (!f.race.in_progress) act(d, AskPeers{f.race.others});
+     },
+     "failsafe-leader-lives,failsafe-forbids,voters-may-keep-the-last-leader"},
+
+    {"recruited-in-vain",
+     "Too few members of the synchronous set have left the former leader, and its lease has ended meanwhile. "
+     "This member gives the lock back, so that all compare themselves anew.",
+     "Before the lease ends", false,
+     [](const Facts& f) {
+         return f.takeover.must_recruit && !f.takeover.recruited && f.now >= *f.seen.former_leader_until;
+     },
+     release_lock},
+
+    {"leave-before-promotion",
+     "This member has taken the lock from a leader that may still have its lease. Its PostgreSQL stops to "
+     "receive from that one.",
+     "Before the lease ends", false,
+     [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.has_left; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Follow{});
+     }},
+
+    {"recruit-before-promotion",
+     "The former leader may still have its lease. This member waits until so many members of the synchronous "
+     "set have left it that it can acknowledge no commit.",
+     "Before the lease ends", true,
+     [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.recruited; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.now - f.seen.peers.asked >= kRecruitAgain && !f.race.in_progress)
+             act(d, AskPeers{voters(f), true});
+         wake_at(d, f.now + kRecruitAgain);
+     }},
+
+    {"fetch-before-promotion",
+     "A member of the synchronous set has left the former leader with more WAL. This member fetches it from "
+     "there first.",
+     "Before the lease ends", true, [](const Facts& f) { return f.takeover.ahead.has_value(); },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.seen.following != f.takeover.ahead) act(d, Follow{*f.takeover.ahead});
+         wake_at(d, f.now + kRecruitAgain);
+     }},
+
+    {"synchronous-set-before-promotion",
+     "Before the promotion this member takes over the synchronous set, so that no other member of it can be "
+     "promoted, too.",
+     "Synchronous standbys", true, [](const Facts& f) { return f.before_promotion.has_value(); },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         perform_step(d, *f.before_promotion);
+         // Clients wait, so the store is asked for both at the same time.
+         if (!f.timeline_claimed && !f.off("timeline-before-promotion")) claim_unused_timeline(f, d);
+     }},
+
+    {"timeline-before-promotion",
+     "Before the promotion this member claims a timeline number that nobody has used.", "Timelines", true,
+     [](const Facts& f) { return !f.timeline_claimed; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         claim_unused_timeline(f, d);
+     }},
+
+    {"promote", "This member has the lock, and its PostgreSQL is a standby. It is promoted.",
+     "A failover, round by round", false, [](const Facts&) { return true; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Promote{f.timeline_claimed ? f.view.claim.timeline : Timeline{}});
+     }},
+};
+
+bool leads(const Facts& f) {
+    return f.lock_held && f.primary && f.seen.store_ok;
+}
+
+constexpr Rule kDuties[] = {
+    {"ask-who-hears-the-leader",
+     "This member does not hear the leader. It asks the others whether they do, and the leader's PostgreSQL "
+     "whether it runs.",
+     "Before the lease ends", false,
+     [](const Facts& f) { return f.takeover.misses_leader && !f.takeover.leader_is_gone; },
+     [](const Facts& f, Decision& d) {
+         wake_at(d, f.takeover.look_again);
+         if (!f.takeover.ask_due) return;
+         AskPeers ask{.members = {}, .briefly = true};
+         for (const auto& [name, member] : f.view.members)
+             if (name != f.self() && name != f.leader) ask.members.push_back(name);
+         act(d, std::move(ask));
+         act(d, AskUpstream{f.leader, true});
+     }},
+
+    {"failsafe-round",
+     "The store has not answered for a third of the lease. The leader asks the other members whether it "
+     "may go on without the store.",
+     "When the store is silent", false,
+     [](const Facts& f) {
+         bool due = !f.memory.failsafe_asked || f.now - *f.memory.failsafe_asked >= kAskAgain;
+         return !f.seen.store_ok && f.primary && f.entitled && f.seen.config.failsafe_mode && due &&
+                !f.paused && f.view.failsafe.contains(f.self()) &&
+                f.now >= f.entitled_until - 2 * f.seen.config.ttl / 3;
+     },
+     [](const Facts& f, Decision& d) {
+         AskFailsafe ask;
+         for (const auto& [name, url] : f.view.failsafe)
+             if (name != f.self()) ask.members.push_back(name);
+         act(d, std::move(ask));
+         d.memory.failsafe_asked = f.now;
+         wake_at(d, f.now + kAskAgain);
+     }},
+
+    {"write-initialize",
+     "The store has lost the system identifier of the cluster. The leader writes it again.",
+     "Patroni: _run_cycle", false,
+     [](const Facts& f) {
+         return f.lock_held && f.seen.store_ok && !f.view.initialize && f.data_valid && f.system_id;
+     },
+     [](const Facts& f, Decision& d) { act(d, WriteInitialize{*f.system_id}); }},
+
+    {"write-config", "The store has no configuration. The leader writes it.", "Patroni: _run_cycle", false,
+     [](const Facts& f) { return f.lock_held && f.seen.store_ok && !f.view.config_revision; },
+     [](const Facts&, Decision& d) { act(d, WriteConfig{}); }},
+
+    {"record-timeline",
+     "The leader is on a timeline that was not claimed (PostgreSQL was promoted by hand, for example). It "
+     "records the number.",
+     "Timelines", false,
+     [](const Facts& f) {
+         return leads(f) && f.position.timeline.value > 1 && f.position.timeline > f.view.claim.timeline;
+     },
+     [](const Facts& f, Decision& d) { act(d, ClaimTimeline{f.position.timeline, f.restored}); }},
+
+    {"record-restore",
+     "The leader runs with restored data, or an operator has put the data from before a restore back. The "
+     "leader records it, so that nobody takes over with other data.",
+     "A restore", false,
+     [](const Facts& f) {
+         return leads(f) && !f.busy && f.position.timeline <= f.view.claim.timeline &&
+                f.restored != f.view.claim.restored;
+     },
+     [](const Facts& f, Decision& d) { act(d, ClaimTimeline{f.view.claim.timeline, f.restored}); }},
+
+    {"synchronous-step", "The leader takes the synchronous set one safe step further.",
+     "Synchronous standbys", false,
+     [](const Facts& f) {
+         // While the leader depends on confirmations in failsafe mode, the record that they are about must
+         // not change.
+         bool on_our_own = failsafe_until(f.seen) <= f.seen.lock_valid_until;
+         return leads(f) && on_our_own && f.synchronous_step && !f.stopping &&
+                !std::holds_alternative<syncrep::Done>(*f.synchronous_step) &&
+                !std::holds_alternative<syncrep::Wait>(*f.synchronous_step);
+     },
+     [](const Facts& f, Decision& d) {
+         perform_step(d, *f.synchronous_step);
+         // No event tells that a standby has flushed, and perhaps nobody may take over until the record says
+         // so.
+         if (std::holds_alternative<syncrep::CatchUp>(*f.synchronous_step)) wake_at(d, f.now + kFlush);
+     }},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kLeaderRules = kLeader;
+constinit const std::span<const Rule> kPromotionRules = kPromotion;
+std::span<const Rule> duties() {
+    return kDuties;
+}
+
+}  // namespace pgherd::ha

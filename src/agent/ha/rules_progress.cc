@@ -1,0 +1,101 @@
+// Something is already under way: an operation of PostgreSQL, a start or stop that nobody has asked for, or
+// an outage of the store.
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// Processes that wait for a disk do not end before it answers, not even by SIGKILL. They cannot write either.
+bool held_by_its_disk(const Facts& f) {
+    return f.memory.unfit && f.seen.running->operation == Operation::stop;
+}
+
+std::string_view what_goes_on(Operation operation) {
+    switch (operation) {
+        case Operation::bootstrap: return "A new cluster is being made here.";
+        case Operation::clone: return "The data is being copied from another member.";
+        case Operation::start: return "PostgreSQL is being started.";
+        case Operation::stop: return "PostgreSQL is being stopped.";
+        case Operation::promote: return "PostgreSQL is being promoted.";
+        case Operation::follow: return "PostgreSQL is being told whom to follow.";
+        case Operation::rewind: return "pg_rewind takes back what the leader does not have.";
+        case Operation::quarantine: return "The data directory is being moved aside.";
+        case Operation::restart: return "PostgreSQL is being restarted.";
+        case Operation::reload: return "PostgreSQL reads its new settings.";
+        case Operation::checkpoint: return "PostgreSQL writes a checkpoint.";
+    }
+    return "An operation of PostgreSQL is under way.";
+}
+
+constexpr Rule kInFlight[] = {
+    {"stop-does-not-end",
+     "The primary could not serve and was killed, but its processes are still there because their disk "
+     "hangs. The lock is not renewed any more, so that another member can lead.",
+     "A primary that cannot serve", false,
+     [](const Facts& f) { return held_by_its_disk(f) && f.now >= f.seen.running->since + kUnfitStop; },
+     nothing},
+
+    {"operation-in-progress",
+     "An operation of PostgreSQL is under way. The agent waits for its end and keeps the lock if it has it.",
+     "Patroni: handle_long_action_in_progress", false, [](const Facts&) { return true; },
+     [](const Facts& f, Decision& d) {
+         d.text = what_goes_on(f.seen.running->operation);
+         keep_lock(f, d);
+         if (f.entitled) wake_at(d, f.stop_at);
+         if (held_by_its_disk(f)) wake_at(d, f.seen.running->since + kUnfitStop);
+     }},
+};
+
+constexpr Rule kUnread[] = {
+    {"waiting-for-the-store", "The agent has not read the store since it started. It changes nothing.",
+     "When the store is silent", false, [](const Facts& f) { return !f.store_read; }, nothing},
+};
+
+constexpr Rule kSilence[] = {
+    {"store-silent-while-paused", "The store does not answer, and the cluster is paused. Nothing changes.",
+     "Patroni: _handle_dcs_error", false, [](const Facts& f) { return f.paused; }, keep_lock},
+
+    {"store-silent-leader",
+     "The store does not answer, but this member still has the right to lead. It stays the primary and keeps "
+     "trying to renew its lease.",
+     "When the store is silent", false, [](const Facts& f) { return f.primary && f.entitled; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         wake_at(d, f.stop_at);
+     }},
+
+    {"store-silent-former-leader",
+     "The store does not answer, and the former primary is stopped. It starts as a standby that follows "
+     "nobody, so that clients can read.",
+     "Patroni: _handle_dcs_error", false,
+     [](const Facts& f) {
+         return f.down && f.data_valid && f.seen.pg.control && f.memory.was_primary && !f.backed_off &&
+                !f.memory.bootstrapping;
+     },
+     [](const Facts&, Decision& d) { act(d, StartStandby{}); }},
+
+    {"store-silent", "The store does not answer, so nothing can be decided. Everything stays as it is.",
+     "When the store is silent", false, [](const Facts&) { return true; }, keep_lock},
+};
+
+constexpr Rule kTransition[] = {
+    {"starting", "PostgreSQL is starting. The agent waits and keeps the lock if it has it.",
+     "Patroni: handle_starting_instance", false, [](const Facts& f) { return f.starting; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.start_deadline && !f.start_expired) wake_at(d, *f.start_deadline);
+     }},
+
+    {"stopping", "PostgreSQL is stopping. The lock is kept until nothing can be written any more.",
+     "Patroni: demote", false, [](const Facts&) { return true; }, keep_lock},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kInFlightRules = kInFlight;
+constinit const std::span<const Rule> kUnreadRules = kUnread;
+constinit const std::span<const Rule> kSilenceRules = kSilence;
+constinit const std::span<const Rule> kTransitionRules = kTransition;
+
+}  // namespace pgherd::ha

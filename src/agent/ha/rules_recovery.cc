@@ -1,0 +1,198 @@
+// This member has the lock and PostgreSQL is down: after a planned stop, or after a crash.
+#include <algorithm>
+
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// Whether the lock should go to another member, if one is ready. That is so after a failed start. It is also
+// so when all processes of this member have died (`led` is lost then): a standby serves sooner than a crash
+// recovery.
+bool gives_up(const Facts& f) {
+    if (!f.memory.led || f.memory.unfit) return true;
+    // It was to hand over because its disk is full, and could not even stop in order.
+    if (f.memory.disk_full && f.memory.handing_over_to) return true;
+    return f.start_failed || f.start_expired || f.seen.config.primary_start_timeout <= Duration::zero();
+}
+
+// One start may fail for a reason that passes. A failover to an earlier timeline loses data for good, so a
+// second start must have failed.
+bool cannot_start(const Facts& f) {
+    return (f.start_failed && f.memory.failed_starts > 1) || f.start_expired;
+}
+
+// A standby that is started as a primary recovers only on the timeline of its last restartpoint, and drops
+// what it has of later ones.
+bool may_start_in_place(const Facts& f) {
+    return f.memory.led && f.former_primary && !f.seen.pg.standby_configured && !f.standby_cluster &&
+           f.now < f.stop_at;
+}
+
+// All who may have led after this member, as far as the former records of the store tell.
+std::vector<MemberName> possible_successors(const Facts& f) {
+    std::vector<MemberName> all = f.view.sync.standbys;
+    for (const auto& [name, member] : f.view.members) all.push_back(name);
+    std::ranges::sort(all);
+    const auto repeated = std::ranges::unique(all);
+    all.erase(repeated.begin(), repeated.end());
+    std::erase(all, f.self());
+    return all;
+}
+
+bool has_led_since(const Facts& f, const PeerAnswer& answer) {
+    return answer.reachable && (!answer.in_recovery || answer.position.timeline > own_timeline(f));
+}
+
+bool somebody_has_led_since(const Facts& f) {
+    return std::ranges::any_of(f.seen.peers.answers,
+                               [&](const auto& answer) { return has_led_since(f, answer.second); });
+}
+
+bool all_have_answered(const Facts& f) {
+    const PeerRound& round = f.seen.peers;
+    return round.complete && f.now - round.asked <= kRoundIsFresh &&
+           std::ranges::all_of(possible_successors(f), [&](const MemberName& name) {
+               const auto answer = round.answers.find(name);
+               return answer != round.answers.end() && answer->second.reachable &&
+                      answer->second.position.timeline.known();
+           });
+}
+
+constexpr Rule kOwnLock[] = {
+    {"another-has-led-since",
+     "The store has lost its records. This member was their leader, but another one has led since. The agent "
+     "begins anew.",
+     "When the store has lost its records", false,
+     [](const Facts& f) { return f.seen.store_forgot && somebody_has_led_since(f); },
+     [](const Facts&, Decision& d) { act(d, Exit{d.text}); }},
+
+    {"ask-who-has-led-since",
+     "The store has lost its records. This member was their leader, and all others must say that nobody has "
+     "led since. If one of them is gone for good, restart this member with its PostgreSQL. With "
+     "synchronous replication, ask for a failover to it then.",
+     "When the store has lost its records", false,
+     [](const Facts& f) { return f.seen.store_forgot && !all_have_answered(f); },
+     [](const Facts& f, Decision& d) {
+         d.needs_operator = f.seen.peers.complete && f.now - f.seen.peers.asked <= kRoundIsFresh;
+         const Instant again = f.seen.peers.asked + kAskAgain;
+         if (!f.race.in_progress && f.now >= again) return act(d, AskPeers{possible_successors(f)});
+         wake_at(d, again);
+     }},
+
+    {"make-the-cluster-known-again",
+     "The store has lost its records. This member was their leader, and nobody has led since, so it has "
+     "every "
+     "commit. It makes the cluster known to the store again.",
+     "When the store has lost its records", false, [](const Facts& f) { return f.seen.store_forgot; },
+     [](const Facts&, Decision& d) {
+         d.memory = Memory{};
+         d.memory.seen_initialized = true;
+         act(d, FollowStore{});
+     }},
+
+    {"guard-refuses",
+     "The store says that this member has the lock, but the guard does not take its deadline (a required "
+     "watchdog is missing, for example). The lock is given back.",
+     "The lease and the guard", false,
+     [](const Facts& f) { return !f.lock_held && !f.seen.watchdog_usable && !f.may_write; }, release_lock},
+
+    {"own-lock-not-confirmed",
+     "The store says that this member has the lock, but no renewal has confirmed it yet. The lease is "
+     "renewed, and nothing is done that needs the lock.",
+     "The lease and the guard", true, [](const Facts& f) { return !f.lock_held; },
+     [](const Facts& f, Decision& d) { keep_lock(f, d); }},
+};
+
+constexpr Rule kRecovery[] = {
+    {"release-after-clean-stop",
+     "PostgreSQL has stopped for a switchover, and nothing can be written any more. The lock is released.",
+     "A planned switchover", true, [](const Facts& f) { return f.memory.handing_over_to && f.clean; },
+     release_lock},
+
+    {"failover-after-a-crash",
+     "The primary crashed and is not started here again, and another member can take over. The lock is "
+     "released.",
+     "Who may take the lock", false,
+     [](const Facts& f) { return gives_up(f) && f.failover_known && f.failover_possible; }, release_lock},
+
+    {"failover-to-an-earlier-timeline",
+     "The primary crashed and cannot be started. Only standbys that have not reached its timeline can take "
+     "over. The lock is released, and what was written on this timeline may be lost.",
+     "Who may take the lock", false,
+     [](const Facts& f) { return cannot_start(f) && f.failover_known && f.failover_possible_with_loss; },
+     release_lock},
+
+    {"ask-before-failing-over",
+     "The primary crashed and should not be started here again. The other members are asked whether one of "
+     "them can take over.",
+     "Who may take the lock", false, [](const Facts& f) { return gives_up(f) && !f.failover_known; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, AskPeers{f.race.others});
+     }},
+
+    {"start-back-off", "The last start failed a moment ago. The agent waits before the next one.",
+     "Trying again", false, [](const Facts& f) { return f.backed_off; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (gives_up(f)) ask_peers_again(f, d);
+         wake_at(d, *f.memory.retry_after);
+     }},
+
+    {"ask-the-remote-primary",
+     "The cluster has become a standby cluster. PostgreSQL was a primary here and may have WAL that the "
+     "remote "
+     "one lacks, so that one is asked before anything starts. If it does not answer, PostgreSQL starts.",
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         const auto& answer = f.seen.upstream;
+         const bool asked_in_vain = answer && answer->member.empty() && !answer->ok &&
+                                    answer->leader_revision == f.view.leader->modified;
+         return f.rejoin.remote && f.former_primary && f.memory.rewind == Memory::Rewind::check &&
+                !asked_in_vain;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.rejoin.ask_due) act(d, AskUpstream{});
+     }},
+
+    {"rewind-to-the-remote-primary",
+     "This member leads a standby cluster and has WAL that the remote primary lacks. pg_rewind takes it "
+     "back.",
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Rewind{});
+     }},
+
+    {"start-in-place",
+     "The primary went down while this member had the lock. It is started again on the same timeline.",
+     "Who may take the lock", false, may_start_in_place,
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         // PostgreSQL was to stop for a switchover and has crashed instead. That ends the switchover.
+         if (f.memory.handing_over_to && f.request.wanted) act(d, ClearRequest{f.request.wanted->modified});
+         act(d, StartPrimary{});
+     }},
+
+    {"start-as-a-standby-first",
+     "This member has the lock, but its PostgreSQL has not been a primary under it. It starts as a standby "
+     "and is promoted later.",
+     "Patroni: recover", false, [](const Facts&) { return true; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, StartStandby{});
+     }},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kOwnLockRules = kOwnLock;
+constinit const std::span<const Rule> kRecoveryRules = kRecovery;
+
+}  // namespace pgherd::ha

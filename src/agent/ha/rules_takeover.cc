@@ -1,0 +1,34 @@
+// The leader is silent. It may be replaced although its lease has not ended: what the synchronous standbys do
+// not receive, it cannot acknowledge.
+#include <algorithm>
+
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// The last rule of the race takes the lock; every rule before it is a reason not to.
+bool may_lead(const Facts& f) {
+    const auto found =
+        std::ranges::find_if(kRaceRules, [&](const Rule& rule) { return !f.off(rule.name) && rule.when(f); });
+    return found->name == kRaceRules.back().name;
+}
+
+constexpr Rule kSilentLeader[] = {
+    {"take-over-from-a-silent-leader",
+     "Nobody hears the leader any more, and its PostgreSQL does not answer. This member takes the lock "
+     "before "
+     "the leader's lease ends.",
+     "Before the lease ends", false, may_lead,
+     [](const Facts& f, Decision& d) {
+         say(d, "Nobody hears {} any more. This member takes the lock from it.", f.leader.text());
+         act(d, TakeOverLock{f.view.leader->modified});
+     }},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kSilentLeaderRules = kSilentLeader;
+
+}  // namespace pgherd::ha

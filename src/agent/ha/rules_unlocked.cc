@@ -1,0 +1,212 @@
+// Nobody leads. The last rule takes the lock; every rule before it is a reason not to.
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+Duration chance(const Facts& f) {
+    return std::min<Duration>(kHandover, f.seen.config.ttl);
+}
+
+// A primary that must not take the lock has to stop. A standby just waits.
+void stay_out(const Facts& f, Decision& d) {
+    if (f.primary && !f.paused) act(d, Stop{StopKind::immediate});
+}
+
+void stay_out_for_now(const Facts& f, Decision& d) {
+    stay_out(f, d);
+    if (!f.primary || f.paused) ask_peers_again(f, d);
+}
+
+void stay_out_because(const Facts& f, Decision& d, const MemberName& peer, std::string_view why) {
+    say(d, "This member does not take the lock: {} {}.", peer.text(), why);
+    stay_out_for_now(f, d);
+}
+
+// An operator has asked for a failover to this member, whatever it costs.
+bool forced_to_lead(const Facts& f) {
+    return f.request.wants_me && f.request.wanted->leader.empty();
+}
+
+constexpr Rule kDown[] = {
+    {"handover-waits",
+     "This member has released the lock for another one. PostgreSQL stays down until that one leads or its "
+     "time is over.",
+     "A planned switchover", false, [](const Facts& f) { return f.down && f.race.stands_back; },
+     [](const Facts& f, Decision& d) {
+         if (f.memory.handover_released) wake_at(d, *f.memory.handover_released + chance(f));
+     }},
+
+    {"start-without-a-leader-back-off",
+     "The last start failed a moment ago. The agent waits before the next one.", "Trying again", false,
+     [](const Facts& f) { return f.down && f.backed_off; },
+     [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
+
+    {"start-without-a-leader",
+     "PostgreSQL is down, and nobody leads. It starts as a standby, so that this member can become the "
+     "leader.",
+     "Patroni: recover", false, [](const Facts& f) { return f.down; },
+     [](const Facts&, Decision& d) { act(d, StartStandby{}); }},
+
+    {"role-unknown", "PostgreSQL runs, but it has not said yet whether it is a primary. The agent waits.",
+     "One cycle", false, [](const Facts& f) { return !f.primary && !f.standby; }, nothing},
+};
+
+constexpr Rule kRace[] = {
+    {"not-allowed-to-lead", "The tags of this member forbid it to lead.", "Who may take the lock", false,
+     [](const Facts& f) { return !f.seen.self.may_lead; }, stay_out},
+
+    {"failsafe-leader-lives",
+     "A leader that has lost the store has told this member that it goes on. This member does not take the "
+     "lock.",
+     "When the store is silent", true, [](const Facts& f) { return !f.primary && f.failsafe_leader_lives; },
+     [](const Facts& f, Decision& d) { wake_at(d, f.seen.failsafe_leader_until); },
+     "not-beside-a-failsafe-leader"},
+
+    {"promotion-failed-recently",
+     "A promotion failed here less than ttl ago. This member leaves the lock to others.",
+     "Patroni: is_healthiest_node", false,
+     [](const Facts& f) {
+         return f.memory.pre_promote_failed && f.now < *f.memory.pre_promote_failed + f.seen.config.ttl;
+     },
+     [](const Facts& f, Decision& d) {
+         // The promotion may have succeeded after it was given up.
+         stay_out(f, d);
+         wake_at(d, *f.memory.pre_promote_failed + f.seen.config.ttl);
+     }},
+
+    {"watchdog-unusable",
+     "The guard has refused to enforce a lock here (a required watchdog is missing, for example). This "
+     "member does not take the lock.",
+     "The lease and the guard", false, [](const Facts& f) { return !f.seen.watchdog_usable; }, stay_out},
+
+    {"failsafe-forbids",
+     "The last leader may go on without the store, and this member cannot know whether it does. Or this "
+     "member was away when others have written. It waits until the members in the leader's failsafe list "
+     "have answered.",
+     "When the store is silent", true, [](const Facts& f) { return f.race.failsafe_forbids; },
+     stay_out_for_now, "not-beside-a-failsafe-leader"},
+
+    {"stands-back-after-handover",
+     "This member has released the lock for another one, which may take it first.", "A planned switchover",
+     false, [](const Facts& f) { return f.race.stands_back; },
+     [](const Facts& f, Decision& d) {
+         if (f.memory.handover_released) wake_at(d, *f.memory.handover_released + chance(f));
+     }},
+
+    {"only-the-synchronous-set-may-lead",
+     "Replication is synchronous, and this member is not in the synchronous set. It may lack commits, so it "
+     "does not take the lock.",
+     "Synchronous standbys", true, [](const Facts& f) { return !f.race.synchronous_set_allows; }, stay_out,
+     "won-on-an-old-picture"},
+
+    {"reads-its-own-wal",
+     "PostgreSQL was started here a moment ago and still reads the WAL that it has. This member does not "
+     "take the lock before it knows how far that goes.",
+     "Who may take the lock", false,
+     [](const Facts& f) { return f.standby && f.seen.pg.reads_own_wal && !f.request.wants_me; }, stay_out},
+
+    {"lags-behind-the-last-leader",
+     "This member lacks more of the last leader's WAL than maximum_lag_on_failover allows.",
+     "Who may take the lock", false, [](const Facts& f) { return f.race.lags && !f.request.ignores_lag; },
+     stay_out},
+
+    {"timeline-is-too-low", "The cluster has been on a higher timeline than this member.",
+     "Patroni: is_healthiest_node", false,
+     [](const Facts& f) { return f.race.timeline_too_low && !f.request.wants_me; }, stay_out},
+
+    {"data-from-before-a-restore",
+     "The cluster was restored to an earlier moment, and this member still has the data from before that. It "
+     "leaves the lock to a member with the restored data.",
+     "A restore", true, [](const Facts& f) { return f.before_restore && !forced_to_lead(f); },
+     [](const Facts& f, Decision& d) {
+         stay_out(f, d);
+         say(d,
+             "The data here is from before the restore of the cluster, so this member does not take the "
+             "lock. It waits for a member with the restored data. If there is none any more, a failover to "
+             "this member (pgherd ctl failover --candidate {}) undoes the restore.",
+             f.self().text());
+         d.needs_operator = true;
+     }},
+
+    {"ask-before-taking-the-lock",
+     "Nobody leads, and the other members have not been asked yet where they are. They are asked now.",
+     "Who may take the lock", true, [](const Facts& f) { return !f.race.answered; },
+     [](const Facts& f, Decision& d) { act(d, AskPeers{f.race.others}); }},
+
+    {"candidate-goes-first", "An operator wants another member to lead, and that member is there.",
+     "A planned switchover", false, [](const Facts& f) { return f.request.candidate_lives.has_value(); },
+     [](const Facts& f, Decision& d) {
+         say(d, "This member does not take the lock: an operator wants {} to lead.",
+             f.request.candidate_lives->text());
+         ask_peers_again(f, d);
+     }},
+
+    {"another-primary-is-reachable",
+     "Another member still runs as a primary. This member does not take the lock.", "Who may take the lock",
+     true, [](const Facts& f) { return f.race.primary.has_value(); },
+     [](const Facts& f, Decision& d) {
+         if (f.race.primary_is_newer)
+             return stay_out_because(f, d, *f.race.primary, "is a primary on a newer timeline");
+         say(d, "This member does not take the lock: {} still runs as a primary.", f.race.primary->text());
+         ask_peers_again(f, d);
+     }},
+
+    {"ahead-peer-blocks-promotion", "Another member that may lead has more WAL. It goes first.",
+     "Who may take the lock", true, [](const Facts& f) { return f.race.ahead && !f.request.wants_me; },
+     [](const Facts& f, Decision& d) { stay_out_because(f, d, *f.race.ahead, "has more WAL"); }},
+
+    {"preferred-peer-goes-first",
+     "Another member has as much WAL and a higher priority, or room on its disk while this one has none. It "
+     "goes first.",
+     "Patroni: is_healthiest_node", false,
+     [](const Facts& f) { return f.race.preferred && !f.request.wants_me; },
+     [](const Facts& f, Decision& d) {
+         stay_out_because(f, d, *f.race.preferred, "has as much WAL and is preferred");
+     }},
+
+    {"voters-may-keep-the-last-leader",
+     "The last leader may go on without the store. Too few members of the synchronous set have said that "
+     "they do not support it. This holds for an operator's wish, too, until failsafe_mode is switched off.",
+     "When the store is silent", true, [](const Facts& f) { return f.race.voters_may_keep_leader; },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "This member does not take the lock: {} may go on without the store, and too few members have "
+             "said that they do not support it{}.",
+             f.view.sync.leader.text(), f.request.wants_me ? " (failsafe_mode: false overrides this)" : "");
+         stay_out_for_now(f, d);
+     },
+     "not-beside-a-failsafe-leader"},
+
+    {"too-few-votes",
+     "Commits are acknowledged by a quorum, and too few of its members answer to be sure that no commit is "
+     "missing here.",
+     "Synchronous standbys", true, [](const Facts& f) { return !f.race.votes_suffice; }, stay_out_for_now},
+
+    {"wait-for-the-former-voters",
+     "The store has lost the record of the synchronous set, and a member of that set has not told how "
+     "far its WAL goes. It may have commits that are missing here.",
+     "When the store has lost its records", true,
+     [](const Facts& f) { return f.race.missing && !forced_to_lead(f); },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "The store has lost its records, and {0} may have commits that are missing here. This member "
+             "waits for it. If {0} is gone for good, a failover ends the wait (pgherd ctl failover "
+             "--candidate {1}).",
+             f.race.missing->text(), f.self().text());
+         d.needs_operator = !f.view.member(*f.race.missing);
+         stay_out_for_now(f, d);
+     }},
+
+    {"take-the-lock", "Nobody leads, and no other member is better placed. This member takes the lock.",
+     "Who may take the lock", false, [](const Facts&) { return true; },
+     [](const Facts&, Decision& d) { act(d, AcquireLock{}); }},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kUnlockedRules = kDown;
+constinit const std::span<const Rule> kRaceRules = kRace;
+
+}  // namespace pgherd::ha

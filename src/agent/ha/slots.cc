@@ -1,0 +1,106 @@
+#include "agent/ha/slots.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/base/utf8.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// The number of the first character. A byte that begins no character stands for itself.
+std::uint32_t number_of(std::string_view text) {
+    return utf8_length(text) > 0 ? static_cast<std::uint32_t>(utf8_code_point(text))
+                                 : static_cast<unsigned char>(text.front());
+}
+
+}  // namespace
+
+std::string slot_name(const MemberName& member) {
+    const std::string lower = to_lower(member.text());
+    std::string name;
+    for (std::string_view left = lower; !left.empty();) {
+        const char c = left.front();
+        const std::size_t length = std::max<std::size_t>(utf8_length(left), 1);
+        if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_')
+            name += c;
+        else if (c == '-' || c == '.')
+            name += '_';
+        else
+            name += fmt::format("u{:04}", number_of(left));
+        left.remove_prefix(length);
+    }
+    return name.substr(0, 63);
+}
+
+namespace {
+
+// The member that this one streams from. Empty: the leader.
+MemberName source_of(const Member& member, const ClusterView& cluster) {
+    const MemberName& source = member.tags.replicatefrom;
+    return source == member.name || !cluster.member(source) ? MemberName() : source;
+}
+
+}  // namespace
+
+namespace {
+
+bool is_kept(const SlotInput& input, const std::string& slot, Instant since) {
+    const auto of_member = [&](const auto& entry) { return slot_name(entry.first) == slot; };
+    return input.now - since < input.config->member_slots_ttl && slot != slot_name(input.self) &&
+           std::ranges::none_of(input.cluster->members, of_member);
+}
+
+}  // namespace
+
+std::map<std::string, Lsn> wanted_slots(const SlotInput& input) {
+    std::map<std::string, Lsn> wanted;
+    if (!input.config->use_slots) return wanted;
+    const auto& published = input.cluster->status.slots;
+    const auto want = [&](const std::string& slot, Lsn reached = {}) {
+        // For the day when this member leads. Until then only the leader knows which WAL is needed.
+        const auto found = published.find(slot);
+        Lsn at = input.leads || found == published.end() ? reached : std::max(found->second, reached);
+        if (input.leads || at.valid()) wanted[slot] = at;
+    };
+    const bool for_all = input.leads || input.may_lead;
+    for (const auto& [name, member] : input.cluster->members) {
+        if (name == input.self || member.tags.nostream) continue;
+        const MemberName source = source_of(member, *input.cluster);
+        // A member that streams from this one has its slot only here.
+        if (source == input.self)
+            wanted[slot_name(name)] = Lsn{};
+        else if (for_all && source.empty())
+            want(slot_name(name));
+        // Nobody streams with this one now, so it would hold WAL for ever.
+        else if (for_all && member.xlog_location && input.config->member_slots_ttl > Duration::zero())
+            want(slot_name(name), *member.xlog_location);
+    }
+    if (!for_all) return wanted;
+    for (const auto& [slot, since] : input.last_seen)
+        if (is_kept(input, slot, since)) want(slot);
+    for (const auto& [name, spec] : input.config->slots)
+        if (!spec.logical && name != slot_name(input.self) && !wanted.contains(name)) want(name);
+    return wanted;
+}
+
+std::vector<std::string> retained_slots(const SlotInput& input) {
+    std::vector<std::string> retained;
+    for (const auto& [slot, since] : input.last_seen)
+        if (input.now - since < input.config->member_slots_ttl && !input.config->slots.contains(slot))
+            retained.push_back(slot);
+    return retained;
+}
+
+void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input) {
+    for (const auto& [name, member] : input.cluster->members)
+        if (!member.tags.nostream) last_seen[slot_name(name)] = input.now;
+    if (input.leads) return;
+    for (const std::string& slot : input.cluster->status.retain_slots) last_seen[slot] = input.now;
+}
+
+}  // namespace pgherd::ha

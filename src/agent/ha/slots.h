@@ -1,0 +1,41 @@
+// Physical replication slots: which ones a member keeps, and how far standbys may advance them. The
+// names are Patroni's.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/model/cluster.h"
+#include "lib/base/lsn.h"
+#include "lib/base/strong.h"
+
+namespace pgherd::ha {
+
+// The name that Patroni gives to the slot: lower case; '-' and '.' become '_'; other characters become "u"
+// and their number in at least four decimal digits; at most 63 characters. (Patroni also lowers the case of
+// letters beyond ASCII.)
+std::string slot_name(const MemberName& member);
+
+struct SlotInput {
+    MemberName self;
+    bool leads = false;  // in a standby cluster, too
+    bool may_lead = true;
+    const ClusterView* cluster;
+    const DynamicConfig* config;
+    // When each member's slot was last one of a member that is there. It is kept for member_slots_ttl.
+    std::map<std::string, Instant> last_seen;
+    Instant now;
+};
+
+// The slots that this member keeps, with their positions. Position 0 leaves an existing slot as it is. A
+// member keeps slots for those that stream from it. One that may lead also keeps the slots of all others, so
+// that a failover does not lose their WAL: at the positions that the leader has published, or that the
+// members have reached which stream from another one.
+std::map<std::string, Lsn> wanted_slots(const SlotInput& input);
+// The slots of members that the leader publishes as `retain_slots`, for whoever leads next.
+std::vector<std::string> retained_slots(const SlotInput& input);
+// Brings `last_seen` up to date. Who does not lead goes by what the leader retains.
+void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input);
+
+}  // namespace pgherd::ha

@@ -1,0 +1,100 @@
+// The cases of testdata/*.txt: an observation, and what is decided.
+#include <algorithm>
+#include <filesystem>
+#include <iterator>
+#include <set>
+
+#include <gtest/gtest.h>
+
+#include "lib/base/testing/case_file.h"
+#include "lib/base/text.h"
+#include "show.h"
+
+namespace pgherd::ha {
+namespace {
+
+using namespace testing;
+
+using pgherd::testing::Case;
+using pgherd::testing::check_cases;
+using pgherd::testing::read_cases;
+
+std::vector<std::string> tables() {
+    std::vector<std::string> paths;
+    for (const auto& entry : std::filesystem::directory_iterator(PGHERD_TESTDATA))
+        paths.push_back(entry.path());
+    std::ranges::sort(paths);
+    return paths;
+}
+
+std::vector<Case> all_cases() {
+    std::vector<Case> all;
+    for (const std::string& table : tables()) std::ranges::move(read_cases(table), std::back_inserter(all));
+    return all;
+}
+
+// A description may follow after a colon.
+std::string rule_of(const Case& test) {
+    return test.title.substr(0, test.title.find(':'));
+}
+
+Decision run(const Case& test, World& world) {
+    for (const std::string& line : split(trim(test.given.at(0)), '\n'))
+        if (!line.empty()) apply(world, line);
+    return decide(world.observation(), world.memory);
+}
+
+TEST(DecisionTables, DecideAsTheirCasesSay) {
+    for (const std::string& table : tables())
+        check_cases(table, [](const Case& test) {
+            World world;
+            const Decision decision = run(test, world);
+            return show(decision, world.memory);
+        });
+}
+
+// `pgherd ctl why`, the page and the log show it to people.
+TEST(DecisionTables, TellPeopleWholeSentences) {
+    for (const Case& test : all_cases()) {
+        World world;
+        const std::string text = run(test, world).text;
+        // The name of a member may be the first word.
+        const bool begins = std::isupper(static_cast<unsigned char>(text[0])) || text.starts_with("pg_") ||
+                            text.starts_with("b ");
+        EXPECT_TRUE(begins && text.ends_with('.')) << test.title << ": " << text;
+    }
+}
+
+TEST(DecisionTables, HaveACaseForEveryRuleAndARuleForEveryCase) {
+    std::set<std::string> covered;
+    for (const Case& test : all_cases()) {
+        World world;
+        const Decision decision = run(test, world);
+        const std::string rule = rule_of(test);
+        EXPECT_TRUE(decision.rule == rule || std::ranges::count(decision.duties, rule) > 0)
+            << "case " << test.title << " is decided by " << decision.rule;
+        covered.insert(rule);
+    }
+    std::set<std::string> all;
+    for (const RuleInfo& rule : rules()) {
+        EXPECT_TRUE(all.insert(std::string(rule.name)).second) << "two rules are named " << rule.name;
+        EXPECT_TRUE(covered.contains(std::string(rule.name))) << "no case is named " << rule.name;
+    }
+}
+
+TEST(DecisionTables, ASafetyRuleSwitchedOffDecidesDifferently) {
+    std::set<std::string_view> different;
+    for (const Case& test : all_cases()) {
+        World world;
+        const Decision with = run(test, world);
+        const Decision without = decide_without(with.rule, world.observation(), world.memory);
+        if (show(with.actions) != show(without.actions)) different.insert(with.rule);
+        EXPECT_NE(without.rule, with.rule);
+    }
+    for (const RuleInfo& rule : rules())
+        if (rule.safety)
+            EXPECT_TRUE(different.contains(rule.name)) << rule.name << " switched off changes nothing";
+}
+
+}  // namespace
+}  // namespace pgherd::ha

@@ -1,0 +1,322 @@
+// The brain: the agent with real ports around it. Started by the guard, and started again when it dies.
+//
+// Before it begins it makes sure that it can work at all: the store answers and no other member of its name
+// is alive. When it finds PostgreSQL running (its predecessor crashed) it begins at once, whatever the store
+// does.
+#include <csignal>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "agent/brain/agent.h"
+#include "agent/brain/rest_auth.h"
+#include "agent/main/agent_main.h"
+#include "agent/main/notes_file.h"
+#include "agent/main/recent_log.h"
+#include "agent/main/storyteller.h"
+#include "agent/ui/page.h"
+#include "cluster/client/peer_client.h"
+#include "cluster/patroni/agent_config.h"
+#include "cluster/patroni/peer.h"
+#include "cluster/patroni/records.h"
+#include "cluster/spec/cluster_document.h"
+#include "cluster/store_etcd/store_etcd.h"
+#include "cluster/store_kube/store_kube.h"
+#include "cluster/store_sqlite/store_sqlite.h"
+#include "lib/base/files.h"
+#include "lib/base/start_code.h"
+#include "lib/eventloop/log.h"
+#include "lib/eventloop/loop.h"
+#include "lib/eventloop/signals.h"
+#include "lib/eventloop/watched_files.h"
+#include "lib/eventloop/worker.h"
+#include "lib/http/event_stream.h"
+#include "lib/http/server.h"
+#include "postgres/guard/client.h"
+#include "postgres/server/local_postgres.h"
+
+namespace pgherd::app {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kStorePatience = 10s;  // at the start of a member that does not run yet
+constexpr Duration kStoreAgain = 500ms;   // between two attempts to read it then
+
+// What this configuration refers to, and may change while we run.
+std::vector<std::string> files_of(const AgentConfig& config) {
+    const PostgresConfig& postgres = config.postgres;
+    const TlsFiles& tls = config.restapi.tls;
+    return {postgres.superuser.password_file,
+            postgres.replication.password_file,
+            postgres.rewind.password_file,
+            config.restapi.password_file,
+            config.ctl.password_file,
+            tls.ca_file,
+            tls.cert_file,
+            tls.key_file};
+}
+
+Result<std::unique_ptr<Store>> open_store(EventLoop& loop, const AgentConfig& config) {
+    switch (config.store.kind) {
+        case StoreKind::sqlite: return open_sqlite_store(loop, config.store.path);
+        case StoreKind::etcd: return open_etcd_store(loop, config.store, config.key_prefix());
+        case StoreKind::kubernetes:
+            return open_kube_store(loop, config.store.kubernetes, config.scope, config.name);
+    }
+    return fail(ErrorCode::invalid, "no store is configured");
+}
+
+// The configuration with which the store is filled if it has none.
+void take_kept_dynamic_config(AgentConfig& config) {
+    if (auto kept = postgres::kept_dynamic_config(config.postgres.data_dir))
+        config.bootstrap.dcs = std::move(*kept);
+}
+
+class Brain {
+  public:
+    Brain(AgentConfig config, std::string path, LogLevel level)
+        : config_(std::move(config)),
+          path_(std::move(path)),
+          log_(config_.name.text(), level, config_.log.json ? LogFormat::json : LogFormat::plain),
+          peers_(loop_, config_.ctl),
+          read_(file_stamp(files_of(config_))) {}
+
+    int run();
+
+  private:
+    Status prepare();
+    void keep_voters(const std::string& text);
+    bool postgres_runs();
+    Result<SnapshotPtr> read_store();
+    Status check_store();
+    Status check_name(const Snapshot& snapshot);
+    bool our_name_answers(const std::string& url);
+    void on_signal(int number);
+    void reload();
+    void end(int code);
+    ServerExchangeHandler rest_api();
+
+    AgentConfig config_;
+    std::string path_;
+    EventLoop loop_;
+    RecentLog log_;
+    HttpPeers peers_;
+    const std::string read_;  // the stamp of the files that belong to the first configuration
+    std::unique_ptr<Store> store_;
+    std::shared_ptr<postgres::LocalPostgres> postgres_;
+    agent::Events events_{fmt::format("{:x}", loop_.random().next())};
+    EventStream event_stream_{[this](std::string& last_id) { return events_.next(last_id); }};
+    EventStream public_event_stream_{
+        [this](std::string& last_id) { return without_hashes(events_.next(last_id)); }};
+    NotesFile notes_file_{loop_, config_.postgres.data_dir + ".notes"};
+    agent::Journal journal_{notes_file_.read()};
+    const std::string voters_file_ = config_.postgres.data_dir + ".voters";
+    Timer keep_voters_again_;
+    Worker voters_writer_{loop_, "voters"};
+    agent::KeptVoters voters_{config_.scope, read_file(voters_file_).value_or(""),
+                              [this](const std::string& text) { keep_voters(text); }};
+    Storyteller storyteller_{loop_, config_.ctl, journal_};
+    // GET /heartbeat: a comment now and then, and never an event.
+    EventStream heartbeat_{[](std::string&) { return std::string(); }, {.heartbeat = 250ms}};
+    std::unique_ptr<agent::Agent> agent_;
+    HttpHandler ask_agent_;
+    std::unique_ptr<HttpServer> server_;
+    std::unique_ptr<Signals> signals_;
+    WatchedFiles files_{loop_, [this] { reload(); }};
+    int exit_code_ = 0;
+};
+
+int Brain::run() {
+    if (auto prepared = prepare(); !prepared) {
+        fmt::print(stderr, "pgherd agent: {}\n", prepared.error().message);
+        return 1;
+    }
+    agent_->start();
+    postgres_->ready();
+    files_.watch(files_of(config_));
+    if (file_stamp(files_of(config_)) != read_) reload();
+    const Timer started = loop_.clock().call_at(loop_.clock().now() + 3s, drop_start_code);
+    loop_.run();
+    // The server ends before the agent, because its handlers call the agent.
+    server_.reset();
+    agent_.reset();
+    return exit_code_;
+}
+
+Status Brain::prepare() {
+    PGHERD_TRY(store_, open_store(loop_, config_));
+    PGHERD_TRY(auto guard, guard::Client::from_environment());
+    PGHERD_TRY(postgres_, postgres::LocalPostgres::create(loop_, config_, std::move(guard), log_));
+    if (!postgres_runs()) PGHERD_CHECK(check_store());
+    agent_ = std::make_unique<agent::Agent>(config_,
+                                            agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_,
+                                                         peers_, log_, voters_, &events_, &journal_},
+                                            [this](std::string why) {
+                                                log_.error("agent-gives-up", why);
+                                                fmt::print(stderr, "pgherd agent: {}\n", why);
+                                                end(1);
+                                            });
+    agent_->on_reload([this] { reload(); });
+    HttpServerOptions options{.listen = config_.restapi.listen,
+                              .tls = config_.restapi.tls,
+                              .plain_too = config_.restapi.accept_http,
+                              .verify_client = config_.restapi.verify_client};
+    PGHERD_TRY(server_, HttpServer::listen(loop_, std::move(options), rest_api()));
+    signals_ = std::make_unique<Signals>(loop_, std::vector{SIGTERM, SIGINT, SIGHUP},
+                                         [this](int number) { on_signal(number); });
+    return {};
+}
+
+// A failover changes the voters, and must not wait for a disk.
+void Brain::keep_voters(const std::string& text) {
+    const auto tell = [this](const Status& kept) {
+        if (kept) return;
+        log_.warning("voters-not-kept",
+                     "cannot note who the synchronous standbys are: " + kept.error().message);
+        keep_voters_again_ =
+            loop_.clock().call_at(loop_.clock().now() + 1min, [this] { keep_voters(voters_.text()); });
+    };
+    if (!voters_writer_.run([path = voters_file_, text] { return write_file_atomically(path, text); }, tell))
+        tell(fail("the disk does not answer"));
+}
+
+// The agent gives one answer to every request; only GET /events and GET /heartbeat are streams.
+ServerExchangeHandler Brain::rest_api() {
+    journal_.keep = [this](const std::string& line) { notes_file_.append(line); };
+    events_.on_news = [this] {
+        event_stream_.notify();
+        public_event_stream_.notify();
+    };
+    ask_agent_ = [this](HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
+        const bool reads = request.method == "GET";
+        if (auto file = page::file(request.path); reads && file) return reply(std::move(*file));
+        if (reads && request.path == "/why")
+            return storyteller_.answer(agent_->state(), std::move(request), std::move(reply));
+        if (reads && request.path == "/decisions")
+            return reply({200, journal_.since(), "application/x-ndjson", {}});
+        if (reads && request.path == "/log") {
+            auto refusal = agent::refuse_access(agent_->state(), request, agent::Caller::anyone);
+            return reply(refusal ? std::move(*refusal) : HttpResponse{200, log_.text(), "text/plain", {}});
+        }
+        agent_->handle(std::move(request), std::move(reply));
+    };
+    return [this](std::shared_ptr<ServerExchange> exchange) {
+        const HttpRequest& request = exchange->request();
+        const auto& extra = agent_->state().config.restapi.http_extra_headers;
+        if (request.method == "GET" && request.path == "/events") {
+            EventStream& stream =
+                agent::may_see_hashes(agent_->state(), request) ? event_stream_ : public_event_stream_;
+            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}});
+        }
+        if (request.method == "GET" && request.path == "/heartbeat")
+            return heartbeat_.serve(std::move(exchange));
+        return serve_values(std::move(exchange), ask_agent_, HttpServerOptions().max_body);
+    };
+}
+
+bool Brain::postgres_runs() {
+    std::optional<bool> running;
+    postgres_->observe(loop_.clock().now() + 2s, [&](Result<PostgresState> state) {
+        running = state && state->postmaster != Postmaster::stopped;
+    });
+    loop_.run_until([&] { return running.has_value(); }, 3s);
+    return running.value_or(false);
+}
+
+Result<SnapshotPtr> Brain::read_store() {
+    std::optional<Result<SnapshotPtr>> answer;
+    store_->load(loop_.clock().now() + kStorePatience,
+                 [&](Result<SnapshotPtr> result) { answer = std::move(result); });
+    loop_.run_until([&] { return answer.has_value(); }, kStorePatience + 1s);
+    if (!answer) return fail(ErrorCode::timeout, store_->describe() + " does not answer");
+    return std::move(*answer);
+}
+
+// After a power failure the store may come up later than its members.
+Status Brain::check_store() {
+    std::string told;
+    while (true) {
+        auto snapshot = read_store();
+        if (snapshot) return check_name(**snapshot);
+        const Error error =
+            with_context(std::move(snapshot).error(),
+                         fmt::format("cannot read the state of cluster \"{}\"", config_.scope));
+        if (error.code != ErrorCode::unavailable && error.code != ErrorCode::timeout)
+            return std::unexpected(error);
+        if (std::exchange(told, error.message) != error.message)
+            log_.warning("waits-for-the-store", error.message + ". The agent waits for it.");
+        loop_.run_until([] { return false; }, kStoreAgain);
+    }
+}
+
+// Two agents of one name would take the lock from each other.
+Status Brain::check_name(const Snapshot& snapshot) {
+    auto record = snapshot.records.find("members/" + config_.name.text());
+    if (record == snapshot.records.end()) return {};
+    auto member = parse_member(config_.name, record->second.value);
+    if (!member || member->api_url.empty()) return {};
+    if (!our_name_answers(member->api_url)) return {};
+    return fail(
+        ErrorCode::conflict,
+        fmt::format("a member named \"{}\" is running already and answers at {}; give this one another name",
+                    config_.name.text(), member->api_url));
+}
+
+// The published address may belong to another member by now, so the answer has to carry our name.
+bool Brain::our_name_answers(const std::string& url) {
+    std::optional<bool> ours;
+    peers_.ask(url, loop_.clock().now() + 2s, [&](const Result<PeerStatus>& status) {
+        ours = status && PeerIdentity{config_.name, config_.scope, {}}.may_be(status->from);
+    });
+    loop_.run_until([&] { return ours.has_value(); }, 3s);
+    return ours.value_or(false);
+}
+
+void Brain::on_signal(int number) {
+    if (number == SIGHUP) return reload();
+    agent_->shutdown([this] { end(0); });
+}
+
+void Brain::reload() {
+    auto config = load_agent_config(path_, current_environment());
+    if (!config) {
+        log_.error("reload-refused", "the old configuration stays: " + config.error().message);
+        return;
+    }
+    if (files_.watch(files_of(*config))) return reload();
+    if (auto tls = server_->reload_tls(config->restapi.tls, config->restapi.verify_client,
+                                       config->restapi.accept_http);
+        !tls)
+        log_.error("reload-refused", "the old certificates stay: " + tls.error().message);
+    log_.info("reload", "read " + config->source + " again");
+    take_kept_dynamic_config(*config);
+    config_ = *config;
+    peers_.use_credentials(config->ctl);
+    storyteller_.use_credentials(config->ctl);
+    postgres_->reconfigure(*config);
+    agent_->reload(std::move(*config));
+}
+
+void Brain::end(int code) {
+    exit_code_ = code;
+    loop_.stop();
+}
+
+}  // namespace
+
+int brain_main(const std::vector<std::string>& args) {
+    std::string path = args.empty() ? "" : args.back();
+    auto config = load_agent_config(path, current_environment());
+    if (!config) {
+        fmt::print(stderr, "pgherd agent: {}\n", config.error().message);
+        return 1;
+    }
+    take_kept_dynamic_config(*config);
+    auto level = parse_log_level(config->log.level);
+    return Brain(std::move(*config), path, level.value_or(LogLevel::info)).run();
+}
+
+}  // namespace pgherd::app

@@ -1,0 +1,49 @@
+#include "agent/ui/page.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+
+namespace pgherd::page {
+namespace {
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+constexpr unsigned char kHtml[] = {
+#embed "page.html"
+};
+constexpr unsigned char kStyle[] = {
+#embed "page.css"
+};
+constexpr unsigned char kScript[] = {
+#embed "page.js"
+};
+
+struct File {
+    std::string_view path;
+    std::string_view type;
+    std::span<const unsigned char> content;
+};
+
+constexpr std::array kFiles{File{"/ui", "text/html; charset=utf-8", kHtml},
+                            File{"/ui/page.css", "text/css; charset=utf-8", kStyle},
+                            File{"/ui/page.js", "text/javascript; charset=utf-8", kScript}};
+
+// The page loads nothing from elsewhere, and nobody puts it into a frame to steal a click.
+constexpr const char* kPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
+    "frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
+
+}  // namespace
+
+std::optional<HttpResponse> file(std::string_view path) {
+    const auto found = std::ranges::find(kFiles, path, &File::path);
+    if (found == kFiles.end()) return std::nullopt;
+    return HttpResponse{200,
+                        {found->content.begin(), found->content.end()},
+                        std::string(found->type),
+                        {{"Content-Security-Policy", kPolicy},
+                         {"Cache-Control", "no-cache"},
+                         {"X-Content-Type-Options", "nosniff"}}};
+}
+
+}  // namespace pgherd::page

@@ -1,0 +1,14 @@
+// The page that shows a cluster in a browser: three files, which are compiled into the program.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "lib/ports/http.h"
+
+namespace pgherd::page {
+
+// The answer to `GET /ui` and what belongs to it; nothing for any other path.
+std::optional<HttpResponse> file(std::string_view path);
+
+}  // namespace pgherd::page

@@ -1,9 +1,0 @@
-// An exception that nobody has caught is a bug. The program prints it and aborts, as after a failed assertion
-// (base/assert.h).
-#pragma once
-
-namespace pgherd {
-
-void report_uncaught_exceptions();
-
-}  // namespace pgherd

@@ -1,0 +1,140 @@
+#include "cli/ctl/command_line.h"
+
+#include <algorithm>
+
+namespace pgherd::ctl {
+namespace {
+
+constexpr double kWatchEvery = 2;
+
+const std::map<std::string, RoleFilter> kRoles{
+    {"any", RoleFilter::any},         {"leader", RoleFilter::leader},
+    {"primary", RoleFilter::primary}, {"standby-leader", RoleFilter::standby_leader},
+    {"replica", RoleFilter::replica}, {"standby", RoleFilter::replica}};
+
+const std::map<std::string, Format> kFormats{{"pretty", Format::pretty},
+                                             {"tsv", Format::tsv},
+                                             {"json", Format::json},
+                                             {"yaml", Format::yaml},
+                                             {"yml", Format::yaml}};
+
+const std::map<std::string, std::string> kShells{{"bash", "bash"}, {"fish", "fish"}, {"zsh", "zsh"}};
+
+constexpr const char* kFooter =
+    R"(--dir, -c or --store say where the cluster is, before or after the verb. Without them it is looked for in $PGHERD_DIR,
+in $PATRONICTL_CONFIG_FILE, and where `pgherd up` keeps its cluster.
+
+Examples:
+  pgherd ctl list                                    the cluster of `pgherd up`
+  pgherd ctl list --dir /srv/herd --format json      the same in another directory
+  pgherd ctl -c /etc/patroni.yml switchover --force  a cluster of agents
+  pgherd ctl --store etcd://10.0.0.1:2379 --scope demo edit-config -s ttl=10 --force
+
+Exit codes: 0 done, 1 the operation failed, 2 usage, 3 the cluster or its store was not found or cannot be reached.)";
+
+}  // namespace
+
+std::string_view to_string(RoleFilter role) {
+    return std::ranges::find(kRoles, role, &std::pair<const std::string, RoleFilter>::second)->first;
+}
+
+void VerbLine::flag(const std::string& names, bool& into, const std::string& help) {
+    parser_->flag(names, into, help);
+}
+
+void VerbLine::text(const std::string& names, std::string& into, const std::string& help,
+                    const std::string& type) {
+    parser_->option(names, type, into, help);
+}
+
+void VerbLine::texts(const std::string& names, std::vector<std::string>& into, const std::string& help,
+                     const std::string& type) {
+    parser_->option(names, type, into, help);
+}
+
+template <class Role>
+void VerbLine::any_role(Role& into) {
+    parser_->option("-r,--role", "ROLE", one_of(kRoles, into),
+                    "Only members with this role: leader, primary, standby-leader, replica, any");
+}
+
+void VerbLine::role(RoleFilter& into) {
+    any_role(into);
+}
+void VerbLine::role(std::optional<RoleFilter>& into) {
+    any_role(into);
+}
+
+void VerbLine::format(const std::string& names, Format& into) {
+    parser_->option(names, "FORMAT", one_of(kFormats, into), "pretty, tsv, json or yaml");
+}
+
+void VerbLine::watch(double& seconds) {
+    const auto every = [&seconds](const std::string& text) -> Status {
+        Duration duration{};
+        PGHERD_CHECK(read_value(text, duration));
+        seconds = std::chrono::duration<double>(duration).count();
+        return {};
+    };
+    parser_->option("-w,--watch", "SECONDS", every,
+                    "Repeat every so many seconds; a list on a terminal: whenever something changes");
+    const auto often = [&seconds](const std::string&) -> Status {
+        seconds = kWatchEvery;
+        return {};
+    };
+    parser_->option("-W", "", often, "The same as --watch 2");
+}
+
+void VerbLine::examples(const std::string& lines) {
+    parser_->set_more(
+        "Examples:\n" + lines +
+        "\nThe cluster is the one of `pgherd up`, or the one that --dir, -c or --store names; see "
+        "`pgherd ctl --help`.");
+}
+
+CommandLine::CommandLine()
+    : parser_("pgherd ctl", "Shows a cluster and operates it. The verbs are patronictl's.", kFooter) {
+    // An empty one is a variable that is not set, and must not find the default cluster.
+    parser_.option("--dir", "DIR", location_.dir, "Directory of `pgherd up`").may_be_empty = false;
+    parser_
+        .option("-c,--config,--config-file", "FILE", location_.config,
+                "An agent's or patronictl's configuration; of an agent also a directory")
+        .may_be_empty = false;
+    parser_
+        .option("--store,--dcs-url,--dcs", "URL", location_.store,
+                "etcd://host:port[,host:port][/namespace] or sqlite:/path")
+        .may_be_empty = false;
+    parser_.option("--scope", "NAME", location_.scope, "Name of the cluster, if the store holds several");
+    parser_.flag("-k,--insecure", location_.insecure, "Do not verify the members' certificates");
+    add_verbs(*this);
+    parser_.subcommand("completion", "Print a completion script for a shell")
+        .word("SHELL", one_of(kShells, shell_), "bash, zsh or fish")
+        .required = true;
+}
+
+VerbLine CommandLine::verb(const std::string& name, const std::string& about) {
+    ArgumentParser& parser = parser_.subcommand(name, about);
+    parser.word("CLUSTER", cluster_, "Name of the cluster, if the store holds several");
+    return {parser, verbs_[&parser]};
+}
+
+VerbLine CommandLine::member_verb(const std::string& name, const std::string& about,
+                                  std::vector<std::string>& members) {
+    ArgumentParser& parser = parser_.subcommand(name, about);
+    parser.word("MEMBER", members, "Names of members; the name of the cluster may stand first");
+    return {parser, verbs_[&parser]};
+}
+
+VerbLine CommandLine::document_verb(const std::string& name, const std::string& about, std::string& file) {
+    ArgumentParser& parser = parser_.subcommand(name, about);
+    parser.word("DOCUMENT", file, "cluster.yml; - is standard input").required = true;
+    return {parser, verbs_[&parser]};
+}
+
+LocationOptions CommandLine::location() const {
+    LocationOptions location = location_;
+    if (location.scope.empty()) location.scope = cluster_;
+    return location;
+}
+
+}  // namespace pgherd::ctl

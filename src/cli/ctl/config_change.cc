@@ -1,0 +1,79 @@
+#include "cli/ctl/config_change.h"
+
+#include <algorithm>
+
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/spec/cluster_document.h"
+
+namespace pgherd::ctl {
+namespace {
+
+// A member knows the version of PostgreSQL that runs there.
+Status ask_a_member(Context& context, const ClusterView& view, const JsonObject& wanted) {
+    for (const auto& [name, member] : view.members) {
+        const auto answer = context.remote.call(
+            member, {"POST", "config/check", to_text(Json(wanted)), std::chrono::seconds(3)});
+        if (answer && answer->status == 200) return {};
+        if (answer && answer->status == 400)
+            return fail(ErrorCode::invalid, "nothing was changed: " + answer->body);
+    }
+    context.terminal.complain(
+        "No member could check the parameters of PostgreSQL: it runs without those that it "
+        "refuses, and its member's log says so");
+    return {};
+}
+
+// Members ignore a configuration that they cannot read, so it is refused before it is written.
+Status check(Context& context, const LiveConfig& live, const JsonObject& wanted) {
+    const auto refused = [](const Error& why) {
+        return fail(ErrorCode::invalid,
+                    "the new configuration is not valid, nothing was changed: " + why.message);
+    };
+    if (auto understood = parse_dynamic_config(wanted); !understood) return refused(understood.error());
+    if (auto understood = read_care(wanted); !understood) return refused(understood.error());
+    const auto postgresql = [](const JsonObject& document) {
+        const Json* found = document.if_contains("postgresql");
+        return found ? *found : Json();
+    };
+    if (postgresql(live.document) == postgresql(wanted)) return {};
+    return ask_a_member(context, live.view, wanted);
+}
+
+}  // namespace
+
+Result<LiveConfig> load_config(Context& context) {
+    PGHERD_TRY(auto loaded, context.remote.load());
+    const Record* record = loaded.record("config");
+    if (!record)
+        return fail("the cluster has no configuration yet: it is written when the cluster is bootstrapped");
+    auto document = parse_json_object(record->value);
+    if (!document) return fail("the configuration in the store is broken: " + document.error().message);
+    return LiveConfig{loaded.view, record->modified, std::move(*document)};
+}
+
+Result<bool> change_config(Context& context, const LiveConfig& live, const JsonObject& wanted,
+                           const ChangeOptions& options) {
+    if (wanted == live.document) {
+        if (!options.quiet) context.say("Not changed");
+        return false;
+    }
+    PGHERD_CHECK(check(context, live, wanted));
+    if (!options.quiet) context.terminal.print(configuration_difference(live.document, wanted));
+    if (options.dry_run) return false;
+    if (!options.force && options.no_answer)
+        return fail(
+            ErrorCode::invalid,
+            "nothing was changed: with the configuration on standard input, --force is needed to apply it");
+    if (!options.force) PGHERD_CHECK(confirm(context.terminal, "Apply these changes?", "the change"));
+    auto written =
+        context.remote.swap({.key = "config", .expect = IfRevision{live.modified}, .value = to_text(wanted)});
+    if (!written && written.error().code == ErrorCode::conflict)
+        return fail(
+            "nothing was changed: somebody else has changed the configuration at the same time; look at it "
+            "and try again");
+    if (!written) return std::unexpected(with_context(written.error(), "cannot write the configuration"));
+    context.say("Configuration changed");
+    return true;
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,29 @@
+// Putting a new configuration of the cluster into force, for the verbs that change it.
+#pragma once
+
+#include "cli/ctl/verb.h"
+#include "lib/json/json.h"
+
+namespace pgherd::ctl {
+
+struct LiveConfig {
+    ClusterView view;
+    Revision modified;
+    JsonObject document;
+};
+Result<LiveConfig> load_config(Context& context);
+
+struct ChangeOptions {
+    bool quiet = false;      // the difference is not shown
+    bool force = false;      // nobody is asked
+    bool dry_run = false;    // everything but the change itself
+    bool no_answer = false;  // standard input was the configuration, so nobody can answer
+};
+
+// Has a member check it, shows the difference, asks, and writes it if nobody else has changed the
+// configuration meanwhile. Gives whether it is written; equal ones are not. Errors say that nothing was
+// changed.
+Result<bool> change_config(Context& context, const LiveConfig& live, const JsonObject& wanted,
+                           const ChangeOptions& options);
+
+}  // namespace pgherd::ctl

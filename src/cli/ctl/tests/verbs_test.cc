@@ -1,0 +1,432 @@
+// Verbs against a cluster in memory: what they ask, send, write and print.
+#include <fstream>
+
+#include <gtest/gtest.h>
+
+#include "lib/json/fields.h"
+#include "sample.h"
+#include "temp_dir.h"
+
+namespace pgherd::ctl {
+namespace {
+
+Result<HttpResponse> answer(int status, const std::string& body) {
+    return HttpResponse{.status = status, .body = body};
+}
+
+class Verbs : public testing::Test {
+  protected:
+    Verbs() { fill(remote, {}); }
+
+    int run(std::vector<std::string> words) {
+        CommandLine line;
+        if (auto over = line.parse(std::move(words))) return *over;
+        Context context{remote, terminal, "demo"};
+        auto done = line.chosen()(context);
+        if (!done) terminal.complain(done.error().message);
+        return done ? 0 : exit_code(done.error().code);
+    }
+    bool printed(const std::string& text) const { return terminal.printed.find(text) != std::string::npos; }
+    std::string record(const std::string& key) {
+        return remote.records.contains(key) ? remote.records[key].value : "(absent)";
+    }
+
+    FakeRemote remote;
+    FakeTerminal terminal;
+};
+
+TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
+    remote.answer = [&](const Member&, const RestCall&) {
+        remote.put("leader", "b");
+        return answer(200, R"(Successfully switched over to "b")");
+    };
+    EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
+    EXPECT_EQ(remote.calls,
+              (std::vector<std::string>{R"(a: POST switchover {"candidate":"b","leader":"a"})"}));
+    EXPECT_TRUE(printed(R"(Successfully switched over to "b")"));
+    EXPECT_TRUE(printed("| b      | 10.0.0.2:5432 | Leader ")) << terminal.printed;
+}
+
+TEST_F(Verbs, SwitchoverShowsTheListWhenTheOldLeaderIsBack) {
+    remote.answer = [&](const Member&, const RestCall&) {
+        remote.put("leader", "b");
+        remote.put_member("a", R"("state":"stopped","role":"replica")");
+        return answer(200, R"(Successfully switched over to "b")");
+    };
+    remote.slept = [&] {
+        if (remote.sleeps == 3) remote.put_member("a", R"("state":"running","role":"replica")");
+    };
+    EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
+    EXPECT_EQ(remote.sleeps, 3);
+    const std::string after = terminal.printed.substr(terminal.printed.find("Successfully"));
+    EXPECT_NE(after.find("| Replica | running "), std::string::npos) << after;
+}
+
+TEST_F(Verbs, AWatchedListWaitsForChangesOnAScreenAndForTheIntervalElsewhere) {
+    terminal.closes_after = 2;
+    terminal.screen = true;
+    EXPECT_EQ(run({"list", "--watch", "5"}), 0);
+    EXPECT_EQ(remote.waited_for, (std::vector<std::size_t>(2, remote.load()->view.members.size())));
+    EXPECT_EQ(remote.sleeps, 0);
+    terminal.screens = 0;
+    terminal.screen = false;
+    EXPECT_EQ(run({"list", "--watch", "5"}), 0);
+    EXPECT_EQ(remote.sleeps, 2);
+}
+
+TEST_F(Verbs, StatusShowsWhatStewardsSayAndFailsUnlessAllIsWell) {
+    std::string state = "well";
+    remote.answer = [&](const Member& member, const RestCall&) {
+        if (member.name == MemberName("b")) return answer(503, "no steward has reported to this agent\n");
+        return answer(200, R"({"disk":{"state":")" + state +
+                               R"(","text":"90 % free","since":"2026-01-02T03:04:05.678901+00:00"}})");
+    };
+    EXPECT_EQ(run({"status", "a", "--format", "json"}), 0) << terminal.complaints;
+    EXPECT_TRUE(printed(R"("Duty":"disk","State":"well","Since":"2026-01-02T03:04:05+00:00")"))
+        << terminal.printed;
+    EXPECT_EQ(run({"status"}), 1) << "b should have a steward as well";
+    EXPECT_TRUE(printed("no steward has reported")) << terminal.printed;
+    state = "failing";
+    EXPECT_EQ(run({"status", "a"}), 1);
+}
+
+TEST_F(Verbs, StatusMissesNoStewardWhereThereIsNothingToLookAfter) {
+    remote.answer = [](const Member&, const RestCall&) { return answer(404, "not found"); };
+    EXPECT_EQ(run({"status"}), 0) << terminal.complaints;
+}
+
+TEST_F(Verbs, AnOrderThatNoStewardHasTakenIsGivenAgainAndOneThatWasTakenIsNot) {
+    std::vector<std::string> orders;
+    remote.answer = [&](const Member&, const RestCall& call) {
+        if (call.method == "POST") {
+            orders.push_back(call.body);
+            return answer(202, "");
+        }
+        if (orders.size() < 2) return answer(200, "{}");
+        const std::string id = text_in(*parse_json_object(orders.front()), "id");
+        const std::string state = remote.sleeps < 20 ? "running" : "done";
+        const JsonObject known{{id, JsonObject{{"state", state}, {"text", "a backup"}}}};
+        const bool restarted = remote.sleeps >= 8 && remote.sleeps < 16;
+        return answer(
+            200, to_text(JsonObject{{"backup", JsonObject{{"orders", restarted ? JsonObject() : known}}}}));
+    };
+    EXPECT_EQ(run({"backup"}), 0) << terminal.complaints;
+    ASSERT_EQ(orders.size(), 2);
+    EXPECT_EQ(orders[0], orders[1]);
+}
+
+TEST_F(Verbs, SwitchoverTellsFailureByItsExitCode) {
+    remote.answer = [](const Member&, const RestCall&) {
+        return answer(412, "switchover is not possible: no good candidates have been found");
+    };
+    EXPECT_EQ(run({"switchover", "--force"}), 1);
+    EXPECT_NE(terminal.complaints.find("no good candidates"), std::string::npos);
+}
+
+TEST_F(Verbs, SwitchoverRefusesToAskWhenNobodyCanAnswer) {
+    EXPECT_EQ(run({"switchover"}), 2);
+    EXPECT_NE(terminal.complaints.find("--force"), std::string::npos);
+    EXPECT_TRUE(remote.calls.empty());
+}
+
+TEST_F(Verbs, SwitchoverAsksWhatIsMissing) {
+    terminal.somebody = true;
+    terminal.answers = {"", "b", "", "y"};
+    remote.answer = [](const Member&, const RestCall&) { return answer(200, "ok"); };
+    EXPECT_EQ(run({"switchover"}), 0) << terminal.complaints;
+    EXPECT_EQ(remote.calls,
+              (std::vector<std::string>{R"(a: POST switchover {"candidate":"b","leader":"a"})"}));
+    EXPECT_NE(terminal.asked.find("demoting current leader a?"), std::string::npos) << terminal.asked;
+}
+
+TEST_F(Verbs, SwitchoverIsAbortedByANo) {
+    terminal.somebody = true;
+    terminal.answers = {"", "b", "", "n"};
+    EXPECT_EQ(run({"switchover"}), 1);
+    EXPECT_TRUE(remote.calls.empty());
+}
+
+TEST_F(Verbs, SwitchoverGoesThroughTheStoreWhenTheLeaderDoesNotAnswer) {
+    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+        return fail("connection refused");
+    };
+    EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
+    EXPECT_EQ(record("failover"), R"({"leader":"a","member":"b"})");
+}
+
+TEST_F(Verbs, SwitchoverIsNotRepeatedWhenTheLeaderMayHaveHeardOfIt) {
+    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+        return fail(ErrorCode::failed, "no answer within 30 s", Certainty::maybe_done);
+    };
+    EXPECT_EQ(run({"switchover", "--force"}), 1);
+    EXPECT_EQ(record("failover"), "(absent)");
+    EXPECT_NE(terminal.complaints.find("unknown"), std::string::npos);
+}
+
+TEST_F(Verbs, SwitchoverSchedulesWithAZoneOnly) {
+    remote.answer = [](const Member&, const RestCall&) { return answer(202, "Switchover scheduled"); };
+    EXPECT_EQ(run({"switchover", "--force", "--scheduled", "2030-01-01T04:00"}), 2);
+    EXPECT_EQ(run({"switchover", "--force", "--scheduled", "2030-01-01T04:00+01:00"}), 0);
+    EXPECT_EQ(remote.calls,
+              (std::vector<std::string>{
+                  R"(a: POST switchover {"leader":"a","scheduled_at":"2030-01-01T03:00:00+00:00"})"}));
+}
+
+TEST_F(Verbs, FailoverNeedsACandidateThatMayLead) {
+    EXPECT_EQ(run({"failover", "--force"}), 2);
+    EXPECT_EQ(run({"failover", "--force", "--candidate", "nobody"}), 1);
+    EXPECT_EQ(run({"failover", "--force", "--candidate", "a"}), 1);
+    EXPECT_TRUE(remote.calls.empty());
+}
+
+TEST_F(Verbs, FailoverWithoutALeaderAsksTheCandidate) {
+    remote.records.erase("leader");
+    remote.answer = [](const Member&, const RestCall&) { return answer(200, "ok"); };
+    EXPECT_EQ(run({"failover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
+    EXPECT_EQ(remote.calls, (std::vector<std::string>{R"(b: POST failover {"candidate":"b"})"}));
+}
+
+TEST_F(Verbs, RestartSaysForEachMemberHowItWentAndFailsIfOneDid) {
+    remote.answer = [](const Member& member, const RestCall&) {
+        return member.name.text() == "b" ? answer(503, "postgres is still starting") : answer(200, "");
+    };
+    EXPECT_EQ(run({"restart", "demo", "a", "b", "--force"}), 1);
+    EXPECT_TRUE(printed("Success: restart on member a\n"));
+    EXPECT_NE(terminal.complaints.find(
+                  "Failed: restart for member b, status code=503, (postgres is still starting)"),
+              std::string::npos);
+}
+
+TEST_F(Verbs, RestartTakesTheLeaderLast) {
+    remote.answer = [](const Member&, const RestCall&) { return answer(200, ""); };
+    EXPECT_EQ(run({"restart", "demo", "a", "b", "--force"}), 0) << terminal.complaints;
+    EXPECT_EQ(remote.calls, (std::vector<std::string>{"b: POST restart {}", "a: POST restart {}"}));
+}
+
+TEST_F(Verbs, RestartPendingWaitsUntilMembersKnowWhetherTheyNeedOneAndLeavesTheOthersAlone) {
+    std::vector<std::string> restarted;
+    remote.answer = [&](const Member& member, const RestCall& call) {
+        const bool is_a = member.name == MemberName("a");
+        if (call.path == "config") return answer(200, remote.sleeps < 2 ? R"({"ttl":1})" : record("config"));
+        if (call.path == "patroni")
+            return answer(200, remote.sleeps < 4 ? R"({"settings_due":true})"
+                               : is_a            ? R"({"pending_restart":true})"
+                                                 : "{}");
+        restarted.push_back(member.name.text());
+        return answer(200, "");
+    };
+    EXPECT_EQ(run({"restart", "--pending", "--force"}), 0) << terminal.complaints;
+    EXPECT_EQ(restarted, std::vector<std::string>{"a"});
+}
+
+TEST_F(Verbs, RestartPendingFailsWhenAMemberCannotBeAsked) {
+    remote.answer = [](const Member& member, const RestCall& call) -> Result<HttpResponse> {
+        if (member.name == MemberName("b")) return fail("connection refused");
+        return answer(200, call.path == "config" ? R"({"ttl":30,"loop_wait":10})" : "{}");
+    };
+    EXPECT_EQ(run({"restart", "--pending", "--force"}), 1);
+    EXPECT_NE(terminal.complaints.find("It is not known whether member b needs a restart"),
+              std::string::npos);
+}
+
+TEST_F(Verbs, RestartRefusesAStranger) {
+    EXPECT_EQ(run({"restart", "nobody", "--force"}), 2);
+}
+
+TEST_F(Verbs, ReinitNeverGuessesWhom) {
+    EXPECT_EQ(run({"reinit", "--force"}), 2);
+    EXPECT_EQ(run({"reinit", "a", "--force"}), 2);
+    EXPECT_TRUE(remote.calls.empty());
+    EXPECT_EQ(run({"reinit", "c", "--force", "--from-leader"}), 0);
+    EXPECT_EQ(remote.calls,
+              (std::vector<std::string>{R"(c: POST reinitialize {"force":true,"from_leader":true})"}));
+}
+
+TEST_F(Verbs, ReinitWaitsUntilPostgresRunsWithTheNewCopy) {
+    const std::string former = R"({"state":"running","postmaster_start_time":"1"})";
+    std::vector<std::string> states{former, former, R"({"state":"stopped"})",
+                                    R"({"state":"creating replica"})",
+                                    R"({"state":"running","postmaster_start_time":"2"})"};
+    std::size_t looks = 0;
+    remote.answer = [&](const Member&, const RestCall& call) {
+        if (call.method == "POST") return answer(200, "reinitialize started");
+        return answer(200, states.at(looks++));
+    };
+    EXPECT_EQ(run({"reinit", "c", "--force", "--wait"}), 0);
+    EXPECT_EQ(looks, states.size());
+    EXPECT_TRUE(printed("Reinitialize is completed on: c"));
+}
+
+TEST_F(Verbs, ReinitFailsWhenTheMemberKeepsItsData) {
+    remote.answer = [](const Member&, const RestCall&) {
+        return answer(200, R"({"state":"running","postmaster_start_time":"1"})");
+    };
+    EXPECT_EQ(run({"reinit", "c", "--force", "--wait"}), 1);
+    EXPECT_NE(terminal.complaints.find("member c still runs with its former data"), std::string::npos);
+}
+
+TEST_F(Verbs, PauseAsksTheNextMemberWhenTheLeaderDoesNotAnswer) {
+    remote.answer = [](const Member& member, const RestCall&) -> Result<HttpResponse> {
+        if (member.name.text() == "a") return fail("connection refused");
+        return HttpResponse{};
+    };
+    EXPECT_EQ(run({"pause"}), 0);
+    EXPECT_EQ(remote.calls, (std::vector<std::string>{R"(a: PATCH config {"pause":true})",
+                                                      R"(b: PATCH config {"pause":true})"}));
+    EXPECT_EQ(run({"resume"}), 1);  // it is not paused
+}
+
+TEST_F(Verbs, PauseWithWaitFailsWhenAMemberDoesNotFollow) {
+    EXPECT_EQ(run({"pause", "--wait"}), 1);
+    EXPECT_NE(terminal.complaints.find("a, b, c, d did not follow"), std::string::npos)
+        << terminal.complaints;
+}
+
+TEST_F(Verbs, EditConfigSwapsTheRecordAndShowsWhatChanges) {
+    EXPECT_EQ(run({"edit-config", "-s", "ttl=25", "-p", "work_mem=8MB", "--force"}), 0)
+        << terminal.complaints;
+    EXPECT_EQ(record("config"),
+              R"({"ttl":25,"loop_wait":10,"postgresql":{"parameters":{"work_mem":"8MB"}}})");
+    EXPECT_TRUE(printed("\n-ttl: 30\n") && printed("\n+ttl: 25\n")) << terminal.printed;
+    EXPECT_EQ(run({"edit-config", "-s", "ttl=25", "--force"}), 0);
+    EXPECT_TRUE(printed("Not changed"));
+}
+
+TEST_F(Verbs, EditConfigRefusesWhatMembersWouldNotUnderstand) {
+    EXPECT_EQ(run({"edit-config", "-s", "ttl=[1, 2]", "--force"}), 2);
+    EXPECT_EQ(record("config"), R"({"ttl":30,"loop_wait":10})");
+}
+
+TEST_F(Verbs, EditConfigRefusesParametersThatAMemberRefuses) {
+    remote.answer = [](const Member&, const RestCall& call) -> Result<HttpResponse> {
+        EXPECT_EQ(call.path, "config/check");
+        return HttpResponse{.status = 400, .body = "work_mem: wrong"};
+    };
+    EXPECT_EQ(run({"edit-config", "-p", "work_mem=4 MiB", "--force"}), 2);
+    EXPECT_NE(terminal.complaints.find("work_mem: wrong"), std::string::npos) << terminal.complaints;
+    EXPECT_EQ(record("config"), R"({"ttl":30,"loop_wait":10})");
+}
+
+TEST_F(Verbs, EditConfigLosesAgainstAConcurrentChange) {
+    terminal.somebody = true;
+    struct Meddler : Terminal {
+        FakeTerminal& inner;
+        FakeRemote& remote;
+        Meddler(FakeTerminal& terminal, FakeRemote& cluster) : inner(terminal), remote(cluster) {}
+        void print(std::string_view text) override { inner.print(text); }
+        void complain(std::string_view text) override { inner.complain(text); }
+        bool interactive() const override { return true; }
+        bool has_screen() const override { return false; }
+        std::string read_line(std::string_view, bool) override {
+            remote.put("config", R"({"ttl":99})");
+            return "y";
+        }
+        void clear() override {}
+    } meddler(terminal, remote);
+    CommandLine line;
+    ASSERT_FALSE(line.parse({"edit-config", "-s", "ttl=25"}));
+    Context context{remote, meddler, "demo"};
+    auto done = line.chosen()(context);
+    ASSERT_FALSE(done);
+    EXPECT_NE(done.error().message.find("somebody else"), std::string::npos) << done.error().message;
+    EXPECT_EQ(record("config"), R"({"ttl":99})");
+}
+
+// A document that a verb can read.
+class DocumentFile {
+  public:
+    explicit DocumentFile(std::string_view text) { std::ofstream(path()) << text; }
+    std::string path() const { return directory_.file("shop.yml"); }
+
+  private:
+    TempDir directory_;
+};
+
+TEST_F(Verbs, ApplyShowsWhatTheDocumentChangesAndKeepsTheRest) {
+    const DocumentFile file(
+        "synchronous: off\npooler: off\nmonitoring: off\ndatabases: {shop: }\nmembers: 4");
+    EXPECT_EQ(run({"apply", file.path(), "--dry-run"}), 0) << terminal.complaints;
+    EXPECT_TRUE(printed("+pgherd:\n+  databases:\n+    shop: {}\n")) << terminal.printed;
+    EXPECT_EQ(record("config"), R"({"ttl":30,"loop_wait":10})");
+    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0) << terminal.complaints;
+    EXPECT_EQ(record("config"),
+              R"({"ttl":30,"loop_wait":10,"synchronous_mode":false,"pgherd":{"databases":{"shop":{}}}})");
+    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0);
+    EXPECT_TRUE(printed("Not changed"));
+}
+
+TEST_F(Verbs, ApplyTellsWhatTheConfigurationCannotChange) {
+    const DocumentFile file("members: 5\nusers: {shop: }");
+    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0) << terminal.complaints;
+    EXPECT_TRUE(printed("The cluster has 4 members, and the document 5")) << terminal.printed;
+    EXPECT_TRUE(printed(R"(User "shop" has no password yet)")) << terminal.printed;
+}
+
+TEST_F(Verbs, ApplyRefusesAMistakeAndAnotherClustersDocument) {
+    const std::string before = record("config");
+    EXPECT_EQ(run({"apply", DocumentFile("memebrs: 3").path(), "--force"}), 2);
+    EXPECT_NE(terminal.complaints.find("shop.yml:1: key \"memebrs\""), std::string::npos)
+        << terminal.complaints;
+    EXPECT_EQ(run({"apply", DocumentFile("name: shop").path(), "--force"}), 2);
+    EXPECT_NE(terminal.complaints.find(R"(describes the cluster "shop", and this one is "demo")"),
+              std::string::npos);
+    EXPECT_EQ(run({"apply", "/nonexistent/shop.yml"}), 2);
+    EXPECT_EQ(record("config"), before);
+}
+
+TEST_F(Verbs, ShowConfigAndHistoryAndDsnReadTheStoreOnly) {
+    EXPECT_EQ(run({"show-config"}), 0);
+    EXPECT_EQ(terminal.printed, "loop_wait: 10\nttl: 30\n");
+    terminal.printed.clear();
+    remote.put(
+        "history",
+        R"([[1,25623960,"no recovery target specified","2026-01-02T03:04:05.678901+00:00","b"],[2,50623960,"no recovery target specified"]])");
+    EXPECT_EQ(run({"history", "-f", "tsv"}), 0);
+    EXPECT_EQ(terminal.printed,
+              "TL\tLSN\tReason\tTimestamp\tNew Leader\n1\t25623960\tno recovery target "
+              "specified\t2026-01-02T03:04:05.678901+00:00\tb\n"
+              "2\t50623960\tno recovery target specified\t\t\n");
+    terminal.printed.clear();
+    EXPECT_EQ(run({"dsn"}), 0);
+    EXPECT_EQ(run({"dsn", "-m", "c"}), 0);
+    EXPECT_EQ(run({"dsn", "-r", "replica"}), 0);
+    EXPECT_EQ(terminal.printed,
+              "host=10.0.0.1 port=5432\nhost=10.0.0.3 port=5433\nhost=10.0.0.2 port=5432\n");
+    EXPECT_EQ(run({"dsn", "-m", "c", "-r", "any"}), 2);
+    EXPECT_TRUE(remote.calls.empty());
+}
+
+TEST_F(Verbs, FlushTakesBackAScheduledSwitchoverAnywhere) {
+    EXPECT_EQ(run({"flush", "demo", "switchover"}), 0);
+    EXPECT_TRUE(printed("No pending scheduled switchover"));
+    fill(remote, {.scheduled = true});
+    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+        return fail("connection refused");
+    };
+    EXPECT_EQ(run({"flush", "switchover"}), 0) << terminal.complaints;
+    EXPECT_EQ(record("failover"), "{}");
+    EXPECT_EQ(run({"flush"}), 2);
+}
+
+TEST_F(Verbs, RemoveNeedsThreeAnswers) {
+    EXPECT_EQ(run({"remove"}), 2);
+    terminal.somebody = true;
+    terminal.answers = {"demo", "Yes I am aware", "b"};
+    EXPECT_EQ(run({"remove"}), 1);
+    EXPECT_FALSE(remote.records.empty());
+    terminal.answers = {"demo", "Yes I am aware", "a"};
+    EXPECT_EQ(run({"remove"}), 0) << terminal.complaints;
+    EXPECT_TRUE(remote.records.empty());
+}
+
+TEST_F(Verbs, VersionAsksEveryMember) {
+    remote.answer = [](const Member&, const RestCall&) {
+        return answer(503,
+                      R"({"server_version":150020,"patroni":{"version":"4.1.0","scope":"demo","name":"a"}})");
+    };
+    EXPECT_EQ(run({"version", "a"}), 0);
+    EXPECT_EQ(terminal.printed, "a: Patroni 4.1.0 PostgreSQL 15.20\n");
+}
+
+}  // namespace
+}  // namespace pgherd::ctl

@@ -1,0 +1,78 @@
+// apply: brings a cluster document into a cluster that runs.
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "cli/ctl/config_change.h"
+#include "cli/ctl/named_file.h"
+#include "cluster/spec/cluster_document.h"
+#include "postgres/scram/document_passwords.h"
+
+namespace pgherd::ctl {
+namespace {
+
+struct ApplyOptions {
+    std::string file;
+    bool force = false;
+    bool dry_run = false;
+};
+
+Result<ClusterDocument> load_document(const std::string& path) {
+    const bool piped = path == "-";
+    PGHERD_TRY(const std::string text, read_named_file(piped ? "/dev/stdin" : path, ErrorCode::invalid));
+    return read_cluster_document(text, piped ? "standard input" : path);
+}
+
+// Members come and go by other means than the configuration.
+void compare_members(Context& context, const ClusterDocument& document, const ClusterView& view) {
+    const auto members = static_cast<int>(view.members.size());
+    if (members == document.members) return;
+    context.say(
+        "The cluster has {} members, and the document {}: `pgherd up DOCUMENT` adds members on one "
+        "machine, `kubectl scale` changes their number on Kubernetes",
+        members, document.members);
+}
+
+void tell_what_is_left(Context& context, const ClusterDocument& document) {
+    for (const auto& [name, user] : document.care.users)
+        if (!user.absent && user.password.empty())
+            context.say("User \"{}\" has no password yet: name one in the document, as password_file", name);
+}
+
+Status apply(Context& context, const ApplyOptions& options) {
+    PGHERD_TRY(ClusterDocument document, load_document(options.file));
+    if (!document.name.empty() && document.name != context.scope)
+        return invalid(
+            fmt::format("{} describes the cluster \"{}\", and this one is \"{}\"; --dir, -c or --store "
+                        "name another cluster",
+                        options.file, document.name, context.scope));
+    PGHERD_TRY(const LiveConfig live, load_config(context));
+    const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
+    const Care before = read_care(live.document).value_or(Care{});
+    PGHERD_CHECK(settle_passwords(document.care.users, before.users, folders));
+    keep_backups(document, before);
+    PGHERD_TRY(const bool changed,
+               change_config(
+                   context, live, apply_document(document, live.document),
+                   {.force = options.force, .dry_run = options.dry_run, .no_answer = options.file == "-"}));
+    compare_members(context, document, live.view);
+    if (!changed) return {};
+    tell_what_is_left(context, document);
+    context.say("The members go over to it now; `pgherd ctl list` says which of them have to restart for it");
+    return {};
+}
+
+}  // namespace
+
+void add_apply(CommandLine& line) {
+    auto options = std::make_shared<ApplyOptions>();
+    VerbLine verb = line.document_verb("apply", "Change the cluster to what a document says", options->file);
+    verb.flag("--dry-run", options->dry_run, "Only show what would change");
+    verb.flag("--force", options->force, "Do it without a question");
+    verb.examples(
+        "  pgherd ctl apply shop.yml             shows what changes, and asks\n"
+        "  pgherd ctl apply shop.yml --dry-run   only shows it\n");
+    verb.runs([options](Context& context) { return apply(context, *options); });
+}
+
+}  // namespace pgherd::ctl

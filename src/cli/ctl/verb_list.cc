@@ -1,0 +1,72 @@
+// list, topology: the members, once or for as long as somebody watches.
+
+#include "cli/ctl/verb.h"
+#include "lib/base/text.h"
+
+namespace pgherd::ctl {
+namespace {
+
+struct Options {
+    ListOptions list;
+    double watch = 0;  // seconds, 0 = once
+};
+
+// On a screen the list changes as soon as the cluster does. Into a file or a pipe a new list is written at
+// every interval.
+Status watch(Context& context, const ListOptions& list, Duration interval) {
+    ClusterView view;
+    while (!context.terminal.output_closed()) {
+        context.terminal.clear();
+        // Who watches a cluster in trouble wants to see it recover, so an error does not end the watch.
+        if (auto loaded = context.remote.load()) {
+            view = std::move(loaded->view);
+            context.terminal.print(render_list(view, context.scope, list, wall_now()));
+            if (view.members.empty()) context.terminal.complain("No member of the cluster is running.");
+        } else {
+            context.terminal.complain(loaded.error().message);
+        }
+        if (context.terminal.has_screen())
+            context.remote.wait_for_change(view, interval);
+        else
+            context.remote.sleep(interval);
+    }
+    return {};
+}
+
+Status list(Context& context, const Options& options) {
+    if (options.watch > 0)
+        return watch(context, options.list,
+                     std::chrono::duration_cast<Duration>(std::chrono::duration<double>(options.watch)));
+    PGHERD_TRY(auto loaded, context.remote.load());
+    context.terminal.print(render_list(loaded.view, context.scope, options.list, wall_now()));
+    if (loaded.view.members.empty()) context.terminal.complain("No member of the cluster is running.");
+    return {};
+}
+
+}  // namespace
+
+void add_list(CommandLine& line) {
+    auto options = std::make_shared<Options>();
+    VerbLine verb = line.verb("list", "Show the members of the cluster");
+    verb.format("-f,--format", options->list.format);
+    verb.flag("-e,--extended", options->list.extended,
+              "Also show the columns of restarts and tags when they are empty");
+    verb.flag("-t,--timestamp", options->list.timestamp, "Print the time first");
+    verb.watch(options->watch);
+    verb.examples(
+        "  pgherd ctl list                 once\n"
+        "  pgherd ctl list -W              again and again, until Ctrl-C\n"
+        "  pgherd ctl list --format json   for programs\n");
+    verb.runs([options](Context& context) { return list(context, *options); });
+}
+
+void add_topology(CommandLine& line) {
+    auto options = std::make_shared<Options>();
+    options->list.format = Format::topology;
+    VerbLine verb = line.verb("topology", "Show the members as a tree of who replicates from whom");
+    verb.watch(options->watch);
+    verb.examples("  pgherd ctl topology\n");
+    verb.runs([options](Context& context) { return list(context, *options); });
+}
+
+}  // namespace pgherd::ctl

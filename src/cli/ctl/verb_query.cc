@@ -1,0 +1,128 @@
+// query: SQL on one member.
+#include "cli/ctl/named_file.h"
+#include "cli/ctl/verb.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/complete.h"
+#include "postgres/sql/connection.h"
+
+namespace pgherd::ctl {
+namespace {
+
+struct QueryOptions {
+    std::string command;
+    std::string file;
+    std::string database;
+    std::string user;
+    bool ask_password = false;
+    std::string member;
+    std::optional<RoleFilter> role;
+    Format format = Format::tsv;
+    std::string delimiter = "\t";
+    double watch = 0;
+};
+
+Result<std::string> statement(const QueryOptions& options) {
+    if (options.command.empty() == options.file.empty())
+        return fail(ErrorCode::invalid, "say what to run with either --command or --file");
+    if (!options.command.empty()) return options.command;
+    return read_named_file(options.file, ErrorCode::invalid);
+}
+
+sql::ConnectionParameters address_of(const Member& member, const std::string& database,
+                                     const Credentials& login) {
+    sql::ConnectionParameters address{{"host", member.host()},
+                                      {"port", std::to_string(member.port())},
+                                      {"fallback_application_name", "pgherd ctl"},
+                                      {"dbname", database.empty() ? "postgres" : database}};
+    address.insert(login.options.begin(), login.options.end());
+    if (!login.username.empty()) address["user"] = login.username;
+    if (!login.password.empty()) address["password"] = login.password;
+    return address;
+}
+
+// A query may take as long as it likes, but a server that does not let in within five seconds is down.
+Async<sql::Table> ask(sql::ConnectionParameters address, std::string sql, std::string member) {
+    auto connection = co_await sql::Connection::open(std::move(address), after(std::chrono::seconds(5)));
+    if (!connection)
+        co_return std::unexpected(with_context(connection.error(), fmt::format("cannot ask \"{}\"", member)));
+    auto answer = co_await (*connection)->query(std::move(sql), Instant::max());
+    if (answer) co_return answer;
+    const std::string& said = (*connection)->server_error().text;
+    co_return fail(
+        fmt::format("the query failed on \"{}\": {}", member, said.empty() ? answer.error().message : said));
+}
+
+// PostgreSQL's integers and booleans keep their kind in JSON; everything else is text as the server writes
+// it.
+Json cell(const std::optional<std::string>& text, sql::Kind kind) {
+    if (!text) return nullptr;
+    if (kind == sql::Kind::boolean) return *text == "t";
+    if (kind == sql::Kind::integer)
+        if (auto number = parse_int(*text)) return *number;
+    return Json(*text);
+}
+
+Status run_once(Context& context, const QueryOptions& options, const Credentials& login,
+                const std::string& sql) {
+    PGHERD_TRY(auto loaded, context.remote.load());
+    PGHERD_TRY(const Member* member, one_member(loaded.view, options.role, options.member));
+    EventLoop loop;
+    PGHERD_TRY(auto answer,
+               complete(loop, ask(address_of(*member, options.database, login), sql, member->name.text())));
+    Table table;
+    for (const std::string& column : answer.columns) table.columns.push_back({column});
+    for (const auto& row : answer.rows) {
+        auto& cells = table.rows.emplace_back();
+        for (std::size_t column = 0; column < row.size(); ++column)
+            cells.push_back(cell(row[column], answer.kinds[column]));
+    }
+    context.terminal.print(
+        render(table, options.format, true, options.delimiter.empty() ? '\t' : options.delimiter.front()));
+    return {};
+}
+
+Status query(Context& context, const QueryOptions& options) {
+    PGHERD_TRY(auto sql, statement(options));
+    const bool by_default = options.user.empty() || options.user == context.login.username;
+    Credentials login = by_default ? context.login : Credentials{.username = options.user};
+    if (options.ask_password) {
+        PGHERD_TRY(login.password, ask_secret(context.terminal, "Password"));
+    }
+    if (options.watch <= 0) return run_once(context, options, login, sql);
+    while (!context.terminal.output_closed()) {
+        if (auto done = run_once(context, options, login, sql); !done)
+            context.terminal.complain(done.error().message);
+        context.remote.sleep(
+            std::chrono::duration_cast<Duration>(std::chrono::duration<double>(options.watch)));
+    }
+    return {};
+}
+
+}  // namespace
+
+void add_query(CommandLine& line) {
+    auto options = std::make_shared<QueryOptions>();
+    VerbLine verb = line.verb("query", "Run SQL on a member; on the leader, if not said otherwise");
+    verb.text("-c,--command", options->command, "What to run", "SQL");
+    verb.text("-f,--file", options->file, "Run what is in this file", "FILE");
+    verb.text("-d,--dbname", options->database, "Database", "NAME");
+    verb.text("-U,--username", options->user,
+              "User of PostgreSQL; the superuser, where the cluster's files name it", "NAME");
+    verb.flag(
+        "--password", options->ask_password,
+        "Ask for the password; without this, the one in the cluster's files, $PGPASSWORD or ~/.pgpass is "
+        "used");
+    verb.text("-m,--member", options->member, "On this member", "MEMBER");
+    verb.role(options->role);
+    verb.format("--format", options->format);
+    verb.text("--delimiter", options->delimiter, "Between columns, in tsv", "CHARACTER");
+    verb.watch(options->watch);
+    verb.examples(
+        "  pgherd ctl query -c 'select now()'                                     on the leader\n"
+        "  pgherd ctl query --role replica -c 'select pg_last_wal_replay_lsn()'   on a standby\n"
+        "  pgherd ctl query -d shop -f report.sql --format json                   a file, in another "
+        "database\n");
+    verb.runs([options](Context& context) { return query(context, *options); });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,133 @@
+// reinit: standbys are made anew, as a copy of another member.
+
+#include "cli/ctl/verb.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/json/json.h"
+
+namespace pgherd::ctl {
+namespace {
+
+constexpr Duration kAskAgain = std::chrono::seconds(1);
+// Until a copy begins, the leader may have to replace a synchronous standby, which takes three rounds.
+int looks_until_it_begins(const ClusterView& view) {
+    const Duration round = view.config ? view.config->loop_wait : Duration(std::chrono::seconds(10));
+    return static_cast<int>((std::chrono::seconds(30) + 3 * round) / kAskAgain);
+}
+
+struct ReinitOptions {
+    MemberChoice members{.role = RoleFilter::replica, .all_by_default = false};
+    bool from_leader = false;
+    bool wait = false;
+};
+
+bool start(Context& context, const Member& member, const ReinitOptions& options) {
+    JsonObject body{{"force", options.members.force}, {"from_leader", options.from_leader}};
+    for (;;) {
+        auto answer = context.remote.call(member, {"POST", "reinitialize", to_text(body)});
+        if (answer && answer->status < 400) {
+            context.say("Success: reinitialize for member {}", member.name.text());
+            return true;
+        }
+        if (!answer) {
+            context.terminal.complain(fmt::format("Failed: reinitialize for member {}: {}",
+                                                  member.name.text(), answer.error().message));
+            return false;
+        }
+        context.terminal.complain(fmt::format("Failed: reinitialize for member {}, status code={}, ({})",
+                                              member.name.text(), answer->status, answer->body));
+        if (options.members.force || !answer->body.ends_with("already in progress")) return false;
+        if (!confirm(context.terminal, "Do you want to cancel it and reinitialize anyway?", "reinitialize"))
+            return false;
+        body["force"] = true;
+    }
+}
+
+struct Running {
+    std::string since;  // when the member's PostgreSQL was started; empty: it does not run, or nobody answers
+    bool failed = false;  // it does not start
+};
+Running ask_member(Context& context, const Member& member) {
+    const auto answer = context.remote.call(member, {"GET", "patroni", ""});
+    const auto status = answer ? parse_json_object(answer->body) : Result<JsonObject>(JsonObject{});
+    if (!status) return {};
+    const std::string state = text_in(*status, "state");
+    if (state != to_string(MemberState::running))
+        return {.failed = state == to_string(MemberState::start_failed)};
+    return {.since = text_in(*status, "postmaster_start_time")};
+}
+
+struct Copy {
+    const Member* member;
+    std::string before;  // when PostgreSQL was started that ran with the former data
+};
+
+// A new copy is there when another PostgreSQL runs. Gives how many members have failed.
+std::size_t wait_for(Context& context, std::vector<Copy> copies, int patience) {
+    std::size_t failures = 0;
+    for (int looks = 1; !copies.empty(); ++looks) {
+        context.remote.sleep(kAskAgain);
+        std::erase_if(copies, [&](const Copy& copy) {
+            const std::string& name = copy.member->name.text();
+            const Running now = ask_member(context, *copy.member);
+            const bool done = !now.since.empty() && now.since != copy.before;
+            const bool stuck = now.failed || !now.since.empty();
+            if (!done && (!stuck || looks < patience)) return false;
+            if (done) {
+                context.say("Reinitialize is completed on: {}", name);
+                return true;
+            }
+            context.terminal.complain(fmt::format("Failed: member {} {}; its log says why", name,
+                                                  now.failed ? "has a new copy, and PostgreSQL does not start"
+                                                             : "still runs with its former data"));
+            ++failures;
+            return true;
+        });
+    }
+    return failures;
+}
+
+Status reinit(Context& context, const ReinitOptions& options) {
+    if (options.members.names.empty() && options.members.force)
+        return fail(ErrorCode::invalid,
+                    "name the members to reinitialize: all data of theirs is copied anew");
+    PGHERD_TRY(auto loaded, context.remote.load());
+    PGHERD_TRY(auto members, choose_members(context, loaded.view, options.members, "reinitialize"));
+    if (!options.members.force)
+        PGHERD_CHECK(
+            confirm(context.terminal,
+                    fmt::format("Are you sure you want to reinitialize members {}?", listed(members)),
+                    "reinitialize"));
+    std::vector<const Member*> started;
+    std::vector<Copy> copies;
+    for (const Member* member : members) {
+        Copy copy{member, options.wait ? ask_member(context, *member).since : ""};
+        if (!start(context, *member, options)) continue;
+        started.push_back(member);
+        copies.push_back(std::move(copy));
+    }
+    std::size_t failures = members.size() - started.size();
+    if (options.wait && !started.empty()) {
+        context.say("Waiting for reinitialize to complete on: {}", listed(started));
+        failures += wait_for(context, std::move(copies), looks_until_it_begins(loaded.view));
+    }
+    if (failures > 0)
+        return fail(fmt::format("{} of {} members were not reinitialized", failures, members.size()));
+    return {};
+}
+
+}  // namespace
+
+void add_reinit(CommandLine& line) {
+    auto options = std::make_shared<ReinitOptions>();
+    VerbLine verb =
+        line.member_verb("reinit", "Make standbys anew, as a copy of another member", options->members.names);
+    verb.flag("--from-leader", options->from_leader, "Copy from the leader");
+    verb.flag("--wait", options->wait, "Return when the copy is there");
+    verb.flag("--force", options->members.force,
+              "Do it without a question, and cancel a copy that is under way");
+    verb.examples("  pgherd ctl reinit member-2 --wait   returns when the new copy is there\n");
+    verb.runs([options](Context& context) { return reinit(context, *options); });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,171 @@
+// restart: restarts PostgreSQL of some members, now or at a given time, or only where a restart is pending.
+
+#include <algorithm>
+
+#include "cli/ctl/verb.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/json/json.h"
+
+namespace pgherd::ctl {
+namespace {
+
+constexpr Duration kPatience =
+    std::chrono::minutes(10);  // a server may take its time to shut down and recover
+
+constexpr Duration kSettingsPatience = std::chrono::seconds(10);  // for a changed setting to arrive
+constexpr Duration kLook = std::chrono::milliseconds(100);
+
+struct RestartOptions {
+    MemberChoice members;
+    bool any = false;
+    std::string scheduled;
+    std::string version;
+    bool pending = false;
+    std::string timeout;
+};
+
+Status ask_details(Context& context, RestartOptions& options) {
+    if (options.members.force) return {};
+    if (options.scheduled.empty()) {
+        PGHERD_TRY(options.scheduled,
+                   ask(context.terminal, "When should the restart take place (a time with its zone)", "now"));
+    }
+    if (options.version.empty()) {
+        PGHERD_TRY(
+            options.version,
+            ask(context.terminal, "Restart if the PostgreSQL version is less than provided (e.g. 15.3)", ""));
+    }
+    return {};
+}
+
+Status ask_whether(Context& context, const RestartOptions& options, const std::vector<const Member*>& members,
+                   const std::optional<WallTime>& at) {
+    if (options.members.force) return {};
+    if (at && options.pending)
+        return confirm(context.terminal,
+                       "Which members need a restart is decided at the scheduled time. Is this fine?",
+                       "restart");
+    return confirm(context.terminal,
+                   at ? fmt::format("Are you sure you want to schedule restart of members {} at {}?",
+                                    listed(members), to_iso(*at))
+                      : fmt::format("Are you sure you want to restart members {}?", listed(members)),
+                   "restart");
+}
+
+// True when the member did what it was asked.
+bool restart_member(Context& context, const Member& member, const JsonObject& body, bool force) {
+    if (body.contains("schedule") && force && member.scheduled_restart)
+        (void)context.remote.call(member, {"DELETE", "restart", "", std::chrono::seconds(10)});
+    auto answer = context.remote.call(member, {"POST", "restart", to_text(body), kPatience});
+    const std::string& name = member.name.text();
+    if (!answer)
+        context.terminal.complain(fmt::format("Failed: restart for member {}: {}{}", name,
+                                              answer.error().message,
+                                              answer.error().maybe_done() ? " (it may be restarting)" : ""));
+    else if (answer->status == 200)
+        context.say("Success: restart on member {}", name);
+    else if (answer->status == 202)
+        context.say("Success: restart scheduled on member {}", name);
+    else if (answer->status == 409)
+        context.terminal.complain(
+            fmt::format("Failed: another restart is already scheduled on member {}; `flush` it first", name));
+    else
+        context.terminal.complain(fmt::format("Failed: restart for member {}, status code={}, ({})", name,
+                                              answer->status, answer->body));
+    return answer && answer->status < 300;
+}
+
+// Absent: the member has not heard of the newest configuration, or PostgreSQL has not said yet what it makes
+// of it.
+Result<std::optional<bool>> needs_restart(Context& context, const Member& member, const ClusterView& view) {
+    const auto ask = [&](const char* path) -> Result<JsonObject> {
+        PGHERD_TRY(const HttpResponse answer, context.remote.call(member, {"GET", path, ""}));
+        return parse_json_object(answer.body);
+    };
+    PGHERD_TRY(const JsonObject config, ask("config"));
+    if (view.config && config != view.config->document) return std::nullopt;
+    PGHERD_TRY(const JsonObject status, ask("patroni"));
+    if (flag_in(status, "settings_due")) return std::nullopt;
+    return flag_in(status, "pending_restart");
+}
+
+// The records in the store may be older than the configuration beside them, so the members are asked. Gives
+// how many could not say it.
+std::size_t keep_those_that_need_it(Context& context, const ClusterView& view,
+                                    std::vector<const Member*>& members) {
+    std::size_t unknown = 0;
+    std::erase_if(members, [&](const Member* member) {
+        if (member->pending_restart) return false;
+        for (Duration waited{};; waited += kLook) {
+            const auto needed = needs_restart(context, *member, view);
+            if (needed && *needed) return !**needed;
+            if (!needed || waited >= kSettingsPatience) {
+                context.terminal.complain(
+                    fmt::format("It is not known whether member {} needs a restart: {}", member->name.text(),
+                                needed ? "its PostgreSQL has not read the newest configuration yet"
+                                       : needed.error().message));
+                ++unknown;
+                return true;
+            }
+            context.remote.sleep(kLook);
+        }
+    });
+    return unknown;
+}
+
+Status restart(Context& context, RestartOptions options) {
+    PGHERD_TRY(auto loaded, context.remote.load());
+    PGHERD_TRY(auto members, choose_members(context, loaded.view, options.members, "restart"));
+    PGHERD_CHECK(ask_details(context, options));
+    PGHERD_TRY(auto at, parse_scheduled(options.scheduled));
+    if (at && loaded.view.config && loaded.view.config->pause)
+        return fail("a restart cannot be scheduled while the cluster is paused");
+    // For a scheduled restart, each member decides at that time whether it needs one.
+    std::size_t failures = 0;
+    if (options.pending && !at) failures = keep_those_that_need_it(context, loaded.view, members);
+    // The leader last: if it does not come back, somebody who runs with the new settings takes over.
+    const auto leader =
+        std::ranges::find_if(members, [&](const Member* member) { return loaded.view.led_by(member->name); });
+    if (leader != members.end()) std::rotate(leader, leader + 1, members.end());
+    if (options.any && members.size() > 1) members.resize(1);
+    if (members.empty() && failures == 0) {
+        context.say("No member needs a restart");
+        return {};
+    }
+    const std::size_t all = members.size() + failures;
+    if (!members.empty()) PGHERD_CHECK(ask_whether(context, options, members, at));
+
+    JsonObject body;
+    if (options.pending) body["restart_pending"] = true;
+    if (!options.version.empty()) body["postgres_version"] = options.version;
+    if (at) body["schedule"] = to_iso(*at);
+    if (!options.timeout.empty()) body["timeout"] = options.timeout;
+    for (const Member* member : members)
+        failures += restart_member(context, *member, body, options.members.force) ? 0 : 1;
+    if (failures > 0) return fail(fmt::format("{} of {} members did not do the restart", failures, all));
+    return {};
+}
+
+}  // namespace
+
+void add_restart(CommandLine& line) {
+    auto options = std::make_shared<RestartOptions>();
+    VerbLine verb = line.member_verb("restart", "Restart PostgreSQL of members, now or at a given time",
+                                     options->members.names);
+    verb.role(options->members.role);
+    verb.flag("--any", options->any, "Only one of them");
+    verb.text("--scheduled", options->scheduled, "When: a time with its zone, or now", "TIME");
+    verb.text("--pg-version", options->version, "Only where PostgreSQL is older than this", "VERSION");
+    verb.flag("--pending", options->pending, "Only where a restart is pending");
+    verb.text("--timeout", options->timeout, "A leader that takes longer loses its place", "TIME");
+    verb.flag("--force", options->members.force, "Do it without a question");
+    verb.examples(
+        "  pgherd ctl restart member-2                                            one member, at once\n"
+        "  pgherd ctl restart --pending --force                                   where a changed setting "
+        "waits for it, without a question\n"
+        "  pgherd ctl restart --role replica --scheduled 2026-01-31T04:00+01:00   all standbys, at night\n");
+    verb.runs([options](Context& context) { return restart(context, *options); });
+}
+
+}  // namespace pgherd::ctl

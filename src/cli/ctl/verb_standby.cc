@@ -1,0 +1,120 @@
+// demote-cluster, promote-cluster: the whole cluster follows another one, or leads itself again.
+
+#include "cli/ctl/verb.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/json/json.h"
+
+namespace pgherd::ctl {
+namespace {
+
+constexpr Duration kLookForLeader = std::chrono::milliseconds(500);
+constexpr Duration kLeaderPatience = std::chrono::minutes(1);
+
+struct RemotePrimary {
+    std::string host;
+    std::string port;
+    std::string restore_command;
+    std::string slot;
+    bool force = false;
+};
+
+Status change(Context& context, const ClusterView& view, const std::string& patch) {
+    for (const Member* member : leader_first(view)) {
+        const auto answer = context.remote.call(*member, {"PATCH", "config", patch});
+        if (!answer) {
+            context.terminal.complain(answer.error().message);
+            continue;
+        }
+        if (answer->status == 200) return {};
+        return fail(fmt::format("{} refuses the change: {}", member->name.text(), answer->body));
+    }
+    return fail("no member of the cluster answers");
+}
+
+// A member calls itself the primary as soon as its promotion begins. Only a primary has a position of its
+// own.
+bool takes_writes(Context& context, const Member& leader) {
+    const auto answer = context.remote.call(leader, {"GET", "patroni", ""});
+    const auto shown = answer ? parse_json_object(answer->body) : std::unexpected(answer.error());
+    return shown && object_or_empty(*shown, "xlog").contains("location");
+}
+
+Status wait_for_leader(Context& context, Role role) {
+    for (Duration waited{}; waited < kLeaderPatience; waited += kLookForLeader) {
+        PGHERD_TRY(const auto loaded, context.remote.load());
+        const Member* leader = loaded.view.leader_member();
+        if (leader && leader->role == role && leader->running() &&
+            (role != Role::primary || takes_writes(context, *leader))) {
+            context.say("Success: {} runs as the {} now", leader->name.text(),
+                        role == Role::primary ? "primary" : "standby leader");
+            return {};
+        }
+        context.remote.sleep(kLookForLeader);
+    }
+    return fail(
+        fmt::format("the change is made, but the leader is not there after {}; `pgherd ctl list` shows it",
+                    to_text(kLeaderPatience)));
+}
+
+Status demote(Context& context, const RemotePrimary& remote) {
+    if (remote.host.empty() && remote.port.empty() && remote.restore_command.empty())
+        return fail(ErrorCode::invalid, "say whom to follow: --host, --port or --restore-command");
+    PGHERD_TRY(const auto loaded, context.remote.load());
+    if (loaded.view.config && loaded.view.config->standby_cluster)
+        return fail("the cluster follows another one already");
+    if (!remote.force)
+        PGHERD_CHECK(
+            confirm(context.terminal,
+                    fmt::format("Are you sure you want to demote {}? Nothing can be written to it then",
+                                context.scope),
+                    "demote-cluster"));
+    JsonObject source;
+    for (const auto& [key, value] :
+         {std::pair("host", remote.host), std::pair("port", remote.port),
+          std::pair("restore_command", remote.restore_command), std::pair("primary_slot_name", remote.slot)})
+        if (!value.empty()) source[key] = value;
+    if (const auto port = parse_int(remote.port)) source["port"] = *port;
+    PGHERD_CHECK(change(context, loaded.view, to_text(JsonObject{{"standby_cluster", std::move(source)}})));
+    return wait_for_leader(context, Role::standby_leader);
+}
+
+Status promote(Context& context, bool force) {
+    PGHERD_TRY(const auto loaded, context.remote.load());
+    if (loaded.view.config && !loaded.view.config->standby_cluster)
+        return fail("the cluster follows no other one");
+    if (!force)
+        PGHERD_CHECK(confirm(
+            context.terminal,
+            fmt::format("Are you sure you want to promote {}? The cluster that it follows goes on by itself",
+                        context.scope),
+            "promote-cluster"));
+    PGHERD_CHECK(change(context, loaded.view, R"({"standby_cluster":null})"));
+    return wait_for_leader(context, Role::primary);
+}
+
+}  // namespace
+
+void add_demote_cluster(CommandLine& line) {
+    auto remote = std::make_shared<RemotePrimary>();
+    VerbLine verb = line.verb("demote-cluster", "Make the whole cluster a standby of another one");
+    verb.text("--host", remote->host, "Its primary, or several hosts with commas between", "HOST");
+    verb.text("--port", remote->port, "The primary's port", "PORT");
+    verb.text("--restore-command", remote->restore_command, "Where its archived WAL is fetched from",
+              "COMMAND");
+    verb.text("--primary-slot-name", remote->slot, "The replication slot on that primary", "SLOT");
+    verb.flag("--force", remote->force, "Do it without a question");
+    verb.examples("  pgherd ctl demote-cluster --host 10.1.0.5 --port 5432\n");
+    verb.runs([remote](Context& context) { return demote(context, *remote); });
+}
+
+void add_promote_cluster(CommandLine& line) {
+    auto force = std::make_shared<bool>(false);
+    VerbLine verb = line.verb("promote-cluster",
+                              "End what `demote-cluster` began: the cluster takes writes itself again");
+    verb.flag("--force", *force, "Do it without a question");
+    verb.examples("  pgherd ctl promote-cluster --force\n");
+    verb.runs([force](Context& context) { return promote(context, *force); });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,53 @@
+// `pgherd check cluster.yml`: is this document good? Nothing is touched.
+#include <fmt/format.h>
+
+#include "cli/main/app.h"
+#include "cli/main/document_parameters.h"
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/files.h"
+#include "lib/command_line/argument_parser.h"
+
+namespace pgherd::app {
+namespace {
+
+constexpr const char* kCheckExamples =
+    "examples:\n"
+    "  pgherd check shop.yml                         good, or for each mistake the line, the key and what "
+    "would be right\n"
+    "  pgherd check --schema >cluster.schema.json    for editors that complete and check YAML\n"
+    "\nexit codes: 0 the document is good, 2 it has a mistake or cannot be read, or wrong usage.";
+
+Status check(const std::string& path) {
+    PGHERD_TRY(const std::string text, read_file(path));
+    const auto refused = [](const ClusterDocument& document) {
+        const std::string bin =
+            document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
+        return refused_parameters(document, bin);
+    };
+    PGHERD_CHECK(read_cluster_document(text, path, refused));
+    fmt::print("{}: good\n", path);
+    return {};
+}
+
+}  // namespace
+
+int check_main(const std::vector<std::string>& args) {
+    std::string path;
+    bool schema = false;
+    ArgumentParser parser("pgherd check", "Checks the document of a cluster, without doing anything.",
+                          kCheckExamples);
+    parser.word("DOCUMENT", path, "cluster.yml");
+    parser.flag("--schema", schema, "print the JSON schema of such documents");
+    if (const auto code = parser.read(args)) return *code;
+    if (schema) {
+        fmt::print("{}", cluster_document_schema());
+        return 0;
+    }
+    const Status good =
+        path.empty() ? invalid("no document is given; see `pgherd check --help`") : check(path);
+    if (good) return 0;
+    fmt::print(stderr, "{}\n", path.empty() ? "pgherd check: " + good.error().message : good.error().message);
+    return 2;
+}
+
+}  // namespace pgherd::app

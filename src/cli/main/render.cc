@@ -1,0 +1,194 @@
+// `pgherd render cluster.yml`: the files with which something else than `up` runs the cluster.
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "cli/main/app.h"
+#include "lib/base/files.h"
+#include "lib/base/standard_output.h"
+#include "lib/command_line/argument_parser.h"
+#include "lib/x509/tending.h"
+#include "platform/container/first_secret.h"
+#include "platform/kubernetes/render_kubernetes.h"
+#include "platform/systemd/render_machine.h"
+#include "postgres/scram/document_passwords.h"
+
+namespace pgherd::app {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* kRenderExamples =
+    "Kubernetes gets one text of manifests. Each machine gets a unit of systemd, the agent's configuration "
+    "and the\n"
+    "supervisor's layer; without --into they are printed one after the other.\n"
+    "\nexamples:\n"
+    "  pgherd render shop.yml --for kubernetes | kubectl apply -f -\n"
+    "  pgherd render shop.yml --for systemd --etcd 10.0.0.1:2379 --into machines \\\n"
+    "      --machine db1=10.0.0.11 --machine db2=10.0.0.12 --machine db3=10.0.0.13\n"
+    "  rsync -r machines/db1/ root@db1:/      what lies in machines/db1 belongs there, from / on\n"
+    "\nexit codes: 0 done, 1 a file cannot be written, 2 wrong usage or a mistake in the document.";
+
+enum class Habitat { none, kubernetes, systemd };
+const std::map<std::string, Habitat> kHabitats{{"kubernetes", Habitat::kubernetes},
+                                               {"systemd", Habitat::systemd}};
+
+struct RenderOptions {
+    std::string document;
+    Habitat habitat = Habitat::none;
+    KubernetesChoices kubernetes;
+    std::vector<Machine> machines;
+    EtcdStore etcd;
+    std::string into;
+};
+
+Status read_machine(const std::string& text, std::vector<Machine>& machines) {
+    const std::size_t equals = text.find('=');
+    if (equals == 0 || equals == std::string::npos || equals + 1 == text.size() ||
+        text.find('/') != std::string::npos)
+        return invalid(fmt::format("\"{}\" is not NAME=ADDRESS", text));
+    machines.push_back({MemberName(text.substr(0, equals)), text.substr(equals + 1)});
+    return {};
+}
+
+Status read_etcd(const std::string& text, std::vector<Endpoint>& endpoints) {
+    PGHERD_TRY(endpoints.emplace_back(), parse_endpoint(text, 2379));
+    return {};
+}
+
+// Where passwords are made for users without one.
+Result<std::string> folder_for_passwords(const RenderOptions& options) {
+    if (options.into.empty() || options.habitat != Habitat::systemd) return "";
+    const fs::path folder = fs::path(options.into) / "passwords";
+    std::error_code error;
+    fs::create_directories(folder, error);
+    if (!error) fs::permissions(folder, fs::perms::owner_all, error);
+    if (error) return fail(fmt::format("cannot create {}: {}", folder.string(), error.message()));
+    return folder.string();
+}
+
+// With the users' passwords as PostgreSQL stores them. Without a path, the usual cluster.
+Result<ClusterDocument> load_document(const RenderOptions& options) {
+    const std::string& path = options.document;
+    if (path.empty()) return read_cluster_document("", "");
+    PGHERD_TRY(const std::string text, read_file(path));
+    PGHERD_TRY(ClusterDocument document, read_cluster_document(text, path));
+    PGHERD_TRY(const std::string made, folder_for_passwords(options));
+    PGHERD_CHECK(
+        settle_passwords(document.care.users, {}, {.document = fs::path(path).parent_path(), .made = made}));
+    for (const auto& [name, user] : document.care.users)
+        if (!user.absent && user.password.empty())
+            fmt::print(stderr, "user \"{}\" gets no password, because {} names no password_file for it\n",
+                       name, path);
+    return document;
+}
+
+Status check_machines(const ClusterDocument& document, const RenderOptions& options) {
+    const auto machines = static_cast<int>(options.machines.size());
+    if (machines == document.members) return {};
+    return invalid(fmt::format("the document has {} members, and --machine names {} machines",
+                               document.members, machines));
+}
+
+Status write_below(const fs::path& root, const std::string& path, const std::string& text, mode_t mode) {
+    const fs::path file = root / fs::path(path).relative_path();
+    std::error_code error;
+    fs::create_directories(file.parent_path(), error);
+    if (error) return fail(fmt::format("cannot create {}: {}", file.parent_path().string(), error.message()));
+    return write_file_atomically(file, text, mode);
+}
+
+// The members share their passwords. Those that an earlier run has made stay.
+Status write_secrets(const RenderOptions& options) {
+    const fs::path into = options.into;
+    for (const char* name : kMachineSecrets) {
+        const std::string path = fmt::format("{}/{}", kMachineSecretsDir, name);
+        const fs::path first = into / options.machines.front().name.text() / fs::path(path).relative_path();
+        const std::string secret = read_file(first).value_or(container::random_password() + "\n");
+        for (const Machine& machine : options.machines)
+            PGHERD_CHECK(write_below(into / machine.name.text(), path, secret, 0600));
+    }
+    return {};
+}
+
+// The authority's key stays with whoever calls this. So the members cannot renew their certificates, which
+// therefore live nearly as long as the authority.
+Status write_certificates(const ClusterDocument& document, const RenderOptions& options) {
+    const fs::path into = options.into;
+    AuthorityFiles authority((into / "authority" / "ca.key").string());
+    authority.name = "pgherd " + document.name;
+    const Duration lifetime = document.care.tls.ca_lifetime;
+    const WallTime now = wall_now();
+    std::error_code error;
+    fs::create_directories(into / "authority", error);
+    for (const Machine& machine : options.machines) {
+        const fs::path folder = into / machine.name.text() / fs::path(kMachineTlsDir).relative_path();
+        fs::create_directories(folder, error);
+        const MemberFiles files{folder / "server.crt", folder / "server.key", folder / "ca.crt"};
+        const auto tended =
+            tend_member(files, authority, {machine.name.text(), machine.address}, {lifetime, lifetime}, now);
+        if (!tended)
+            return std::unexpected(
+                with_context(tended.error(), "cannot make the certificate of " + machine.name.text()));
+    }
+    return {};
+}
+
+Status render_machines(const ClusterDocument& document, const RenderOptions& options) {
+    PGHERD_CHECK(check_machines(document, options));
+    for (const Machine& machine : options.machines)
+        for (const MachineFile& file : render_machine(document, machine, options.etcd))
+            if (options.into.empty())
+                fmt::print("# {}, {}\n{}\n", machine.name.text(), file.path, file.text);
+            else
+                PGHERD_CHECK(
+                    write_below(fs::path(options.into) / machine.name.text(), file.path, file.text, 0644));
+    if (options.into.empty()) return {};
+    PGHERD_CHECK(write_secrets(options));
+    return write_certificates(document, options);
+}
+
+Status render(const RenderOptions& options) {
+    if (options.habitat == Habitat::systemd && options.etcd.endpoints.empty())
+        return invalid("--etcd is missing: members on several machines meet in etcd");
+    PGHERD_TRY(const ClusterDocument document, load_document(options));
+    if (options.habitat == Habitat::systemd) return render_machines(document, options);
+    PGHERD_TRY(const std::string manifests, render_kubernetes(document, options.kubernetes));
+    StandardOutput output;
+    output.print(manifests);
+    for (const FileOutsideOfPods& file : files_outside_of_pods(document))
+        fmt::print(stderr,
+                   "pgherd render: the pods have no {}. Put it into the Secret {}, and write {} into the "
+                   "document.\n",
+                   file.name, file.secret, file.in_pods);
+    return output.status();
+}
+
+}  // namespace
+
+int render_main(const std::vector<std::string>& args) {
+    RenderOptions options;
+    ArgumentParser parser("pgherd render",
+                          "Prints what runs the cluster of a document on Kubernetes, or on several machines.",
+                          kRenderExamples);
+    parser.word("DOCUMENT", options.document, "cluster.yml").otherwise = "a cluster as most people want it";
+    parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
+        true;
+    parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
+        options.kubernetes.image;
+    parser.option("--storage", "SIZE", options.kubernetes.storage, "kubernetes: of each member's volume")
+        .otherwise = options.kubernetes.storage;
+    const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
+    parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat it for each");
+    const auto etcd = [&](const std::string& text) { return read_etcd(text, options.etcd.endpoints); };
+    parser.option("--etcd", "HOST:PORT", etcd, "systemd: where the members meet; may be repeated");
+    parser.option("--into", "DIR", options.into,
+                  "systemd: write a folder for each machine, with new passwords and certificates");
+    if (const auto code = parser.read(args)) return *code;
+    const Status done = render(options);
+    if (done) return 0;
+    fmt::print(stderr, "pgherd render: {}\n", done.error().message);
+    return done.error().code == ErrorCode::invalid ? 2 : 1;
+}
+
+}  // namespace pgherd::app

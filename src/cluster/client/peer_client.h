@@ -1,0 +1,25 @@
+// The Peers port over HTTP: the REST API that pgherd members and Patroni's share.
+#pragma once
+
+#include "cluster/client/member_client.h"
+#include "cluster/ports/peers.h"
+
+namespace pgherd {
+
+class HttpPeers final : public Peers {
+  public:
+    HttpPeers(EventLoop& loop, const CtlConfig& config) : loop_(loop), client_(loop, config) {}
+    void use_credentials(const CtlConfig& config) { client_.use_credentials(config); }
+
+    void ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) override;
+    void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
+                  Done<FailsafeAnswer> done) override;
+    std::unique_ptr<Listening> listen(const std::string& api_url, std::function<void()> heard,
+                                      Done<void> ended) override;
+
+  private:
+    EventLoop& loop_;
+    MemberClient client_;
+};
+
+}  // namespace pgherd

@@ -1,0 +1,288 @@
+// Notes become changes in three steps: who had the lock and when (reigns), when a primary began to take
+// writes, and what was noted between the beginning of the trouble and that.
+#include "cluster/history/change.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/json/fields.h"
+
+namespace pgherd::story {
+namespace {
+
+using Notes = std::vector<Note>;
+
+struct Reign {
+    std::string leader;
+    WallTime since;
+};
+
+// Those of one moment stay as they are: a member notes several things at once.
+Notes in_order(Notes notes) {
+    std::multimap<WallTime, Note> ordered;
+    for (Note& note : notes) ordered.emplace(note.time, std::move(note));
+    Notes all;
+    for (auto& [time, note] : ordered) all.push_back(std::move(note));
+    return all;
+}
+
+bool is(const Note& note, std::string_view what, std::string_view member) {
+    return note.what == what && note.member == member;
+}
+bool begins_to_serve(const Note& note) {
+    return note.what == kServes && flag_in(note.fields, "serves");
+}
+bool stops_to_serve(const Note& note) {
+    return note.what == kServes && !flag_in(note.fields, "serves");
+}
+
+// Members see the same change one after the other, so a note that tells of an older record counts for
+// nothing.
+std::vector<Reign> reigns(const Notes& notes) {
+    std::vector<Reign> all;
+    std::int64_t newest = 0;
+    for (const Note& note : notes) {
+        if (note.what != kLeader) continue;
+        const std::string leader = text_in(note.fields, "leader");
+        const std::int64_t revision = number_in(note.fields, "revision");
+        if (leader.empty() || revision <= newest) continue;
+        newest = revision;
+        if (all.empty() || all.back().leader != leader) all.push_back({leader, note.time});
+    }
+    return all;
+}
+
+// Who was the primary before `now` began to serve. A member that took the lock and gave it back at once was
+// none; one whose notes of that time are missing may have been.
+std::string former_primary(const Notes& notes, const std::vector<Reign>& reigns, const Note* before,
+                           const Note& now) {
+    auto reign = std::ranges::find_if(reigns.rbegin(), reigns.rend(), [&](const Reign& one) {
+        return one.leader == now.member && one.since <= now.time;
+    });
+    if (before && (reign == reigns.rend() || (before->member == now.member && before->time >= reign->since)))
+        return before->member;
+    for (; reign != reigns.rend(); ++reign) {
+        if (reign->leader == now.member) continue;
+        const auto of_them = [&](const Note& note) {
+            return note.member == reign->leader && note.time <= now.time;
+        };
+        if (before && before->member == reign->leader) break;
+        if (std::ranges::none_of(notes, of_them)) return reign->leader;
+    }
+    return before ? before->member : "";
+}
+
+struct Window {
+    const Notes& notes;
+    std::string from;
+    const Note& now;
+    WallTime since;  // `from` last led without trouble
+    WallTime until;  // the next primary began to serve, or nobody has since
+
+    // The first note of this kind by `member` between `after` and the new primary.
+    const Note* first(std::string_view what, std::string_view member, WallTime after,
+                      bool (*fits)(const Note&)) const {
+        for (const Note& note : notes)
+            if (is(note, what, member) && note.time >= after && note.time <= now.time && fits(note))
+                return &note;
+        return nullptr;
+    }
+};
+
+bool is_steady(const Note& note) {
+    if (note.what != kDecision) return false;
+    const std::string rule = text_in(note.fields, "rule");
+    return rule == "leading" || rule == "leading-a-standby-cluster";
+}
+
+// The trouble begins after the last time at which `from` decided to go on as before.
+WallTime begin_of_trouble(const Notes& notes, const std::string& from, const Note* before, const Note& now) {
+    WallTime begin = before ? before->time : WallTime();
+    for (const Note& note : notes)
+        if (note.member == from && note.time > begin && note.time < now.time && is_steady(note))
+            begin = note.time;
+    return begin;
+}
+
+// Its notes are gone with its disk, so it does not know any more why it was away.
+bool has_forgotten(const Note& note) {
+    return note.what == kStarted && flag_in(note.fields, "first");
+}
+
+Evidence gather(const Window& window) {
+    Evidence evidence{.from = window.from, .to = window.now.member, .old = {}, .others = {}};
+    bool returned = false, remembers = false;
+    for (const Note& note : window.notes) {
+        if (note.time <= window.since || note.time > window.until) continue;
+        const bool old = note.member == window.from;
+        const bool later = note.time > window.now.time;
+        if (!later) (old ? evidence.old : evidence.others).push_back(note);
+        // What it notes first when it is back tells why it was away.
+        if (!later || !old || window.from == window.now.member || std::exchange(returned, true)) continue;
+        remembers = !has_forgotten(note);
+        if (remembers && (note.what == kStarted || note.what == kAwoke)) evidence.old.push_back(note);
+    }
+    evidence.silent = evidence.old.empty() && !remembers;
+    return evidence;
+}
+
+bool frees_the_lock(const Note& note) {
+    return text_in(note.fields, "leader").empty();
+}
+
+// When writes ended: as the former primary says, or when its standbys got nothing any more; at the latest
+// when the lock was free.
+WallTime end_of_writes(const Window& window) {
+    WallTime end = window.now.time;
+    if (flag_in(window.now.fields, "after_crash"))
+        if (const auto sessions = parse_iso(text_in(window.now.fields, "sessions")))
+            end = std::min(end, *sessions);
+    if (const Note* free = window.first(kLeader, window.now.member, window.since, frees_the_lock))
+        end = free->time;
+    if (const Note* stop = window.first(kServes, window.from, window.since, stops_to_serve))
+        end = std::min(end, stop->time);
+    std::map<std::string, WallTime> lost;
+    for (const Note& note : window.notes) {
+        if (note.what != kStreams || note.time > window.now.time) continue;
+        if (text_in(note.fields, "from").empty())
+            lost.try_emplace(note.member, note.time);
+        else
+            lost.erase(note.member);
+    }
+    for (const auto& [member, time] : lost)
+        if (time > window.since && time < end && member != window.from) end = time;
+    return end;
+}
+
+bool replaces_a_silent_leader(const Note& note) {
+    return text_in(note.fields, "rule") == "take-over-from-a-silent-leader";
+}
+
+const Note* known_as_primary(const Window& window) {
+    const auto found = std::ranges::find_if(window.notes, [&](const Note& note) {
+        return is(note, kKnown, window.now.member) && note.time >= window.now.time &&
+               note.time < window.until;
+    });
+    return found == window.notes.end() ? nullptr : &*found;
+}
+
+std::vector<Phase> phases(const Window& window, WallTime end, const std::string& cause) {
+    const std::string& to = window.now.member;
+    const WallTime at = window.now.time;
+    if (window.from == to) return {{"return", "until PostgreSQL took writes again", at - end}};
+    const Note* free = window.first(kLeader, to, window.since, frees_the_lock);
+    const Note* missed = free ? nullptr : window.first(kDecision, to, window.since, replaces_a_silent_leader);
+    const Note* noticed = free ? free : missed;
+    const Note* taken = window.first(kLeader, to, noticed ? noticed->time : end, [](const Note& note) {
+        return text_in(note.fields, "leader") == note.member;
+    });
+    const Note* fenced = window.first(kDecision, to, taken ? taken->time : end, [](const Note& note) {
+        return text_in(note.fields, "rule") == "promote";
+    });
+    const bool planned = cause == "switchover" || cause == "disk-full" || cause == "agent-stopped";
+    const std::tuple<const char*, std::string, const Note*> steps[] = {
+        {"notice",
+         missed    ? "until it was sure that nobody heard " + window.from + " any more"
+         : planned ? window.from + " stopped in order and released the lock"
+                   : "until the lease of " + window.from + " had run out or was given up",
+         noticed},
+        {"choose", "the others asked each other, and " + to + " took the lock", taken},
+        {"fence", "until " + window.from + " could acknowledge no write any more", fenced},
+        {"promote", "PostgreSQL of " + to + " became a primary and took writes", &window.now},
+        {"route", "later poolers and Services knew where to lead clients", known_as_primary(window)}};
+    std::vector<Phase> all;
+    WallTime last = end;
+    for (const auto& [name, text, note] : steps) {
+        if (!note) continue;
+        const WallTime next = std::max(last, note->time);
+        all.push_back({name, text, next - last});
+        last = next;
+    }
+    return all;
+}
+
+std::string compare(const JsonObject& answer, std::int64_t own, const std::string& to) {
+    if (!flag_in(answer, "answers")) return "did not answer";
+    if (flag_in(answer, "primary")) return "still ran as a primary";
+    const std::int64_t missing = own - number_in(answer, "position");
+    if (missing == 0) return "had the same WAL as " + to;
+    constexpr std::int64_t kKilobyte = 1024;
+    return fmt::format("had {} kB {} WAL than {}", std::abs(missing) / kKilobyte + 1,
+                       missing > 0 ? "less" : "more", to);
+}
+
+std::vector<Answer> answers(const Window& window) {
+    const Note* race = window.first(kDecision, window.now.member, window.since, [](const Note& note) {
+        return text_in(note.fields, "rule") == "take-the-lock";
+    });
+    std::vector<Answer> all;
+    if (!race) return all;
+    for (const auto& [name, answer] : object_or_empty(race->fields, "asked"))
+        if (answer.is_object())
+            all.push_back(
+                {name, compare(answer.as_object(), number_in(race->fields, "position"), window.now.member)});
+    return all;
+}
+
+Change change(const Window& window) {
+    Evidence evidence = gather(window);
+    auto [cause, text] = find_cause(evidence);
+    const WallTime end = end_of_writes(window);
+    Change change{.at = window.now.time, .from = window.from, .to = window.now.member};
+    if (!window.from.empty()) {
+        change.without_primary = window.now.time - end;
+        change.phases = phases(window, end, cause);
+        change.asked = answers(window);
+    }
+    change.cause = std::move(cause);
+    change.text = std::move(text);
+    for (const Note& note : window.notes)
+        if (note.time > window.since && note.time <= window.now.time) change.notes.push_back(note);
+    return change;
+}
+
+// Its agent was started again, and PostgreSQL had gone on.
+bool went_on(const Notes& notes, const Note& before, const Note& now) {
+    if (flag_in(now.fields, "after_crash")) return false;
+    const bool same = before.member == now.member &&
+                      text_in(before.fields, "postmaster") == text_in(now.fields, "postmaster");
+    return same && std::ranges::none_of(notes, [&](const Note& note) {
+               return stops_to_serve(note) && note.member == now.member && note.time >= before.time &&
+                      note.time <= now.time;
+           });
+}
+
+bool makes_a_cluster(const Note& note) {
+    return note.what == kDecision && text_in(note.fields, "rule") == "new-cluster-takes-the-lock";
+}
+
+}  // namespace
+
+std::vector<Change> tell(std::vector<Note> unordered) {
+    const Notes notes = in_order(std::move(unordered));
+    const std::vector<Reign> all_reigns = reigns(notes);
+    std::vector<const Note*> beginnings;
+    const Note* last = nullptr;
+    for (const Note& note : notes) {
+        if (!begins_to_serve(note) || (last && went_on(notes, *last, note))) continue;
+        beginnings.push_back(last = &note);
+    }
+    std::vector<Change> changes;
+    for (std::size_t i = 0; i < beginnings.size(); ++i) {
+        const Note* before = i > 0 ? beginnings[i - 1] : nullptr;
+        const Note& now = *beginnings[i];
+        const std::string from = former_primary(notes, all_reigns, before, now);
+        // The notes begin in the middle of the cluster's life.
+        if (from.empty() && std::ranges::none_of(notes, makes_a_cluster)) continue;
+        const WallTime until = i + 1 < beginnings.size() ? beginnings[i + 1]->time : WallTime::max();
+        changes.push_back(change({notes, from, now, begin_of_trouble(notes, from, before, now), until}));
+    }
+    return changes;
+}
+
+}  // namespace pgherd::story

@@ -1,0 +1,53 @@
+#include "cluster/history/note.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+
+namespace pgherd::story {
+
+std::vector<Note> read_notes(std::string_view lines) {
+    std::vector<Note> notes;
+    for (const std::string& line : split(lines, '\n')) {
+        auto fields = parse_json_object(line);
+        if (!fields) continue;
+        const auto time = parse_iso(text_in(*fields, "time"));
+        if (!time) continue;
+        std::string member = text_in(*fields, "member"), what = text_in(*fields, "what");
+        if (!member.empty() && !what.empty())
+            notes.push_back({*time, std::move(member), std::move(what), std::move(*fields)});
+    }
+    return notes;
+}
+
+std::string in_words(const JsonObject& note) {
+    const auto text = [&](std::string_view key) { return text_in(note, key); };
+    const auto flag = [&](std::string_view key) { return flag_in(note, key); };
+    const std::string what = text("what"), leader = text("leader"), from = text("from"),
+                      error = text("error");
+    if (what == kDecision) return fmt::format("decided: {} ({})", text("text"), text("rule"));
+    if (what == kStarted)
+        return flag("booted") ? "was started with its machine"
+                              : "was started: the agent keeps notes from here on";
+    if (what == kAwoke) return fmt::format("had not run for {} s", number_in(note, "seconds"));
+    if (what == kLeader)
+        return leader.empty() ? "sees that nobody has the lock" : "sees that " + leader + " has the lock";
+    if (what == kServes && flag("after_crash"))
+        return "takes writes again, after a process of PostgreSQL had crashed";
+    if (what == kServes && flag("restored")) return "takes writes, with restored data";
+    if (what == kServes) return flag("serves") ? "takes writes" : "takes no writes";
+    if (what == kKnown) return "is known to all as the primary";
+    if (what == kPlanned)
+        return fmt::format("sees that {} is about to stop, {}", leader,
+                           text("why") == "request" ? "as an operator has asked" : "by its own decision");
+    if (what == kStreams) return from.empty() ? "receives no WAL" : "receives WAL from " + from;
+    if (what == kPostgres) return "sees that PostgreSQL here is " + text("state");
+    if (what == kStore) return flag("answers") ? "hears the store" : "does not hear the store any more";
+    if (what == kOperation)
+        return fmt::format("has ended the operation {} of the rule {}{}", text("operation"), text("rule"),
+                           error.empty() ? "" : ", which failed: " + error);
+    return what;
+}
+
+}  // namespace pgherd::story

@@ -1,0 +1,196 @@
+// The postgresql section.
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "cluster/patroni/agent_config.h"
+#include "cluster/patroni/agent_config_sections.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+
+namespace pgherd {
+namespace {
+
+constexpr std::uint16_t kPostgresPort = 5432;
+
+// "host[,host…]:port"; the port belongs to all of them.
+void read_listen(const Section& postgresql, PostgresConfig& config) {
+    const Json* value = postgresql.find("listen");
+    if (!value) return;
+    if (!value->is_string())
+        return postgresql.mistake("listen", fmt::format("expected host:port, got {}", describe(*value)));
+    config.listen_hosts.clear();
+    for (const auto& part : split(value->get_string(), ',')) {
+        auto endpoint = parse_endpoint(part, kPostgresPort);
+        if (!endpoint)
+            return postgresql.mistake("listen",
+                                      fmt::format("expected host:port, but {}", endpoint.error().message));
+        config.listen_hosts.push_back(endpoint->host);
+        config.port = endpoint->port;
+    }
+}
+
+void read_addresses(const Section& postgresql, PostgresConfig& config) {
+    read_listen(postgresql, config);
+    postgresql.read("connect_address", config.connect_address, kPostgresPort);
+    postgresql.read("proxy_address", config.proxy_address, kPostgresPort);
+    if (postgresql.has("connect_address") || config.listen_hosts.empty()) return;
+    if (config.listen_hosts.size() == 1 && is_concrete_host(config.listen_hosts[0]))
+        config.connect_address = {config.listen_hosts[0], config.port};
+    else
+        postgresql.mistake("connect_address",
+                           fmt::format("missing; \"listen\" ({}) does not tell where others connect to",
+                                       fmt::join(config.listen_hosts, ",")));
+}
+
+void read_directories(const Section& postgresql, const MemberName& name, PostgresConfig& config) {
+    postgresql.read("data_dir", config.data_dir);
+    if (config.data_dir.empty())
+        return postgresql.mistake("data_dir", "missing; expected the path of the data directory");
+    while (config.data_dir.size() > 1 && config.data_dir.back() == '/') config.data_dir.pop_back();
+    config.config_dir = config.data_dir;
+    postgresql.read("config_dir", config.config_dir);
+    postgresql.read("bin_dir", config.bin_dir);
+    postgresql.read("bin_name", config.bin_name);
+    config.pgpass =
+        (std::filesystem::path(config.data_dir).parent_path() / (".pgpass_" + name.text())).string();
+    postgresql.read("pgpass", config.pgpass);
+}
+
+void read_credentials(const Section& section, Credentials& credentials) {
+    section.read("username", credentials.username);
+    read_password(section, credentials.password, credentials.password_file);
+    for (const auto& [key, value] : section.object()) {
+        std::string_view option = key;
+        if (option == "username" || option.starts_with("password") || value.is_null()) continue;
+        section.read(option, credentials.options[std::string(option)]);
+    }
+}
+
+std::vector<ReplicaMethod> find_methods(const Section& postgresql, const std::vector<std::string>& names) {
+    std::vector<ReplicaMethod> methods;
+    for (const std::string& name : names) {
+        if (name == "basebackup")
+            methods.push_back({.name = name});
+        else if (postgresql.has(name))
+            methods.push_back(read_method(postgresql.section(name), name));
+        else
+            postgresql.mistake(
+                name,
+                "missing; \"create_replica_methods\" names it, so it needs a section with a \"command\"");
+    }
+    return methods;
+}
+
+void read_replica_methods(const Section& postgresql, PostgresConfig& config) {
+    std::vector<std::string> names;
+    postgresql.read_list_or_text(
+        postgresql.has("create_replica_methods") ? "create_replica_methods" : "create_replica_method", names);
+    config.create_replica_methods = find_methods(postgresql, names);
+    postgresql.read_arguments("basebackup", config.basebackup);
+    postgresql.read_arguments("rewind", config.rewind_options);
+}
+
+void read_callbacks(const Section& postgresql, PostgresConfig& config) {
+    static constexpr std::array<std::string_view, 5> events{"on_start", "on_stop", "on_restart", "on_reload",
+                                                            "on_role_change"};
+    Section callbacks = postgresql.section("callbacks");
+    for (auto event : events)
+        if (callbacks.has(event)) callbacks.read(event, config.callbacks[std::string(event)]);
+}
+
+void read_server_settings(const Section& postgresql, PostgresConfig& config) {
+    postgresql.read("custom_conf", config.custom_conf);
+    postgresql.read("parameters", config.parameters);
+    postgresql.read("pg_hba", config.pg_hba);
+    postgresql.read("pg_ident", config.pg_ident);
+    postgresql.read("recovery_conf", config.recovery_conf);
+    if (auto found = config.parameters.find("unix_socket_directories"); found != config.parameters.end())
+        config.socket_dir = std::string(trim(split(found->second, ',').front()));
+}
+
+}  // namespace
+
+ReplicaMethod read_method(const Section& section, std::string name) {
+    ReplicaMethod method{.name = std::move(name)};
+    section.read("command", method.command);
+    if (method.command.empty()) section.mistake("command", "missing; expected the command to run");
+    section.read("keep_data", method.keep_data);
+    section.read("no_params", method.no_params);
+    section.read("no_leader", method.no_leader);
+    section.read("no_master", method.no_leader);  // a former spelling
+    constexpr std::array<std::string_view, 4> own{"command", "no_params", "keep_existing_recovery_conf",
+                                                  "recovery_conf"};
+    for (const auto& [key, value] : section.object()) {
+        const std::string option(key);
+        if (std::ranges::find(own, option) != own.end() || value.is_null()) continue;
+        section.read(option, method.options[option]);
+        // Commands know the words of Patroni, which is written in Python.
+        if (value.is_bool()) method.options[option] = value.get_bool() ? "True" : "False";
+    }
+    return method;
+}
+
+void read_postgres(const Section& postgresql, const MemberName& name, PostgresConfig& config) {
+    read_addresses(postgresql, config);
+    read_directories(postgresql, name, config);
+    Section authentication = postgresql.section("authentication");
+    read_credentials(authentication.section("superuser"), config.superuser);
+    read_credentials(authentication.section("replication"), config.replication);
+    read_credentials(authentication.section("rewind"), config.rewind);
+    postgresql.read("use_unix_socket", config.use_unix_socket);
+    read_callbacks(postgresql, config);
+    read_replica_methods(postgresql, config);
+    postgresql.read("remove_data_directory_on_rewind_failure",
+                    config.remove_data_directory_on_rewind_failure);
+    postgresql.read("remove_data_directory_on_diverged_timelines",
+                    config.remove_data_directory_on_diverged_timelines);
+    postgresql.read("pg_ctl_timeout", config.pg_ctl_timeout);
+    postgresql.read("before_stop", config.before_stop);
+    postgresql.read("pre_promote", config.pre_promote);
+    read_server_settings(postgresql, config);
+    postgresql.read("run_as", config.run_as);
+}
+
+namespace {
+
+// Settings that only a member's own file can have, and those that are more than the sum of both documents
+// (postgres/server/rendering.h, DynamicConfig).
+bool stands_apart(std::string_view key) {
+    constexpr std::array<std::string_view, 13> keys{
+        "connect_address", "proxy_address",  "listen",     "config_dir", "data_dir",
+        "pgpass",          "authentication", "parameters", "pg_hba",     "pg_ident",
+        "recovery_conf",   "use_pg_rewind",  "use_slots"};
+    return std::ranges::find(keys, key) != keys.end();
+}
+
+}  // namespace
+
+Result<PostgresConfig> complete_postgres(const AgentConfig& member, const PostgresConfig& own,
+                                         const DynamicConfig& dynamic) {
+    JsonObject all = object_or_empty(member.document, "postgresql");
+    bool more = false;
+    for (const auto& [key, value] : object_or_empty(dynamic.document, "postgresql"))
+        if (!stands_apart(key) && !all.contains(key)) {
+            all[key] = value;
+            more = true;
+        }
+    const auto& remote = dynamic.standby_cluster;
+    const bool has_methods = remote && !remote->create_replica_methods.empty();
+    if (!more && !has_methods) return own;
+    Mistakes mistakes;
+    const Section postgresql(all, "postgresql", mistakes);
+    PostgresConfig result;
+    read_postgres(postgresql, member.name, result);
+    if (has_methods) result.standby_leader_methods = find_methods(postgresql, remote->create_replica_methods);
+    PGHERD_CHECK(mistakes.status());
+    // Their files may have changed since.
+    result.superuser = own.superuser;
+    result.replication = own.replication;
+    result.rewind = own.rewind;
+    return result;
+}
+
+}  // namespace pgherd

@@ -1,0 +1,164 @@
+// The local PostgreSQL instance and the guard that is its parent.
+//
+// The agent runs one operation at a time. `observe`, `arm`, the events and the calls of the last section may
+// go on beside it. An operation that takes long reports its progress. When one fails, `observe` tells in
+// which state it has left the instance. No operation touches a data directory that is foreign or unreadable.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/model/agent_config.h"
+#include "cluster/model/dynamic_config.h"
+#include "cluster/model/postgres_state.h"
+#include "lib/base/time.h"
+#include "lib/ports/completion.h"
+
+namespace pgherd {
+
+enum class StopMode { smart, fast, immediate };
+
+// Where a standby streams from.
+struct Upstream {
+    MemberName member;  // empty: a host outside the cluster, or nobody
+    std::string host;
+    std::uint16_t port = 5432;
+    std::string slot;        // primary_slot_name; empty = none
+    bool offers_tls = true;  // false: no certificate is asked for, whatever the configuration says
+    bool none() const { return host.empty(); }
+    bool operator==(const Upstream&) const = default;
+};
+
+struct StartSpec {
+    bool standby = true;
+    Upstream upstream;  // of a standby; none() = it follows nobody and gets WAL from the archive at most
+};
+
+// What a server says of itself over the replication protocol (IDENTIFY_SYSTEM, TIMELINE_HISTORY) and by
+// pg_is_in_recovery().
+struct UpstreamHistory {
+    SystemId system_id;
+    Timeline timeline;
+    Lsn position;
+    bool in_recovery = false;
+    // The ancestors of this timeline, oldest first, each with the position at which the next one left it.
+    std::vector<std::pair<Timeline, Lsn>> switchpoints;
+};
+
+// The configuration that the agent wants. The adapter turns it into PostgreSQL's files.
+struct InstanceConfig {
+    DynamicConfig dynamic;
+    std::string synchronous_standby_names;  // wins over what users set; empty = replication is asynchronous
+    std::optional<PostgresConfig> member;   // absent: as it was given before
+    bool operator==(const InstanceConfig&) const = delete;
+};
+
+// A permanent logical slot, and the position that its subscriber has confirmed; 0 = not known.
+struct LogicalSlot {
+    SlotSpec spec;
+    Lsn confirmed;
+};
+
+enum class PostgresEvent {
+    postmaster_died,   // the postmaster has ended by itself, and none of its processes is left
+    guard_fenced,      // the guard has killed the primary because its deadline had passed
+    receiver_changed,  // replication has changed: time to observe again
+};
+
+class Postgres {
+  public:
+    virtual ~Postgres() = default;
+
+    using Events = std::function<void(PostgresEvent)>;
+    using Progress = std::function<void(std::string)>;  // "copying 1.2 of 4.0 GB (30 %)"
+    virtual void on_event(Events events) = 0;
+
+    // Gives what can be learned by the deadline; the rest is absent. A server that is down is no error.
+    virtual void observe(Instant deadline, Done<PostgresState> done) = 0;
+
+    // --- the guard
+
+    // Until `deadline` the instance may run as a primary. The guard kills it then, unless another call has
+    // moved the deadline. Done when the guard has confirmed. Without a deadline nothing runs as a primary, so
+    // arm before start, promote and bootstrap.
+    virtual void arm(Instant deadline, Done<void> done) = 0;
+    // The instance is no primary any more, or may stay one without a lease (pause).
+    virtual void disarm(Done<void> done) = 0;
+
+    // --- operations, one at a time
+
+    // Notes new settings. A running server gets them by `reload` or `restart`.
+    virtual void configure(const InstanceConfig& config) = 0;
+    // Makes a new cluster: initdb or the user's method, start as a primary, users, post_bootstrap. A failure
+    // leaves a stopped instance whose directory was moved aside. The new cluster counts as `unregistered`,
+    // also after a restart of the agent, until `registered` is called.
+    virtual void bootstrap(Progress progress, Done<void> done) = 0;
+    virtual void registered() {}
+    // Copies `source` into an absent or incomplete directory. The copy is a standby that does not run yet.
+    virtual void clone(const Upstream& source, Progress progress, Done<void> done) = 0;
+    // Done when the server accepts connections. After `timeout` it fails, but the server may still come up.
+    virtual void start(const StartSpec& spec, Duration timeout, Done<void> done) = 0;
+    // Done when no process is left. At `deadline` a fast stop becomes an immediate one. A planned stop has a
+    // `successor` (an empty name: anybody). While clients still write, a CHECKPOINT runs, and standbys that
+    // would hold up the stop lose their connection: they are cut off or far behind, and another one has
+    // everything. The successor never loses it.
+    virtual void stop(StopMode mode, std::optional<MemberName> successor, Instant deadline,
+                      Done<void> done) = 0;
+    // Done when the server accepts writes. The new timeline has the number `claimed`, or a higher one if
+    // PostgreSQL knows a timeline of that number already. 0 = the next number that PostgreSQL knows to be
+    // free.
+    virtual void promote(Timeline claimed, Done<void> done) = 0;
+    // A running standby streams from another upstream. Without one it is done when nothing is received any
+    // more.
+    virtual void follow(const Upstream& upstream, Done<void> done) = 0;
+    // Turns a stopped instance whose history has left that of `source` into a standby of it. If this is
+    // interrupted, the directory reads as `incomplete`. The error `invalid` means that nothing was changed
+    // and that trying again will not help.
+    virtual void rewind(const Upstream& source, Progress progress, Done<void> done) = 0;
+    // Moves the data directory of a stopped instance aside, so that a clone can take its place. One former
+    // directory is kept.
+    virtual void quarantine(Done<void> done) = 0;
+    virtual void restart(Duration timeout, Done<void> done) = 0;
+    // The same for a standby, with copies of these logical slots of its primary: PostgreSQL reads them only
+    // when it starts. False: this standby lacks the WAL that they need, so it was not restarted.
+    virtual void copy_slots(const Upstream&, std::vector<std::string>, Duration, Done<bool> done) {
+        done(fail(ErrorCode::invalid, "this server cannot copy logical slots"));
+    }
+    // The same, with the restored instance that the steward has left beside the data directory in its place.
+    // The former data is kept. If the restored instance does not start, the former one is back.
+    virtual void restart_restored(Duration, Done<void> done) {
+        done(fail(ErrorCode::invalid, "this server cannot take over a restored instance"));
+    }
+    // Writes the configuration files and has the server read them. What needs a restart shows in `observe`.
+    virtual void reload(Done<void> done) = 0;
+    virtual void checkpoint(Done<void> done) = 0;
+
+    // --- beside an operation
+
+    // Done when every process of the server goes by the new setting. Gives a WAL position noted after that.
+    virtual void set_synchronous_standby_names(std::string names, Done<Lsn> done) = 0;
+    // Makes the physical slots that are `wanted` and drops others that pgherd has made. Users' slots stay.
+    // Slots with which nobody streams are advanced to the given positions; 0 = as they are.
+    virtual void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) = 0;
+    // A primary makes the logical slots that are missing. A standby advances its copies to these positions.
+    virtual void keep_logical_slots(std::map<std::string, LogicalSlot>, Done<void> done) { done(Status{}); }
+    virtual void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) = 0;
+    // The parameters that the installed version of PostgreSQL refuses, each with the reason. No server need
+    // run.
+    virtual void check_parameters(std::map<std::string, std::string> parameters,
+                                  Done<std::map<std::string, std::string>> done) = 0;
+    // Runs the user's command for this event (on_start, on_role_change, …). A command that still runs is
+    // ended; on_reload and the others leave each other alone.
+    virtual void callback(std::string_view event, Role role) = 0;
+    // PostgreSQL shall run on when the agent ends. `done` comes in any case; if this fails, it will end too.
+    virtual void let_go(Then done) { done(); }
+    // Calls `done` when no such command runs, or at the deadline.
+    virtual void finish_callback(Instant, Then done) { done(); }
+    // Runs the user's pre_promote command. Fails when the command does; without a command it succeeds.
+    virtual void pre_promote(Done<void> done) = 0;
+};
+
+}  // namespace pgherd

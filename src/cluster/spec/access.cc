@@ -1,0 +1,97 @@
+#include "cluster/spec/access.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+
+#include "cluster/spec/pgbouncer_charm.h"
+#include "lib/base/text.h"
+#include "lib/json/section.h"
+
+namespace pgherd {
+namespace {
+
+// How many bits an address has; nothing if it is none.
+std::optional<int> address_bits(const std::string& text) {
+    in6_addr address;
+    if (::inet_pton(AF_INET, text.c_str(), &address) == 1) return 32;
+    if (::inet_pton(AF_INET6, text.c_str(), &address) == 1) return 128;
+    return std::nullopt;
+}
+
+// Numbers and dots alone are an address that somebody has mistyped.
+bool is_host_name(std::string_view text) {
+    const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
+    return std::ranges::any_of(text, is_letter) && std::ranges::all_of(text, [&](char c) {
+               return is_letter(c) || is_digit(c) || c == '.' || c == '-' || c == '_';
+           });
+}
+
+// As it stands in pg_hba.conf, where an address needs the length of its network. Empty if this is no place.
+std::string place_in_hba(std::string_view text) {
+    const std::size_t slash = text.find('/');
+    const std::string address(text.substr(0, slash));
+    const auto bits = address_bits(address);
+    if (slash == std::string_view::npos)
+        return bits ? fmt::format("{}/{}", address, *bits) : std::string(is_host_name(text) ? text : "");
+    const auto length = parse_uint(text.substr(slash + 1));
+    return bits && length && *length <= static_cast<std::uint64_t>(*bits)
+               ? fmt::format("{}/{}", address, *length)
+               : "";
+}
+
+bool is_pgbouncer_charm(const Section& user) {
+    std::vector<std::string> roles;
+    bool absent = false;
+    user.read("roles", roles);
+    user.read("absent", absent);
+    return !absent && std::ranges::count(roles, pgbouncer_charm::kRole) > 0;
+}
+
+}  // namespace
+
+bool is_place(std::string_view text) {
+    return !place_in_hba(text).empty();
+}
+
+bool has_plain_name(std::string_view user) {
+    return !user.starts_with('/') &&  // begins a regular expression since PostgreSQL 16, also in quotes
+           std::ranges::none_of(user, [](char c) { return static_cast<unsigned char>(c) < ' '; });
+}
+
+Encryption encryption(const JsonObject& config) {
+    Encryption wish;
+    Mistakes ignored;
+    const Section tls = Section(config, "", ignored).section("pgherd").section("tls");
+    tls.read("enabled", wish.offered);
+    tls.read("required", wish.required);
+    return wish;
+}
+
+std::vector<std::string> access_lines(const JsonObject& config, const std::vector<std::string>& except) {
+    std::vector<std::string> lines;
+    Mistakes ignored;
+    const Section users = Section(config, "", ignored).section("pgherd").section("users");
+    for (const auto& [name, json] : users.object()) {
+        const Section user = users.section(std::string_view(name));
+        if (!has_plain_name(name) || std::ranges::find(except, name) != except.end()) continue;
+        if (!user.has("from")) {
+            if (is_pgbouncer_charm(user))
+                lines.push_back(
+                    fmt::format("host all {} all md5", quote_identifier(pgbouncer_charm::lookup_user(name))));
+            continue;
+        }
+        std::vector<std::string> places;
+        user.read("from", places);
+        const std::string quoted = quote_identifier(name);
+        for (const std::string& place : places)
+            if (const std::string text = place_in_hba(place); !text.empty())
+                lines.push_back(fmt::format("host all {} {} scram-sha-256", quoted, text));
+        lines.push_back(fmt::format("host all {} all reject", quoted));
+    }
+    return lines;
+}
+
+}  // namespace pgherd

@@ -1,0 +1,61 @@
+// `cluster.yml`: what a cluster should be, in its user's words.
+//
+// The document makes a cluster (`pgherd up cluster.yml`, `pgherd render`), and changes one that runs
+// (`pgherd ctl apply`). In a running cluster its live copy is the store's `config` record: Patroni's keys
+// where Patroni has them, and the section `pgherd` for the rest. One table (form.h) says which keys there
+// are; reading, writing, the messages, the JSON schema and the guide come from it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/model/dynamic_config.h"
+#include "cluster/spec/care.h"
+#include "lib/json/json.h"
+#include "lib/json/section.h"
+
+namespace pgherd {
+
+struct ClusterDocument {
+    std::string name;  // empty = as the cluster is called already
+    int postgres = 0;  // major version; 0 = the newest that is installed
+    int members = 3;
+    SynchronousMode synchronous = SynchronousMode::quorum;
+    std::map<std::string, std::string> parameters;
+    Care care;
+    bool names_backup = false;  // there is a section for backups
+};
+
+// Gives the parameters of a document that PostgreSQL would refuse, by name, and why.
+using ParameterCheck = std::function<std::map<std::string, std::string>(const ClusterDocument&)>;
+
+// The error has a line for each mistake: file, line and key, and what would be right.
+Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
+                                              const ParameterCheck& refused = {});
+
+// The section `pgherd` of the cluster's configuration. `config`: the whole record. No section: an empty care.
+Result<Care> read_care(const JsonObject& config);
+
+// How the configuration of a running cluster should be, given how it is: the document's keys are replaced,
+// what it has no keys for (`ttl`, `pause`, `pg_hba`, …) stays. Users must have their passwords in the form of
+// the record; one without a password keeps what the record has.
+JsonObject apply_document(const ClusterDocument& document, const JsonObject& config);
+
+// A document without a section for backups leaves those of the running cluster as they are, and one without
+// repositories leaves these. So nobody loses backups that `pgherd ctl backup` has begun.
+void keep_backups(ClusterDocument& document, const Care& live);
+
+// A text with a configuration in JSON or YAML, in which the hashes of passwords are replaced by "(hidden)".
+std::string without_hashes(std::string text);
+
+// What changes from one configuration to another, in lines of YAML for people. Passwords are hidden.
+std::string configuration_difference(const JsonObject& before, const JsonObject& after);
+
+// For editors: a JSON schema (2020-12) of cluster.yml.
+std::string cluster_document_schema();
+// For the guide: a table of all keys, in Markdown.
+std::string cluster_document_reference();
+
+}  // namespace pgherd

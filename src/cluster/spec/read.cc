@@ -1,0 +1,227 @@
+// Reading cluster.yml and the section `pgherd` of the configuration.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cluster/spec/access.h"
+#include "cluster/spec/cron.h"
+#include "cluster/spec/form.h"
+#include "lib/base/spelling.h"
+#include "lib/base/text.h"
+#include "lib/json/yaml.h"
+
+namespace pgherd {
+namespace {
+
+using namespace cluster_document;
+
+constexpr std::size_t kLongestName = 63;  // PostgreSQL cuts longer ones
+
+class Reader {
+  public:
+    explicit Reader(Section section) : section_(std::move(section)) {}
+
+    void operator()(std::string_view key, auto& field, std::string_view) {
+        known_.emplace_back(key);
+        section_.read(key, field);
+    }
+    void operator()(std::string_view key, int& field, std::string_view, Range range) {
+        known_.emplace_back(key);
+        int number = field;
+        section_.read(key, number);
+        if (section_.has(key) && (number < range.least || number > range.most))
+            return section_.mistake(
+                key, fmt::format("expected a number from {} to {}, got {}", range.least, range.most, number));
+        field = number;
+    }
+    void operator()(std::string_view key, Bytes field, std::string_view) {
+        known_.emplace_back(key);
+        section_.read_bytes(key, field.value);
+    }
+    template <class Value, std::size_t N>
+    void operator()(std::string_view key, Choice<Value, N> field, std::string_view) {
+        known_.emplace_back(key);
+        const Json* json = section_.find(key);
+        if (!json) return;
+        const std::string text = scalar_text(*json).value_or("");  // YAML reads `off` as false
+        std::string words;
+        for (const auto& [word, value] : field.words) {
+            if (text == word) {
+                field.value = value;
+                return;
+            }
+            words += fmt::format("{}{}", words.empty() ? "" : ", ", word);
+        }
+        section_.mistake(key, fmt::format("expected one of {}, got {}", words, describe(*json)));
+    }
+    template <class Entry>
+        requires requires(Reader& reader, Entry& entry) { form(reader, entry); }
+    void operator()(std::string_view key, Entry& field, std::string_view) {
+        known_.emplace_back(key);
+        if (!read_switch(key, field)) read_form(section_.section(key), field);
+    }
+    template <class Entry>
+        requires(!std::same_as<Entry, std::string>)
+    void operator()(std::string_view key, std::map<std::string, Entry>& field, std::string_view) {
+        known_.emplace_back(key);
+        const Section entries = section_.section(key);
+        for (const auto& [name, json] : entries.object()) {
+            if (name.empty() || name.size() > kLongestName)
+                entries.mistake(name, fmt::format("a name has 1 to {} bytes", kLongestName));
+            read_form(entries.section(std::string_view(name)), field[std::string(name)]);
+        }
+    }
+
+    template <class Value>
+    static void read_form(const Section& section, Value& value) {
+        Reader reader(section);
+        form(reader, value);
+        reader.refuse_others();
+    }
+
+  private:
+    // `tls: off` is short for `tls: {enabled: off}`.
+    bool read_switch(std::string_view key, auto& field) const {
+        const Json* json = section_.find(key);
+        if constexpr (requires { field.enabled; })
+            if (json && json->is_bool()) {
+                field.enabled = json->get_bool();
+                return true;
+            }
+        return false;
+    }
+
+    void refuse_others() const {
+        for (const auto& [key, value] : section_.object()) {
+            if (std::ranges::find(known_, std::string_view(key)) != known_.end()) continue;
+            const std::string_view near = nearest_word(key, known_);
+            section_.mistake(
+                key, near.empty() ? fmt::format("there is no such key; there are {}", fmt::join(known_, ", "))
+                                  : fmt::format("there is no such key; did you mean \"{}\"?", near));
+        }
+    }
+
+    Section section_;
+    std::vector<std::string_view> known_;
+};
+
+bool is_absent(const auto& wishes, const std::string& name) {
+    const auto found = wishes.find(name);
+    return found != wishes.end() && found->second.absent;
+}
+
+// What each key allows by itself, but not together with the others.
+void check_databases(const Care& care, const Section& section) {
+    for (const auto& [name, database] : care.databases) {
+        if (name == "pgbouncer" || name == "template0" || name == "template1")
+            section.mistake(name, "this name is taken by PostgreSQL or PgBouncer");
+        if (is_absent(care.users, database.owner))
+            section.mistake(
+                name + ".owner",
+                fmt::format("the user \"{}\" is to be absent; name another owner", database.owner));
+    }
+}
+
+void check_users(const Care& care, const Section& section) {
+    for (const auto& [name, user] : care.users) {
+        if (name.starts_with("pg_") || name.starts_with("pgherd_"))
+            section.mistake(name, "names that begin with pg_ or pgherd_ are taken");
+        if (!has_plain_name(name))
+            section.mistake(name, "a name has no control characters and does not begin with \"/\"");
+        for (const std::string& place : user.from)
+            if (!is_place(place))
+                section.mistake(
+                    name + ".from",
+                    fmt::format("\"{}\" is no network (10.0.0.0/8), address or host name", place));
+        for (const std::string& right : user.rights)
+            if (std::ranges::find(kRights, std::string_view(right)) == kRights.end())
+                section.mistake(name + ".rights",
+                                fmt::format("\"{}\" is none of {}", right, fmt::join(kRights, ", ")));
+        if (!user.password.empty() && !user.password.starts_with("SCRAM-SHA-256$"))
+            section.mistake(
+                name + ".password",
+                "expected the password as PostgreSQL stores it (SCRAM-SHA-256$…); write one in clear into a "
+                "file of its own and name that as password_file");
+        if (!user.password.empty() && !user.password_file.empty())
+            section.mistake(name + ".password_file", "there is a password already; leave one of the two out");
+        for (const auto& [key, databases] : {std::pair{".reads", &user.reads}, {".writes", &user.writes}})
+            for (const std::string& database : *databases)
+                if (is_absent(care.databases, database))
+                    section.mistake(name + key, fmt::format("the database \"{}\" is to be absent", database));
+    }
+}
+
+void check_repositories(const BackupWish& backup, const Section& section) {
+    for (const auto& [name, repository] : backup.repositories) {
+        const auto missing = [&](const char* key, const std::string& value, std::string_view what) {
+            if (value.empty()) section.mistake(name + "." + key, what);
+        };
+        if (!repository.path.starts_with('/'))
+            section.mistake(name + ".path", "expected a path that begins with \"/\"");
+        if (repository.bucket.empty()) continue;
+        missing("endpoint", repository.endpoint, "a bucket needs the address of its S3 server");
+        missing("key_file", repository.key_file, "a bucket needs a file with the name of the access key");
+        missing("secret_file", repository.secret_file, "a bucket needs a file with the secret access key");
+    }
+}
+
+void check_backup(const BackupWish& backup, const Section& section) {
+    check_repositories(backup, section.section("repositories"));
+    for (const auto& [key, line] : {std::pair{"full", &backup.full},
+                                    {"differential", &backup.differential},
+                                    {"incremental", &backup.incremental},
+                                    {"verify", &backup.verify}})
+        if (const auto schedule = parse_cron(*line); !line->empty() && !schedule)
+            section.mistake(key, schedule.error().message);
+    if (backup.keep < std::chrono::hours(24)) section.mistake("keep", "expected at least a day (1d)");
+}
+
+void check_care(const Care& care, const Section& section) {
+    check_databases(care, section.section("databases"));
+    check_users(care, section.section("users"));
+    check_backup(care.backup, section.section("backup"));
+    if (const std::string& password = care.monitoring.password;
+        !password.empty() && !password.starts_with("$2"))
+        section.section("monitoring")
+            .mistake("password",
+                     "expected the password as bcrypt stores it ($2y$…); `htpasswd -nB prometheus` prints it "
+                     "behind the colon");
+}
+
+}  // namespace
+
+Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
+                                              const ParameterCheck& refused) {
+    PGHERD_TRY(const YamlDocument text, read_yaml(yaml, source));
+    Mistakes mistakes(text.places);
+    static const JsonObject empty;
+    if (!text.json.is_object() && !text.json.is_null())
+        mistakes.add(
+            "", fmt::format("expected keys such as `members` and `databases`, got {}", describe(text.json)));
+    const Section top(text.json.is_object() ? text.json.get_object() : empty, "", mistakes);
+    ClusterDocument document;
+    // What a new cluster has unless its document says otherwise. In the record of a running cluster, what is
+    // missing is off.
+    document.care.pooler.enabled = document.care.tls.enabled = document.care.monitoring.enabled = true;
+    Reader::read_form(top, document);
+    document.names_backup = top.has("backup");
+    if (document.name.find('/') != std::string::npos)
+        top.mistake("name", fmt::format("\"{}\" must not contain \"/\"", document.name));
+    check_care(document.care, top);
+    if (refused && !document.parameters.empty())
+        for (const auto& [name, why] : refused(document)) top.section("parameters").mistake(name, why);
+    PGHERD_CHECK(mistakes.all());
+    return document;
+}
+
+Result<Care> read_care(const JsonObject& config) {
+    Mistakes mistakes;
+    const Section section = Section(config, "", mistakes).section("pgherd");
+    Care care;
+    Reader::read_form(section, care);
+    check_care(care, section);
+    PGHERD_CHECK(mistakes.status());
+    return care;
+}
+
+}  // namespace pgherd

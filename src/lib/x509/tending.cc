@@ -1,0 +1,187 @@
+#include "lib/x509/tending.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <optional>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "lib/base/descriptor.h"
+#include "lib/base/files.h"
+#include "lib/x509/authorities.h"
+#include "lib/x509/certificate.h"
+
+namespace pgherd {
+namespace {
+
+constexpr mode_t kForAll = 0644;
+constexpr mode_t kForOwner = 0600;
+
+std::string directory_of(const std::string& file) {
+    const std::string directory = std::filesystem::path(file).parent_path();
+    return directory.empty() ? "." : directory;
+}
+
+// Others wait for it, as nobody holds it for long. The kernel gives it back when a process ends.
+Result<Descriptor> lock_directory_of(const std::string& file) {
+    const std::string directory = directory_of(file);
+    Descriptor descriptor(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!descriptor || ::flock(descriptor.get(), LOCK_EX) != 0)
+        return fail(fmt::format("cannot lock directory {}: {}", directory, std::strerror(errno)));
+    return descriptor;
+}
+
+// An absent file gives an empty text.
+Result<std::string> read_if_there(const std::string& file) {
+    auto text = read_file(file);
+    if (!text && text.error().code == ErrorCode::not_found) return std::string();
+    return text;
+}
+
+// Writes the file if its text is another one than that which was read.
+Status replace(const std::string& file, std::string& text, std::string wanted, mode_t mode) {
+    if (text == wanted) return {};
+    PGHERD_CHECK(write_file_atomically(file, wanted, mode));
+    text = std::move(wanted);
+    return {};
+}
+
+// An authority's files, as they were read.
+class KeptAuthorities {
+  public:
+    static Result<KeptAuthorities> load(const AuthorityFiles& files) {
+        KeptAuthorities loaded(files);
+        PGHERD_TRY(loaded.certificates_, read_if_there(files.certificates));
+        PGHERD_TRY(loaded.keys_, read_if_there(files.key));
+        PGHERD_TRY(loaded.all_, Authorities::read(loaded.certificates_, loaded.keys_, files.certificates));
+        return loaded;
+    }
+
+    // Gives until when there is nothing to do.
+    Result<WallTime> tend(const care::Lifetimes& lifetimes, WallTime now) {
+        const bool key_was_taken_away = !certificates_.empty() && keys_.empty();
+        if (key_was_taken_away) return WallTime::max();
+        if (is_kept_by_others()) {
+            all_.choose_signer(lifetimes, now);
+            return WallTime::max();
+        }
+        PGHERD_TRY(const WallTime again, all_.tend(files_.name, lifetimes, now));
+        // An authority is trusted before its key is there.
+        PGHERD_CHECK(replace(files_.certificates, certificates_, all_.certificates(), kForAll));
+        PGHERD_CHECK(replace(files_.key, keys_, all_.keys(), kForOwner));
+        return again;
+    }
+
+    const Authorities& all() const { return all_; }
+    const std::string& certificates() const { return certificates_; }
+
+  private:
+    explicit KeptAuthorities(const AuthorityFiles& files) : files_(files) {}
+
+    bool is_kept_by_others() const {
+        return !keys_.empty() && (files_.copied || ::access(directory_of(files_.key).c_str(), W_OK) != 0);
+    }
+
+    AuthorityFiles files_;
+    Authorities all_;
+    std::string certificates_;
+    std::string keys_;
+};
+
+// What a member has, and what is missing for it to serve.
+class Member {
+  public:
+    static Result<Member> load(const MemberFiles& files) {
+        Member loaded(files);
+        PGHERD_TRY(loaded.authorities_, read_if_there(files.authorities));
+        PGHERD_TRY(loaded.key_, read_if_there(files.key));
+        PGHERD_TRY(const std::string own, read_if_there(files.certificate));
+        if (own.empty()) return loaded;
+        PGHERD_TRY(const auto certificates, read_certificates(own, files.certificate));
+        loaded.certificate_ = certificates.front();
+        return loaded;
+    }
+
+    Status trust(const std::string& authorities) {
+        return replace(files_.authorities, authorities_, authorities, kForAll);
+    }
+
+    // The time at which it needs a new certificate, which may have been before now.
+    WallTime renewal(const Authorities& authorities, const std::vector<std::string>& names, Duration lifetime,
+                     WallTime now) const {
+        const auto has = [&](const std::string& name) {
+            return std::ranges::find(certificate_->names, name) != certificate_->names.end();
+        };
+        const bool usable = certificate_ && fits(*certificate_, key_) && std::ranges::all_of(names, has) &&
+                            authorities.has_signed(*certificate_);
+        return usable ? care::renewal(certificate_->valid, lifetime, now) : now;
+    }
+
+    // The first name is the subject, by which others know the member. It keeps the names that it has.
+    Status renew(const Signer& signer, std::vector<std::string> names, Duration lifetime, WallTime now) {
+        if (certificate_)
+            for (const std::string& name : certificate_->names)
+                if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+        if (key_.empty()) PGHERD_CHECK(replace_key());
+        const care::Validity valid =
+            care::within(care::new_validity(lifetime, now), signer.certificate.valid);
+        PGHERD_TRY(certificate_, sign(names, valid, key_, signer));
+        return write_file_atomically(files_.certificate, certificate_->pem, kForAll);
+    }
+
+  private:
+    explicit Member(const MemberFiles& files) : files_(files) {}
+
+    // A certificate of the former key goes first, so that no reader finds it beside the new one.
+    Status replace_key() {
+        std::error_code error;
+        std::filesystem::remove(files_.certificate, error);
+        if (error) return fail(fmt::format("cannot remove {}: {}", files_.certificate, error.message()));
+        PGHERD_TRY(key_, make_key());
+        return write_file_atomically(files_.key, key_);
+    }
+
+    MemberFiles files_;
+    std::optional<Certificate> certificate_;
+    std::string key_;
+    std::string authorities_;
+};
+
+}  // namespace
+
+AuthorityFiles::AuthorityFiles(std::string key_file)
+    : key(std::move(key_file)),
+      certificates((std::filesystem::path(key).parent_path() / "ca.crt").string()) {}
+
+Result<WallTime> tend_authority(const AuthorityFiles& files, const care::Lifetimes& lifetimes, WallTime now) {
+    PGHERD_TRY(const Descriptor lock, lock_directory_of(files.key));
+    PGHERD_TRY(KeptAuthorities kept, KeptAuthorities::load(files));
+    return kept.tend(lifetimes, now);
+}
+
+Result<WallTime> tend_member(const MemberFiles& files, const AuthorityFiles& authority,
+                             const std::vector<std::string>& names, const care::Lifetimes& lifetimes,
+                             WallTime now) {
+    PGHERD_TRY(const Descriptor lock, lock_directory_of(authority.key));
+    PGHERD_TRY(KeptAuthorities kept, KeptAuthorities::load(authority));
+    PGHERD_TRY(const WallTime again, kept.tend(lifetimes, now));
+    PGHERD_TRY(Member member, Member::load(files));
+    PGHERD_CHECK(member.trust(kept.certificates()));
+    const Authorities& authorities = kept.all();
+    if (member.renewal(authorities, names, lifetimes.member, now) <= now) {
+        const auto signer = authorities.signer();
+        if (!signer)
+            return fail(
+                fmt::format("cannot renew {}: the authority's key {} is not here, or the authority runs out",
+                            files.certificate, authority.key));
+        PGHERD_CHECK(member.renew(*signer, names, lifetimes.member, now));
+    }
+    return std::min(again, member.renewal(authorities, names, lifetimes.member, now));
+}
+
+}  // namespace pgherd

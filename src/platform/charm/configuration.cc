@@ -1,0 +1,168 @@
+#include "platform/charm/configuration.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "platform/charm/delivery.h"
+#include "platform/charm/options.h"
+#include "platform/charm/trust.h"
+#include "platform/rollout/pause.h"
+
+namespace pgherd::charm {
+namespace {
+
+constexpr std::int64_t kMegabyte = 1024 * 1024;
+constexpr std::int64_t kPage = 8192;
+
+// A quarter of the memory, unless somebody has said more exactly what PostgreSQL may use. All leaders reckon
+// with the memory of the first one: with that of their own machines, PostgreSQL would restart whenever Juju
+// chooses another leader.
+void choose_memory(const Facts& facts, const Options& options,
+                   std::map<std::string, std::string>& parameters) {
+    if (options.text("profile") != "production" || parameters.contains("shared_buffers")) return;
+    std::int64_t memory = facts.memory;
+    if (facts.peers) memory = parse_int(value_in(facts.peers->own, "memory")).value_or(memory);
+    if (facts.memory_limit > 0) memory = std::min(memory, facts.memory_limit);
+    if (const auto limit = parse_int(options.text("profile_limit_memory")))
+        memory = std::min(memory, *limit * 1'000'000);
+    if (memory < 256 * kMegabyte) return;
+    parameters["shared_buffers"] = std::to_string(memory / 4 / kPage);
+    parameters["effective_cache_size"] = std::to_string(memory * 3 / 4 / kPage);
+}
+
+// By default the option keeps 4 GB of WAL, and Juju makes volumes of 1 GB. A full volume stops the cluster,
+// so the default takes a quarter of it at most. Standbys do not depend on this WAL, because they have slots.
+void fit_wal_to_volume(const Facts& facts, const Options& options,
+                       std::map<std::string, std::string>& parameters) {
+    const auto kept = parameters.find("wal_keep_size");
+    if (facts.volume == 0 || kept == parameters.end() || !options.is_usual("durability_wal_keep_size"))
+        return;
+    kept->second =
+        std::to_string(std::min(parse_int(kept->second).value_or(0), facts.volume / 4 / kMegabyte));
+}
+
+// `synchronous_node_count`: how many standbys confirm a commit.
+Result<int> synchronous_standbys(const Facts& facts, const Options& options) {
+    const std::string count = options.text("synchronous_node_count");
+    const int others = std::max(facts.units - 1, 0);
+    if (count == "all" || count.empty()) return others;
+    if (count == "majority") return facts.units / 2;
+    const auto number = parse_int(count);
+    if (!number || *number < 1)
+        return invalid(fmt::format(
+            "option \"synchronous_node_count\": expected all, majority or a number from 1 on, got \"{}\"",
+            count));
+    return std::min(others, static_cast<int>(std::min<std::int64_t>(*number, others)));
+}
+
+RepositoryWish repository(const Bag& s3) {
+    RepositoryWish wish;
+    wish.bucket = value_in(s3, "bucket");
+    const std::string path = value_in(s3, "path");
+    wish.path = path.starts_with('/') ? path : "/" + path;
+    const std::string address = value_in(s3, "endpoint");
+    std::string_view endpoint = address;
+    for (const std::string_view scheme : {"https://", "http://"})
+        if (endpoint.starts_with(scheme)) endpoint.remove_prefix(scheme.size());
+    while (endpoint.ends_with('/')) endpoint.remove_suffix(1);
+    wish.endpoint = endpoint.empty() ? "s3.amazonaws.com" : std::string(endpoint);
+    if (!value_in(s3, "region").empty()) wish.region = value_in(s3, "region");
+    wish.host_style = value_in(s3, "s3-uri-style") == "host";
+    wish.key_file = kS3Key;
+    wish.secret_file = kS3Secret;
+    if (!certificates_in(value_in(s3, "tls-ca-chain")).empty()) wish.ca_file = kS3Authority;
+    return wish;
+}
+
+void choose_backups(const Facts& facts, BackupWish& backup) {
+    for (const Relation& relation : facts.relations) {
+        if (relation.endpoint != "s3-parameters" || value_in(relation.remote, "access-key").empty()) continue;
+        backup.repositories["s3"] = repository(relation.remote);
+        if (const auto days = parse_int(value_in(relation.remote, "delete-older-than-days"));
+            days && *days > 0)
+            backup.keep = std::chrono::hours(24 * *days);
+        // The charm this one stands in for makes backups only when it is asked to.
+        backup.full = backup.incremental = "";
+    }
+}
+
+// What people have added to the configuration by hand stays, and so do databases whose relation is gone.
+void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
+    care.databases = clients.databases;
+    care.users = clients.users;
+    for (const auto& [name, database] : live.databases) {
+        const auto [kept, is_new] = care.databases.emplace(name, database);
+        std::string& owner = kept->second.owner;
+        if (is_new && (owner.starts_with(kClientPrefix) || clients.users.contains(owner))) owner.clear();
+    }
+    for (const auto& [name, user] : live.users)
+        if (!name.starts_with(kClientPrefix)) care.users.emplace(name, user);
+}
+
+}  // namespace
+
+Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& clients,
+                                        const JsonObject& live) {
+    const Options options(facts.config);
+    ClusterDocument document;
+    PGHERD_TRY(document.parameters, options.parameters());
+    PGHERD_TRY(const int standbys, synchronous_standbys(facts, options));
+    choose_memory(facts, options, document.parameters);
+    fit_wal_to_volume(facts, options, document.parameters);
+    document.synchronous = standbys > 0 ? SynchronousMode::quorum : SynchronousMode::off;
+    const Care care = read_care(live).value_or(Care{});
+    document.care = care;
+    add_clients(clients, care, document.care);
+    document.care.monitoring.enabled = true;
+    document.care.restart_when_needed = true;
+    document.care.pooler.enabled = options.flag("pooler_enable");
+    document.care.backup = {};
+    choose_backups(facts, document.care.backup);
+    JsonObject wanted = apply_document(document, live);
+    wanted["synchronous_node_count"] = std::max(standbys, 1);
+    wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");
+    const auto lag = parse_int(options.text("durability_maximum_lag_on_failover"));
+    if (lag) wanted["maximum_lag_on_failover"] = *lag;
+    if (const std::string pause = options.text("pause-after-unit-refresh"); !pause.empty()) {
+        JsonObject section = object_or_empty(live, rollout::kSection);
+        section[rollout::kPauseAfter] = pause;
+        wanted[rollout::kSection] = std::move(section);
+    }
+    return wanted;
+}
+
+void take_backups(const JsonObject& from, JsonObject& configuration) {
+    constexpr const char* kCare = "pgherd";
+    constexpr const char* kBackup = "backup";
+    const Json* backup = object_or_empty(from, kCare).if_contains(kBackup);
+    JsonObject care = object_or_empty(configuration, kCare);
+    if (backup)
+        care[kBackup] = *backup;
+    else
+        care.erase(kBackup);
+    if (care.empty())
+        configuration.erase(kCare);
+    else
+        configuration[kCare] = std::move(care);
+}
+
+JsonObject merge_difference(const JsonObject& before, const JsonObject& after) {
+    JsonObject patch;
+    for (const auto& [key, value] : before)
+        if (!after.contains(key)) patch[key] = nullptr;
+    for (const auto& [key, value] : after) {
+        const Json* old = before.if_contains(key);
+        if (old && *old == value) continue;
+        if (old && old->is_object() && value.is_object())
+            patch[key] = merge_difference(old->get_object(), value.get_object());
+        else
+            patch[key] = value;
+    }
+    return patch;
+}
+
+}  // namespace pgherd::charm

@@ -1,0 +1,44 @@
+#include "platform/charm/facts.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace pgherd::charm {
+
+std::string value_in(const Bag& bag, std::string_view key) {
+    const auto found = bag.find(key);
+    return found == bag.end() ? std::string() : found->second;
+}
+
+std::string Relation::key() const {
+    return fmt::format("{}:{}", endpoint, id);
+}
+
+const Member* Cluster::leader() const {
+    const auto found = std::ranges::find_if(members, [](const Member& member) {
+        return member.role.ends_with("leader") && member.state == "running";
+    });
+    return found == members.end() ? nullptr : &*found;
+}
+
+const Member* Cluster::find(const std::string& name) const {
+    const auto found = std::ranges::find(members, name, &Member::name);
+    return found == members.end() ? nullptr : &*found;
+}
+
+std::string Facts::application() const {
+    return unit.substr(0, unit.find('/'));
+}
+
+std::string Facts::member() const {
+    std::string name = unit;
+    std::ranges::replace(name, '/', '-');
+    return name;
+}
+
+bool Facts::has_primary() const {
+    return cluster && cluster->leader() && cluster->leader()->name == member();
+}
+
+}  // namespace pgherd::charm

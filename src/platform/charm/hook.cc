@@ -1,0 +1,43 @@
+#include "platform/charm/hook.h"
+
+#include "platform/charm/reconcile.h"
+
+namespace pgherd::charm {
+namespace {
+
+// Answers may lead to further questions, each of them once.
+Result<Changes> decide(World& world) {
+    PGHERD_TRY(Facts facts, world.gather());
+    while (true) {
+        Changes changes = reconcile(facts);
+        if (changes.questions.empty()) return changes;
+        for (const Question& question : changes.questions) PGHERD_CHECK(world.answer(question, facts));
+    }
+}
+
+}  // namespace
+
+Status run_hook(World& world) {
+    PGHERD_TRY(Changes changes, decide(world));
+    if (changes.delivery)
+        if (const auto done = world.deliver(*changes.delivery); !done) world.note(done.error().message);
+    if (!changes.watch.empty())
+        if (const auto done = world.watch(changes.watch); !done) world.note(done.error().message);
+    if (!changes.configuration.empty())
+        if (const auto done = world.configure(changes.configuration); !done) {
+            world.note(done.error().message);
+            // Somebody else was changing it, or the agent has not read the password yet that it was just
+            // given.
+            if (done.error().code == ErrorCode::conflict || changes.delivery) changes.again = true;
+        }
+    for (const NewSecret& secret : changes.secrets) PGHERD_CHECK(world.add_secret(secret));
+    for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));
+    for (const Grant& grant : changes.grants) PGHERD_CHECK(world.grant(grant));
+    for (const BagChange& change : changes.bags) PGHERD_CHECK(world.write(change));
+    for (const std::string& text : changes.notes) world.note(text);
+    PGHERD_CHECK(world.set_status(changes.status, changes.version));
+    if (changes.again) world.look_again();
+    return {};
+}
+
+}  // namespace pgherd::charm

@@ -1,0 +1,127 @@
+#include "platform/charm/system_users.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "platform/charm/delivery.h"
+#include "platform/charm/options.h"
+
+namespace pgherd::charm {
+namespace {
+
+// Gives them with the keys of the members' secret. If one is wrong, none is taken.
+Result<Bag> chosen_passwords(const Bag& content, Changes& changes) {
+    if (content.empty()) return invalid("cannot read the secret; give access to it with `juju grant-secret`");
+    Bag passwords;
+    for (const auto& [user, password] : content) {
+        if (std::ranges::find(kSystemUsers, std::string_view(user)) == kSystemUsers.end())
+            changes.notes.push_back(
+                fmt::format("{}: \"{}\" is no system user, and is skipped", kSystemUsersOption, user));
+        else if (is_usable_password(password))
+            passwords[user + "-password"] = password;
+        else
+            return invalid(
+                fmt::format("the password of \"{}\" must consist of printable ASCII characters", user));
+    }
+    return passwords;
+}
+
+Bag with_passwords(Bag content, const Bag& passwords) {
+    for (const auto& [key, password] : passwords) content[key] = password;
+    return content;
+}
+
+// Gives whether the members' secret has these passwords after this hook.
+bool copy_passwords(const Facts& facts, const Bag& passwords, Changes& changes) {
+    const std::string label = members_secret(facts);
+    if (const auto added = std::ranges::find(changes.secrets, label, &NewSecret::label);
+        added != changes.secrets.end()) {
+        added->content = with_passwords(added->content, passwords);
+        return true;
+    }
+    const auto number = parse_int(value_in(facts.peers->own, "passwords"));
+    // Only a primary can change a password. A second change of the secret in this hook would undo the first.
+    if (!number || !facts.cluster || !facts.cluster->leader() || !changes.changed_secrets.empty())
+        return false;
+    const auto former = facts.contents.find(label);
+    if (former == facts.contents.end()) {
+        changes.questions.insert({Question::About::secret_content, label});
+        return false;
+    }
+    Bag content = with_passwords(former->second, passwords);
+    if (content == former->second) return true;
+    const auto secret = facts.secrets.find(label);
+    if (secret == facts.secrets.end()) changes.questions.insert({Question::About::secret, label});
+    if (secret == facts.secrets.end() || !secret->second) return false;
+    changes.changed_secrets.push_back({secret->second->id, std::move(content)});
+    // All units read the secret again when this number changes.
+    tell(changes, *facts.peers, true, {{"passwords", std::to_string(*number + 1)}});
+    changes.again = true;
+    return true;
+}
+
+}  // namespace
+
+bool is_usable_password(std::string_view password) {
+    return !password.empty() && std::ranges::all_of(password, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+std::string settle_system_users(const Facts& facts, Changes& changes) {
+    const std::string address = Options(facts.config).text(kSystemUsersOption);
+    if (address.empty() || facts.units == 0) {
+        tell(changes, *facts.peers, true, {{kSystemUsersOption, ""}});
+        return {};
+    }
+    if (value_in(facts.peers->own, kSystemUsersOption) == address && !facts.secret_changed &&
+        !facts.look_closely)
+        return {};
+    const auto content = facts.contents.find(address);
+    if (content == facts.contents.end()) {
+        changes.questions.insert({Question::About::foreign_secret, address});
+        return {};
+    }
+    const auto passwords = chosen_passwords(content->second, changes);
+    const bool copied = passwords && copy_passwords(facts, *passwords, changes);
+    tell(changes, *facts.peers, true, {{kSystemUsersOption, copied ? address : ""}});
+    if (passwords) return {};
+    changes.notes.push_back(fmt::format("{}: {}", kSystemUsersOption, passwords.error().message));
+    return fmt::format("Password {} for system users failed.", facts.cluster ? "update" : "setting");
+}
+
+std::string login_salt(const Facts& facts, std::string_view user) {
+    const std::string purpose =
+        fmt::format("{} {} {}", facts.application(), user, value_in(facts.peers->own, "passwords"));
+    return derived_password(facts.model_uuid, purpose).substr(0, kSaltLength);
+}
+
+JsonObject settle_system_logins(const Facts& facts, Changes& changes) {
+    const JsonObject& live =
+        object_or_empty(object_or_empty(facts.cluster->configuration, "pgherd"), "users");
+    // Both users change in one patch, so one of them speaks for both.
+    const bool current = text_in(object_or_empty(live, "monitoring"), "password")
+                             .contains(base64_encode(login_salt(facts, "monitoring")));
+    if (current || value_in(facts.peers->own, "passwords").empty()) return {};
+    const auto secret = facts.contents.find(members_secret(facts));
+    if (secret == facts.contents.end()) {
+        changes.questions.insert({Question::About::secret_content, members_secret(facts)});
+        return {};
+    }
+    JsonObject users;
+    const auto add = [&](const std::string& name, JsonObject user) {
+        const auto verifier = scram_verifier(value_in(secret->second, name + "-password"),
+                                             login_salt(facts, name), facts.iterations);
+        if (!verifier) return;
+        if (live.contains(name)) user.clear();  // People may have given it other rights.
+        user["password"] = *verifier;
+        users[name] = std::move(user);
+    };
+    add("monitoring", {{"roles", boost::json::array{"pg_monitor"}}});
+    add("backup", {{"rights", boost::json::array{"superuser"}}});
+    if (users.empty()) return {};
+    return {{"pgherd", JsonObject{{"users", std::move(users)}}}};
+}
+
+}  // namespace pgherd::charm

@@ -1,0 +1,64 @@
+#include "platform/charm_hooks/hook_tools.h"
+
+#include <cerrno>
+#include <cstring>
+
+#include <fmt/format.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/descriptor.h"
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "lib/process/start_process.h"
+
+namespace pgherd::juju {
+namespace {
+
+Result<Descriptor> memory_file(std::string_view content) {
+    Descriptor file(::memfd_create("hook-tool", MFD_CLOEXEC));
+    if (!file || !write_all(file.get(), content) || ::lseek(file.get(), 0, SEEK_SET) != 0)
+        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
+    return file;
+}
+
+std::string read_whole(const Descriptor& file) {
+    std::string text(static_cast<std::size_t>(std::max<off_t>(::lseek(file.get(), 0, SEEK_END), 0)), '\0');
+    const ssize_t got = ::pread(file.get(), text.data(), text.size(), 0);
+    text.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
+    return text;
+}
+
+}  // namespace
+
+Result<std::string> HookTools::run(std::vector<std::string> command, std::string_view input) {
+    const std::string name = command.front();
+    PGHERD_TRY(const Descriptor in, memory_file(input));
+    PGHERD_TRY(const Descriptor out, memory_file(""));
+    PGHERD_TRY(const Descriptor err, memory_file(""));
+    PGHERD_TRY(const int pid, start_process({.command = std::move(command),
+                                             .environment = environment_,
+                                             .standard_input = in.get(),
+                                             .standard_output = out.get(),
+                                             .standard_error = err.get()}));
+    int status = 0;
+    while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+    }
+    if (status == 0) return read_whole(out);
+    const std::string said(trim(read_whole(err)));
+    const bool missing = said.contains("not found");
+    return fail(missing ? ErrorCode::not_found : ErrorCode::failed,
+                fmt::format("{} ends with {}: {}", name, exit_code_of(status), said));
+}
+
+Result<Json> HookTools::ask(std::vector<std::string> command) {
+    const std::string name = command.front();
+    command.insert(command.begin() + 1, "--format=json");
+    PGHERD_TRY(const std::string text, run(std::move(command)));
+    auto answer = parse_json(text);
+    if (!answer) return std::unexpected(with_context(answer.error(), "cannot understand " + name));
+    return answer;
+}
+
+}  // namespace pgherd::juju

@@ -1,0 +1,364 @@
+#include "platform/charm_hooks/hook_world.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <tuple>
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sys/random.h>
+#include <sys/sysinfo.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/x509/certificate.h"
+#include "platform/charm/delivery.h"
+#include "platform/charm/tls.h"
+#include "platform/charm_hooks/kubernetes.h"
+#include "platform/charm_hooks/own_authority.h"
+#include "platform/charm_hooks/secret_files.h"
+
+namespace pgherd::juju {
+namespace {
+
+constexpr const char* kVolume = "/var/lib/postgresql";
+constexpr const char* kData = "/var/lib/postgresql/data";
+// Hooks in which it is worth a call of the Kubernetes API to see whether somebody has removed a Service.
+constexpr std::array<std::string_view, 4> kCloseLooks{"leader-elected", "upgrade-charm", "start",
+                                                      "update-status"};
+// Interfaces where single units say something, or are told something.
+constexpr std::array<std::string_view, 4> kRemoteUnits{"logging", "db", "db-admin", "receive-ca-cert"};
+// Only the leader serves them.
+constexpr std::array<std::string_view, 4> kLeaders{"database", "db", "db-admin", "grafana-dashboard"};
+// Interfaces where only units of this application say something.
+constexpr std::array<std::string_view, 4> kOnlyUnits{"logging", "certificates", "client-certificates",
+                                                     "peer-certificates"};
+constexpr std::array<std::string_view, 4> kOwnUnit{"metrics-endpoint", "certificates", "client-certificates",
+                                                   "peer-certificates"};
+
+// The first address that others can reach: a pod has one.
+std::string own_address() {
+    ifaddrs* all = nullptr;
+    if (::getifaddrs(&all) != 0) return {};
+    std::string found;
+    for (const ifaddrs* one = all; one && found.empty(); one = one->ifa_next) {
+        if (!one->ifa_addr || (one->ifa_flags & IFF_LOOPBACK)) continue;
+        char text[INET6_ADDRSTRLEN] = {};
+        if (one->ifa_addr->sa_family == AF_INET) {
+            sockaddr_in address;
+            std::memcpy(&address, one->ifa_addr, sizeof address);
+            if (::inet_ntop(AF_INET, &address.sin_addr, text, sizeof text)) found = text;
+        }
+    }
+    ::freeifaddrs(all);
+    return found;
+}
+
+std::string random_seed() {
+    std::string seed(32, '\0');
+    return ::getrandom(seed.data(), seed.size(), 0) == ssize_t(seed.size()) ? seed : std::string();
+}
+
+charm::Bag to_bag(const Json& json) {
+    charm::Bag bag;
+    if (json.is_object())
+        for (const auto& [key, value] : json.get_object())
+            if (value.is_string()) bag.emplace(key, value.get_string());
+    return bag;
+}
+
+// "database:5" → 5
+int number_of(std::string_view relation) {
+    return static_cast<int>(parse_int(relation.substr(relation.find(':') + 1)).value_or(-1));
+}
+
+bool is_due(const charm::Issued& issued, WallTime now) {
+    const auto read = read_certificates(issued.certificate, "the authority's answer");
+    if (!read) return false;
+    const care::Validity& valid = read->front().valid;
+    return care::renewal(valid, valid.until - valid.from, now) <= now;
+}
+
+bool is_leaving(const Json& goal) {
+    return goal.is_object() && text_in(goal.get_object(), "status") == "dying";
+}
+
+}  // namespace
+
+HookWorld::HookWorld(const Environment& environment, EventLoop& loop, HookTools& tools)
+    : environment_(environment),
+      loop_(loop),
+      tools_(tools),
+      container_(loop, environment.contains("PGHERD_CONTAINER_SOCKET")
+                           ? environment.find("PGHERD_CONTAINER_SOCKET")->second
+                           : kContainerSocket),
+      agent_(loop, [this] { return container_.read(charm::kAuthorities).value_or(""); }) {}
+
+std::string HookWorld::variable(std::string_view name) const {
+    const auto found = environment_.find(name);
+    return found == environment_.end() ? std::string() : found->second;
+}
+
+Result<charm::Facts> HookWorld::gather() {
+    charm::Facts facts;
+    // A test may name the time, and so let years pass.
+    facts.now = parse_iso(variable("PGHERD_NOW")).value_or(wall_now());
+    facts.unit = variable("JUJU_UNIT_NAME");
+    facts.model = variable("JUJU_MODEL_NAME");
+    facts.model_uuid = variable("JUJU_MODEL_UUID");
+    facts.address = own_address();
+    facts.seed = random_seed();
+    facts.look_closely = std::ranges::find(kCloseLooks, variable("JUJU_HOOK_NAME")) != kCloseLooks.end();
+    facts.secret_changed = variable("JUJU_HOOK_NAME") == "secret-changed";
+    std::error_code unknown;  // what cannot be seen may be there
+    facts.has_data = std::filesystem::exists(kData, unknown) || unknown;
+    if (const auto space = std::filesystem::space(kVolume, unknown); !unknown)
+        facts.volume = static_cast<std::int64_t>(space.capacity);
+    struct sysinfo machine{};
+    if (::sysinfo(&machine) == 0) facts.memory = std::int64_t(machine.totalram) * machine.mem_unit;
+
+    PGHERD_TRY(const Json leader, tools_.ask({"is-leader"}));
+    facts.leader = leader == Json(true);
+    PGHERD_TRY(const Json config, tools_.ask({"config-get"}));
+    if (config.is_object()) facts.config = config.get_object();
+    PGHERD_TRY(const Json goal, tools_.ask({"goal-state"}));
+    const JsonObject nothing;
+    PGHERD_CHECK(gather_relations(goal.is_object() ? goal.get_object() : nothing, facts));
+
+    for (const charm::Viewer viewer : charm::kViewers)
+        if (const auto issued = charm::issued_certificate(facts, viewer);
+            issued && is_due(*issued, facts.now))
+            facts.due.insert(viewer);
+
+    const std::string files = variable("JUJU_CHARM_DIR");
+    if (facts.leader && std::ranges::any_of(facts.relations, [](const charm::Relation& relation) {
+            return relation.endpoint == "metrics-endpoint" || relation.endpoint == "grafana-dashboard" ||
+                   relation.endpoint == "logging";
+        })) {
+        facts.alert_rules = read_file(files + "/monitoring/alert_rules.json").value_or("");
+        facts.log_rules = read_file(files + "/monitoring/log_rules.json").value_or("");
+        facts.dashboards = read_file(files + "/monitoring/dashboards.json").value_or("");
+    }
+    facts.mark = container_.mark();
+    if (facts.mark && !facts.mark->empty()) std::tie(facts.watched, facts.watch_fails) = container_.watched();
+    if (!facts.mark) return facts;
+    facts.memory_limit = container_.memory_limit();
+    facts.cluster = agent_.cluster(facts.member(), facts.leader);
+    return facts;
+}
+
+// One call tells all relations there are. Those without a partner are not asked for.
+Status HookWorld::gather_relations(const JsonObject& goal, charm::Facts& facts) {
+    const JsonObject& units = object_or_empty(goal, "units");
+    facts.units = static_cast<int>(
+        std::ranges::count_if(units, [](const auto& unit) { return !is_leaving(unit.value()); }));
+    const bool breaking = variable("JUJU_HOOK_NAME").ends_with("-relation-broken");
+    std::vector<std::string> endpoints{kPeers};
+    const JsonObject& relations = object_or_empty(goal, "relations");
+    for (const auto& [endpoint, partners] : relations)
+        if (endpoint != kPeers &&
+            (facts.leader || std::ranges::find(kLeaders, std::string_view(endpoint)) == kLeaders.end()))
+            endpoints.emplace_back(endpoint);
+    for (const std::string& endpoint : endpoints) {
+        PGHERD_TRY(const Json keys, tools_.ask({"relation-ids", endpoint}));
+        if (!keys.is_array()) continue;
+        // The goal may name applications whose relation has not come yet.
+        std::vector<std::string> partners;
+        for (const auto& [name, partner] : object_or_empty(relations, endpoint))
+            if (!name.contains('/')) partners.emplace_back(name);
+        const bool one = keys.get_array().size() == 1 && partners.size() == 1;
+        const std::string application = one ? partners.front() : "";
+        for (const Json& key : keys.get_array()) {
+            const std::string text(key.is_string() ? std::string_view(key.get_string()) : "");
+            if (breaking && text == variable("JUJU_RELATION_ID")) continue;
+            PGHERD_TRY(charm::Relation relation, read_relation(text, application, facts));
+            if (endpoint == kPeers)
+                facts.peers = std::move(relation);
+            else
+                facts.relations.push_back(std::move(relation));
+        }
+    }
+    return {};
+}
+
+Result<charm::Relation> HookWorld::read_relation(const std::string& key, std::string application,
+                                                 const charm::Facts& facts) {
+    charm::Relation relation{.endpoint = key.substr(0, key.find(':')), .id = number_of(key)};
+    const bool peers = relation.endpoint == kPeers;
+    const bool tells = std::ranges::find(kOnlyUnits, relation.endpoint) == kOnlyUnits.end();
+    if (peers || (facts.leader && tells)) {
+        PGHERD_TRY(relation.own, read_bag(key, facts.application(), true));
+    }
+    if (peers) return relation;
+    if (application.empty()) {
+        PGHERD_TRY(const Json name, tools_.ask({"relation-list", "--app", "-r", key}));
+        if (name.is_string()) application = name.get_string();
+    }
+    relation.application = std::move(application);
+    if (!relation.application.empty()) {
+        PGHERD_TRY(relation.remote, read_bag(key, relation.application, true));
+    }
+    if (std::ranges::find(kOwnUnit, relation.endpoint) != kOwnUnit.end()) {
+        PGHERD_TRY(relation.own_unit, read_bag(key, facts.unit, false));
+    }
+    // An application that gives its authorities by itself has nothing more to say.
+    if (std::ranges::find(kRemoteUnits, relation.endpoint) == kRemoteUnits.end() ||
+        relation.remote.contains("certificates"))
+        return relation;
+    PGHERD_TRY(const Json units, tools_.ask({"relation-list", "-r", key}));
+    if (units.is_array())
+        for (const Json& unit : units.get_array()) {
+            const std::string name(unit.is_string() ? std::string_view(unit.get_string()) : "");
+            PGHERD_TRY(relation.units[name], read_bag(key, name, false));
+        }
+    return relation;
+}
+
+Result<charm::Bag> HookWorld::read_bag(const std::string& relation, const std::string& whose,
+                                       bool application) {
+    std::vector<std::string> command{"relation-get", "-r", relation};
+    if (application) command.emplace_back("--app");
+    command.insert(command.end(), {"-", whose});
+    PGHERD_TRY(const Json bag, tools_.ask(std::move(command)));
+    return to_bag(bag);
+}
+
+Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
+    using About = charm::Question::About;
+    if (question.about == About::secret) return ask_secret(question.label, facts);
+    if (question.about == About::secret_content) {
+        PGHERD_TRY(const Json content, tools_.ask({"secret-get", "--refresh", "--label", question.label}));
+        facts.contents[question.label] = to_bag(content);
+        return {};
+    }
+    if (question.about == About::foreign_secret) {
+        // Somebody else has written the address, and the tool must not take it for an option.
+        const Result<Json> content = question.label.starts_with("secret:")
+                                         ? tools_.ask({"secret-get", "--refresh", question.label})
+                                         : invalid("the address of a secret must begin with \"secret:\"");
+        if (!content) note(content.error().message);
+        facts.contents[question.label] = content ? to_bag(*content) : charm::Bag{};
+        return {};
+    }
+    if (question.about == About::new_key) {
+        PGHERD_TRY(const std::string key, make_key());
+        PGHERD_TRY(const std::string request, make_request(charm::names_of_unit(facts), key));
+        facts.contents[question.label] = {{"key", key}, {"csr", request}};
+        return {};
+    }
+    if (question.about == About::authority) {
+        const auto secret = facts.contents.find(question.label);
+        PGHERD_TRY(
+            facts.authority,
+            tend_own_authority(secret == facts.contents.end() ? charm::Bag{} : secret->second,
+                               fmt::format("{}-{}", facts.application(), facts.model_uuid), facts.now));
+        return {};
+    }
+    if (question.about == About::certificate) {
+        // The first name is the subject. pgBackRest's server admits the subjects that it knew at its start,
+        // so all units have the same one.
+        std::vector<std::string> names = charm::names_of_unit(facts);
+        names.insert(names.begin(), facts.application() + "-endpoints");
+        PGHERD_TRY(facts.certificate, own_certificate(facts.contents[question.label], names, facts.now));
+        return {};
+    }
+    const bool services = question.about == About::services;
+    const Status done = services ? make_services(loop_, environment_, facts.application(), facts.units == 1)
+                                 : empty_store(loop_, environment_, facts.application());
+    if (!done && done.error().code != ErrorCode::denied) return done;
+    if (!done) note(done.error().message);
+    facts.refused = facts.refused || !done;
+    (services ? facts.services : facts.empty_store) = done.has_value();
+    return {};
+}
+
+// Only the owner's leader can ask who may read it.
+Status HookWorld::ask_secret(const std::string& label, charm::Facts& facts) {
+    const auto info = tools_.ask({"secret-info-get", "--label", label});
+    if (!info && info.error().code != ErrorCode::not_found) return std::unexpected(info.error());
+    auto& seen = facts.secrets[label];
+    if (!info || !info->is_object() || info->get_object().empty()) return {};
+    const auto& [id, about] = *info->get_object().begin();
+    seen.emplace(std::string(id));
+    if (!about.is_object()) return {};
+    for (const Json& access : list_in(about.get_object(), "access")) {
+        constexpr std::string_view kApplication = "application-";
+        const std::string target = access.is_object() ? text_in(access.get_object(), "target") : "";
+        if (target.starts_with(kApplication)) seen->granted.insert(target.substr(kApplication.size()));
+    }
+    return {};
+}
+
+Status HookWorld::deliver(const charm::Delivery& delivery) {
+    PGHERD_CHECK(container_.deliver(delivery));
+    if (!delivery.to_running) return {};
+    PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
+    PGHERD_CHECK(agent_.call("POST", fmt::format("{}/reload", kAgent), "", std::string(trim(password))));
+    return {};
+}
+
+Status HookWorld::configure(const JsonObject& patch) {
+    PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
+    const auto done =
+        agent_.call("PATCH", fmt::format("{}/config", kAgent), to_text(patch), std::string(trim(password)));
+    if (!done) return std::unexpected(done.error());
+    return {};
+}
+
+Status HookWorld::add_secret(const charm::NewSecret& secret) {
+    PGHERD_TRY(const SecretFiles files, SecretFiles::write(secret.content));
+    std::vector<std::string> command{"secret-add", "--label", secret.label, "--owner",
+                                     secret.of_unit ? "unit" : "application"};
+    command.insert(command.end(), files.arguments().begin(), files.arguments().end());
+    PGHERD_CHECK(tools_.run(std::move(command)));
+    return {};
+}
+
+Status HookWorld::change_secret(const charm::ChangedSecret& secret) {
+    PGHERD_TRY(const SecretFiles files, SecretFiles::write(secret.content));
+    std::vector<std::string> command{"secret-set", secret.id};
+    command.insert(command.end(), files.arguments().begin(), files.arguments().end());
+    PGHERD_CHECK(tools_.run(std::move(command)));
+    return {};
+}
+
+Status HookWorld::grant(const charm::Grant& grant) {
+    PGHERD_CHECK(tools_.run({"secret-grant", grant.secret, "-r", grant.relation}));
+    return {};
+}
+
+Status HookWorld::write(const charm::BagChange& change) {
+    std::vector<std::string> command{"relation-set", "-r", change.relation};
+    if (change.application) command.emplace_back("--app");
+    command.insert(command.end(), {"--file", "-"});
+    JsonObject values;
+    for (const auto& [key, value] : change.values) values[key] = value;
+    PGHERD_CHECK(tools_.run(std::move(command), to_text(values)));
+    return {};
+}
+
+Status HookWorld::set_status(const charm::UnitStatus& status, const std::string& version) {
+    PGHERD_CHECK(tools_.run({"status-set", status.word, "--", status.text}));
+    if (version.empty()) return {};
+    PGHERD_CHECK(tools_.run({"application-version-set", "--", version}));
+    return {};
+}
+
+void HookWorld::wait(Duration time) {
+    loop_.run_until([] { return false; }, time);
+}
+
+void HookWorld::look_again() {
+    if (const auto told = container_.notify(); !told) note(told.error().message);
+}
+
+void HookWorld::note(const std::string& text) {
+    static_cast<void>(tools_.run({"juju-log", "--log-level", "WARNING", "--", text}));
+}
+
+}  // namespace pgherd::juju

@@ -1,0 +1,125 @@
+#include "platform/charm_hooks/kubernetes.h"
+
+#include <functional>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "cluster/kube_api/api.h"
+#include "lib/eventloop/spawn.h"
+#include "lib/json/fields.h"
+
+namespace pgherd::juju {
+namespace {
+
+using namespace std::chrono_literals;
+using boost::asio::awaitable;
+
+constexpr Duration kPatience = 10s;
+
+// Runs the work on a client of its own until it has ended.
+Status with_api(EventLoop& loop, const Environment& environment,
+                const std::function<awaitable<Status>(kube::Api&)>& work) {
+    const KubernetesConfig config;
+    PGHERD_TRY(kube::Access access, kube::find_access(config, environment));
+    kube::Api api(loop, std::move(access), config);
+    std::optional<Status> done;
+    const auto run = [](auto& job, kube::Api& client, std::optional<Status>& result) -> awaitable<void> {
+        result = co_await job(client);
+    };
+    spawn(loop, run(work, api, done));
+    loop.run_until([&] { return done.has_value(); }, kPatience);
+    return done ? *done : fail(ErrorCode::timeout, "the Kubernetes API does not answer");
+}
+
+awaitable<Result<JsonObject>> call(kube::Api& api, std::string method, std::string path,
+                                   std::string body = {}) {
+    co_return co_await api.call(
+        {.method = std::move(method), .path = std::move(path), .body = std::move(body)},
+        boottime_now() + kPatience / 2);
+}
+
+JsonObject port(std::string_view name, int number) {
+    return {{"name", name}, {"port", number}};
+}
+
+// `role`: of the members that it leads to; empty = all.
+JsonObject service(const std::string& application, std::string_view kind, std::string_view role,
+                   const boost::json::array& ports, const JsonObject& owner) {
+    JsonObject selector{{"app.kubernetes.io/name", application}};
+    if (!role.empty()) selector["role"] = role;
+    return {{"apiVersion", "v1"},
+            {"kind", "Service"},
+            {"metadata", JsonObject{{"name", fmt::format("{}-{}", application, kind)},
+                                    // Members put back what somebody deletes.
+                                    {"labels", JsonObject{{"app.kubernetes.io/name", application},
+                                                          {"pgherd.dev/kept", application}}},
+                                    {"ownerReferences", boost::json::array{owner}}}},
+            {"spec", JsonObject{{"selector", std::move(selector)}, {"ports", ports}}}};
+}
+
+// Makes the object, or changes the one that is there to this.
+awaitable<Status> apply(kube::Api& api, std::string path, JsonObject object) {
+    auto made = co_await call(api, "POST", path, to_text(object));
+    if (made) co_return Status{};
+    if (made.error().code != ErrorCode::conflict) co_return std::unexpected(made.error());
+    const std::string name = text_in(object_or_empty(object, "metadata"), "name");
+    auto changed = co_await call(api, "PATCH", fmt::format("{}/{}", path, name), to_text(object));
+    if (!changed) co_return std::unexpected(changed.error());
+    co_return Status{};
+}
+
+awaitable<Status> make_all(kube::Api& api, std::string application, bool alone) {
+    // By itself Kubernetes goes by the pods' numbers, and could change the primary with each of them.
+    // A single pod has no order to keep, and if it does not come up, nobody else could replace it after a
+    // rollback.
+    const JsonObject strategy{{"type", alone ? "RollingUpdate" : "OnDelete"},
+                              {"rollingUpdate", alone ? Json(JsonObject{{"partition", 0}}) : Json(nullptr)}};
+    const JsonObject patch{{"spec", JsonObject{{"updateStrategy", strategy}}}};
+    const auto set = co_await call(
+        api, "PATCH",
+        fmt::format("/apis/apps/v1/namespaces/{}/statefulsets/{}", api.name_space(), application),
+        to_text(patch));
+    if (!set) co_return std::unexpected(set.error());
+    // Kubernetes removes the Services with the application.
+    const JsonObject owner{{"apiVersion", "apps/v1"},
+                           {"kind", "StatefulSet"},
+                           {"name", application},
+                           {"uid", text_in(object_or_empty(*set, "metadata"), "uid")}};
+    const std::string path = fmt::format("/api/v1/namespaces/{}/services", api.name_space());
+    const boost::json::array direct{port("database", 5432), port("api", 8008)};
+    const boost::json::array pooled{port("pooler", 6432), port("standby-pooler", 6433)};
+    for (JsonObject each : {service(application, "primary", "primary", direct, owner),
+                            service(application, "replicas", "replica", direct, owner),
+                            service(application, "pooler", "", pooled, owner)})
+        if (auto made = co_await apply(api, path, std::move(each)); !made) co_return made;
+    co_return Status{};
+}
+
+awaitable<Status> remove_records(kube::Api& api, std::string application) {
+    const std::string path = fmt::format("/api/v1/namespaces/{}/configmaps", api.name_space());
+    const auto found = co_await call(
+        api, "GET", fmt::format("{}?labelSelector=app.kubernetes.io%2Fname%3D{}", path, application));
+    if (!found) co_return std::unexpected(found.error());
+    for (const Json& item : list_in(*found, "items")) {
+        if (!item.is_object()) continue;
+        const std::string name = text_in(object_or_empty(item.get_object(), "metadata"), "name");
+        if (!name.starts_with(application + "-")) continue;
+        const auto gone = co_await call(api, "DELETE", fmt::format("{}/{}", path, name));
+        if (!gone && gone.error().code != ErrorCode::not_found) co_return std::unexpected(gone.error());
+    }
+    co_return Status{};
+}
+
+}  // namespace
+
+Status make_services(EventLoop& loop, const Environment& environment, const std::string& application,
+                     bool alone) {
+    return with_api(loop, environment, [&](kube::Api& api) { return make_all(api, application, alone); });
+}
+
+Status empty_store(EventLoop& loop, const Environment& environment, const std::string& application) {
+    return with_api(loop, environment, [&](kube::Api& api) { return remove_records(api, application); });
+}
+
+}  // namespace pgherd::juju

@@ -1,0 +1,76 @@
+#include "platform/container/certificates.h"
+
+#include <chrono>
+#include <filesystem>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "cluster/spec/care.h"
+#include "lib/x509/tending.h"
+
+namespace pgherd::container {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool is_there(const std::string& file) {
+    return ::access(file.c_str(), F_OK) == 0;
+}
+
+// As cert-manager and `kubectl create secret tls` name them. Such a certificate cannot know the address of a
+// pod.
+Status take_mounted(Settings& settings) {
+    const std::string& directory = settings.tls_dir;
+    MemberSpec& member = settings.member;
+    member.tls = {.ca_file = directory + "/ca.crt",
+                  .cert_file = directory + "/tls.crt",
+                  .key_file = directory + "/tls.key"};
+    member.certificate_has_host = false;
+    for (const std::string& file : {member.tls.key_file, member.tls.ca_file})
+        if (!is_there(file))
+            return fail(ErrorCode::not_found,
+                        fmt::format("there is a {} but no {}; members verify one another, so mount a Secret "
+                                    "with the keys tls.crt, tls.key and ca.crt",
+                                    member.tls.cert_file, file));
+    return {};
+}
+
+Status make_directory(const fs::path& path) {
+    std::error_code error;
+    fs::create_directories(path, error);
+    if (error) return fail(fmt::format("cannot create {}: {}", path.string(), error.message()));
+    return {};
+}
+
+}  // namespace
+
+Status prepare_certificates(Settings& settings) {
+    MemberSpec& member = settings.member;
+    if (is_there(settings.tls_dir + "/tls.crt")) return take_mounted(settings);
+    member.ca_key_file = settings.secrets_dir + "/ca.key";
+    if (!is_there(member.ca_key_file)) {
+        member.ca_key_file.clear();
+        if (settings.shared) return {};
+        const fs::path own = fs::path(member.data_dir).parent_path() / "authority";
+        PGHERD_CHECK(make_directory(own));
+        member.ca_key_file = own / "ca.key";
+    }
+    const std::string directory = settings.run_dir + "/tls";
+    PGHERD_CHECK(make_directory(directory));
+    member.tls = tls_files_in(directory);
+    AuthorityFiles authority(member.ca_key_file);
+    authority.name = "pgherd " + settings.cluster.scope;
+    authority.copied = settings.shared;
+    std::vector<std::string> names{member.host};
+    names.insert(names.end(), settings.host_names.begin(), settings.host_names.end());
+    const TlsWish usual;  // the steward goes over to other lifetimes, if the cluster has them
+    const WallTime now = wall_now();
+    const auto tended = tend_member({member.tls.cert_file, member.tls.key_file, member.tls.ca_file},
+                                    authority, names, {usual.lifetime, usual.ca_lifetime}, now);
+    if (!tended)
+        return std::unexpected(with_context(tended.error(), "cannot make this member's certificate"));
+    return {};
+}
+
+}  // namespace pgherd::container

@@ -1,0 +1,27 @@
+// A cluster document to the manifests that run it on Kubernetes without an operator.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/spec/cluster_document.h"
+
+namespace pgherd {
+
+struct KubernetesChoices {
+    std::string image = "pgherd:dev";
+    std::string storage = "2Gi";  // of each member
+};
+
+// An error says what the document asks for and Kubernetes, or this image, cannot give.
+Result<std::string> render_kubernetes(const ClusterDocument& document, const KubernetesChoices& choices);
+
+// A file for backups that the document names and the manifests do not bring into the pods.
+struct FileOutsideOfPods {
+    std::string name;
+    std::string secret;   // into which it belongs
+    std::string in_pods;  // its name there, which the document should have instead
+};
+std::vector<FileOutsideOfPods> files_outside_of_pods(const ClusterDocument& document);
+
+}  // namespace pgherd

@@ -1,0 +1,78 @@
+#include "platform/kubernetes/render_kubernetes.h"
+
+#include <cstdlib>
+#include <fstream>
+#include <sstream>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "lib/base/text.h"
+#include "lib/json/yaml.h"
+
+namespace pgherd {
+namespace {
+
+ClusterDocument document(std::string_view yaml) {
+    auto read = read_cluster_document(yaml, "cluster.yml");
+    EXPECT_TRUE(read) << read.error().message;
+    return read.value_or(ClusterDocument{});
+}
+
+std::string rendered(std::string_view yaml, const KubernetesChoices& choices = {}) {
+    auto text = render_kubernetes(document(yaml), choices);
+    EXPECT_TRUE(text) << text.error().message;
+    return text.value_or("");
+}
+
+TEST(RenderKubernetes, MakesTheQuickstart) {
+    const std::string path = PGHERD_TESTDATA "/../../../../../deploy/kubernetes/quickstart.yaml";
+    const std::string now = rendered("");
+    if (std::getenv("REWRITE")) std::ofstream(path) << now;
+    std::ostringstream written;
+    written << std::ifstream(path).rdbuf();
+    EXPECT_EQ(written.str(), now) << "run platform_kubernetes_test with REWRITE=1";
+}
+
+TEST(RenderKubernetes, FillsEveryGapAndLeavesGoodYaml) {
+    const std::string text = rendered("{name: shop, members: 5, parameters: {work_mem: 16MB}}",
+                                      {.image = "registry/pgherd:1", .storage = "50Gi"});
+    for (std::size_t at = text.find('$'); at != std::string::npos; at = text.find('$', at + 1))
+        EXPECT_EQ(text.substr(at, 15), "$(PATRONI_NAME)") << "Kubernetes fills this in, and nothing else";
+    for (const char* expected : {"replicas: 5\n", "image: registry/pgherd:1\n", "storage: 50Gi",
+                                 "name: shop-primary\n", "            work_mem: \"16MB\"\n"})
+        EXPECT_NE(text.find(expected), std::string::npos) << expected;
+    std::string object;
+    for (const std::string& line : split(text + "---", '\n')) {
+        if (line != "---") {
+            object += line + "\n";
+            continue;
+        }
+        const auto read = parse_yaml(object, "manifests");
+        ASSERT_TRUE(read) << read.error().message << "\n" << object;
+        EXPECT_TRUE(read->is_object() && read->get_object().contains("kind")) << object;
+        object.clear();
+    }
+}
+
+TEST(RenderKubernetes, RefusesANameThatNoServiceMayHave) {
+    for (const char* name :
+         {"Shop", "1st", "shop-", "my shop", "a23456789012345678901234567890123456789012345"})
+        EXPECT_FALSE(render_kubernetes({.name = name}, {})) << name;
+}
+
+TEST(RenderKubernetes, KnowsWhichFilesOfBackupsThePodsHave) {
+    const auto outside = [](std::string_view repository) {
+        const auto files = files_outside_of_pods(document(
+            fmt::format("backup: {{repositories: {{s3: {{bucket: b, endpoint: s3, {}}}}}}}", repository)));
+        std::vector<std::string> names;
+        for (const FileOutsideOfPods& file : files) names.push_back(file.name);
+        return names;
+    };
+    EXPECT_TRUE(outside("key_file: /etc/pgherd/backup/key, secret_file: /etc/pgherd/backup/secret").empty());
+    EXPECT_EQ(outside("key_file: /etc/s3.key, secret_file: /etc/pgherd/backup/secret"),
+              std::vector<std::string>{"/etc/s3.key"});
+}
+
+}  // namespace
+}  // namespace pgherd

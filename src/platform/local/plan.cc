@@ -1,0 +1,271 @@
+#include "platform/local/plan.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/system_random.h"
+#include "platform/local/configuration.h"
+#include "platform/local/leftovers.h"
+#include "platform/local/tcp_ports.h"
+
+namespace pgherd::local {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr int kUsualMembers = 3;
+constexpr std::uint16_t kPostgresPort = 5432;
+constexpr std::uint16_t kRestPort = 8008;
+constexpr std::uint16_t kPoolerPort = 6432;
+constexpr std::uint16_t kMetricsPort = 9187;
+constexpr std::uint16_t kBackupPort = 8432;
+// struct sockaddr_un has 108 bytes; PostgreSQL adds "/.s.PGSQL.65535" and for its lock ".lock".
+constexpr std::size_t kLongestSocketDir = 107 - 20;
+
+bool has_postgres(const fs::path& bin) {
+    return ::access((bin / "postgres").c_str(), X_OK) == 0 && ::access((bin / "initdb").c_str(), X_OK) == 0;
+}
+
+std::string newest_debian() {
+    std::pair<std::int64_t, std::string> newest{0, ""};
+    std::error_code ignored;
+    for (fs::directory_iterator it("/usr/lib/postgresql", ignored), end; it != end; it.increment(ignored)) {
+        auto major = parse_int(it->path().filename().string());
+        if (major && has_postgres(it->path() / "bin"))
+            newest = std::max(newest, {*major, (it->path() / "bin").string()});
+    }
+    return newest.second;
+}
+
+// "pgherd" where a shell finds this very program, otherwise its path.
+std::string name_of_this_program() {
+    std::error_code ignored;
+    const fs::path self = fs::read_symlink("/proc/self/exe", ignored);
+    const char* path = std::getenv("PATH");
+    for (const std::string& bin : split(path ? path : "", ':'))
+        if (!bin.empty() && fs::equivalent(fs::path(bin) / "pgherd", self, ignored)) return "pgherd";
+    return self.string();
+}
+
+// What the members had: each has the port that its description names, and `more` that follow it.
+PortWish as_before(const Description& before, std::uint16_t LocalMember::* port, std::uint16_t first,
+                   int more) {
+    PortWish wish{.first = first};
+    for (const LocalMember& member : before.members) {
+        if (member.*port == 0) return PortWish{.first = first};  // described by an older pgherd
+        for (int i = 0; i <= more; ++i)
+            wish.remembered.push_back(static_cast<std::uint16_t>(member.*port + i));
+    }
+    return wish;
+}
+
+// A member keeps its name and ports; new ones get the next number.
+Result<Description> plan_members(const UpOptions& options, const Description& before,
+                                 const std::optional<ClusterDocument>& document,
+                                 std::vector<std::string>& remarks) {
+    int had = int(before.members.size());
+    int usual = document ? document->members : had > 0 ? had : kUsualMembers;
+    if (usual < had) {
+        if (!options.members)
+            remarks.push_back(fmt::format("the cluster keeps its {} members: `up` takes none away", had));
+        usual = had;
+    }
+    int count = options.members.value_or(usual);
+    if (count < had)
+        return fail(
+            ErrorCode::invalid,
+            fmt::format("--members: the cluster has {} members already, and `up` takes none away", had));
+    PortWish postgres{"--port", options.ports, {}, kPostgresPort};
+    PortWish rest{"--rest-port", options.rest_ports, {}, kRestPort};
+    for (const LocalMember& member : before.members) {
+        postgres.remembered.push_back(member.port);
+        rest.remembered.push_back(member.rest_port);
+    }
+    PGHERD_TRY(PortChoice ports, choose_ports(postgres, count));
+    PGHERD_TRY(PortChoice rest_ports, choose_ports(rest, count, ports.ports));
+    for (const PortChoice* choice : {&ports, &rest_ports})
+        if (!choice->remark.empty()) remarks.push_back(choice->remark);
+    // Two ports for each member: one for each pooler, and for the metrics of PostgreSQL and of the pooler.
+    std::vector<std::uint16_t> taken = ports.ports;
+    taken.insert(taken.end(), rest_ports.ports.begin(), rest_ports.ports.end());
+    PGHERD_TRY(const PortChoice pooler_ports,
+               choose_ports(as_before(before, &LocalMember::pooler_port, kPoolerPort, 1), 2 * count, taken));
+    taken.insert(taken.end(), pooler_ports.ports.begin(), pooler_ports.ports.end());
+    PGHERD_TRY(
+        const PortChoice metrics_ports,
+        choose_ports(as_before(before, &LocalMember::metrics_port, kMetricsPort, 1), 2 * count, taken));
+    taken.insert(taken.end(), metrics_ports.ports.begin(), metrics_ports.ports.end());
+    PGHERD_TRY(const PortChoice backup_ports,
+               choose_ports(as_before(before, &LocalMember::backup_port, kBackupPort, 0), count, taken));
+    Description description = before;
+    for (int i = 0; i < count; ++i) {
+        if (i >= had) description.members.push_back({fmt::format("member-{}", i + 1), 0, 0});
+        description.members[std::size_t(i)].port = ports.ports[std::size_t(i)];
+        description.members[std::size_t(i)].rest_port = rest_ports.ports[std::size_t(i)];
+        description.members[std::size_t(i)].pooler_port = pooler_ports.ports[std::size_t(2 * i)];
+        description.members[std::size_t(i)].backup_port = backup_ports.ports[std::size_t(i)];
+        description.members[std::size_t(i)].metrics_port = metrics_ports.ports[std::size_t(2 * i)];
+    }
+    return description;
+}
+
+Status check_path(const Plan& plan) {
+    const fs::path& dir = plan.directory.path();
+    if (dir.string().find_first_of(",\n") != std::string::npos)
+        return fail(ErrorCode::invalid,
+                    fmt::format("{} has a comma or a line end in its name, which PostgreSQL's list of socket "
+                                "directories does not allow; choose another --dir",
+                                dir.string()));
+    if (auto barrier = unreachable_part(plan.user, dir))
+        return fail(ErrorCode::denied, fmt::format("PostgreSQL runs as user {} here, who cannot enter {}; "
+                                                   "choose another directory, for instance "
+                                                   "--dir /var/lib/pgherd/{}",
+                                                   plan.user.name.empty() ? "(you)" : plan.user.name,
+                                                   barrier->string(), dir.filename().string()));
+    if (plan.directory.sockets().string().size() > kLongestSocketDir)
+        return fail(
+            ErrorCode::invalid,
+            fmt::format(
+                "{} is too long for PostgreSQL's sockets, which allow {} characters; choose a shorter --dir",
+                dir.string(), kLongestSocketDir - 4));
+    return {};
+}
+
+// Whoever calls `up` reads the document and its password files; the cluster's user may not be allowed to.
+Status read_document(const UpOptions& options, const ParametersRefused& refused, Plan& plan) {
+    const std::string& path = options.document;
+    if (path.empty()) return {};
+    PGHERD_TRY(const std::string text, read_file(path));
+    const auto by_postgres = [&](const ClusterDocument& document) {
+        const auto programs = find_postgres(options.postgres_bin, document.postgres);
+        return programs ? refused(document, *programs) : std::map<std::string, std::string>();
+    };
+    PGHERD_TRY(plan.document, read_cluster_document(text, path, by_postgres));
+    PGHERD_TRY(plan.passwords, read_password_files(*plan.document, path));
+    return {};
+}
+
+Status check_name(const Plan& plan, const Description& before) {
+    if (!plan.document || plan.document->name.empty() || plan.document->name == before.scope) return {};
+    return fail(
+        ErrorCode::invalid,
+        fmt::format("the document describes the cluster \"{}\", but {} has the cluster \"{}\" already; "
+                    "choose another directory with --dir",
+                    plan.document->name, plan.directory.path().string(), before.scope));
+}
+
+// An `up` that was killed leaves agents behind, which stop within seconds. Until then they need their ports,
+// and nobody else may look after their data.
+void wait_for_former_agents(const fs::path& directory) {
+    constexpr Duration kForAgents = std::chrono::seconds(30);
+    const Instant begun = boottime_now();
+    bool told = false;
+    const auto stops = [&] {
+        return std::ranges::any_of(processes_of(directory), [](const Leftover& process) {
+            return process.kind == Leftover::Kind::agent || process.kind == Leftover::Kind::brain;
+        });
+    };
+    while (stops() && boottime_now() - begun < kForAgents) {
+        if (!std::exchange(told, true))
+            fmt::print(stderr, "waiting for members that a former `up` has left behind\n");
+        std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    }
+}
+
+}  // namespace
+
+Result<std::string> find_postgres(const std::string& wanted, int major) {
+    if (!wanted.empty()) {
+        if (has_postgres(wanted)) return fs::absolute(wanted).string();
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("--postgres-bin: there is no PostgreSQL server (postgres, initdb) in {}", wanted));
+    }
+    if (major != 0) {
+        const std::string bin = fmt::format("/usr/lib/postgresql/{}/bin", major);
+        if (has_postgres(bin)) return bin;
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("cannot find PostgreSQL {0}: there is no server in {1}; `apt install "
+                        "postgresql-{0}` installs one where the package exists, --postgres-bin names one",
+                        major, bin));
+    }
+    if (auto found = newest_debian(); !found.empty()) return found;
+    const char* path = std::getenv("PATH");
+    for (const std::string& bin : split(path ? path : "", ':'))
+        if (!bin.empty() && has_postgres(bin)) return bin;
+    return fail(
+        ErrorCode::not_found,
+        "cannot find PostgreSQL: no server below /usr/lib/postgresql or on PATH; `apt install postgresql-15` "
+        "installs one, --postgres-bin names one");
+}
+
+Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refused) {
+    Plan plan;
+    PGHERD_CHECK(read_document(options, refused, plan));
+    PGHERD_TRY(plan.user, cluster_user());
+    PGHERD_TRY(plan.postgres_bin,
+               find_postgres(options.postgres_bin, plan.document ? plan.document->postgres : 0));
+    fs::path dir = fs::absolute(options.dir.empty() ? default_dir() : options.dir).lexically_normal();
+    plan.directory = Directory(dir.has_filename() ? dir : dir.parent_path());
+    PGHERD_CHECK(check_path(plan));
+    plan.program = name_of_this_program();
+    const char* variable = std::getenv("PGHERD_DIR");
+    if (!options.dir.empty() || (variable && *variable))
+        plan.dir_option = " --dir " + plan.directory.path().string();
+    plan.detached = options.detach;
+    Description before;
+    switch (plan.directory.kind()) {
+        case Directory::Kind::absent:
+        case Directory::Kind::empty: break;
+        case Directory::Kind::foreign:
+            return fail(
+                ErrorCode::invalid,
+                fmt::format(
+                    "{} is not empty and no pgherd directory (it has no cluster.json); choose another --dir",
+                    plan.directory.path().string()));
+        case Directory::Kind::ours: {
+            plan.fresh = false;
+            PGHERD_TRY(plan.user, owner_of(plan.directory.path()));
+            PGHERD_TRY(before, plan.directory.description());
+            PGHERD_CHECK(check_name(plan, before));
+            PGHERD_TRY(plan.lock, UpLock::take(plan.directory.lock(), plan.user));
+            wait_for_former_agents(plan.directory.path());
+        }
+    }
+    if (plan.document && !plan.document->name.empty()) before.scope = plan.document->name;
+    PGHERD_TRY(plan.description, plan_members(options, before, plan.document, plan.remarks));
+    if (!has_pooler())
+        plan.remarks.emplace_back(
+            "there is no pooler, as PgBouncer is not installed; `apt install pgbouncer` installs it");
+    return plan;
+}
+
+Result<std::string> carry_out(Plan& plan) {
+    if (plan.fresh) {
+        SystemRandom random;
+        PGHERD_CHECK(plan.directory.create(plan.description, plan.user, random));
+    }
+    PGHERD_CHECK(become(plan.user));
+    if (plan.fresh) {
+        User myself;
+        PGHERD_TRY(plan.lock, UpLock::take(plan.directory.lock(), myself));
+    }
+    PGHERD_TRY(const Configuration configuration,
+               configure(plan.directory, plan.document ? &*plan.document : nullptr, plan.passwords));
+    const Care care = read_care(configuration.document).value_or(Care{});
+    plan.login = usual_login(care, configuration.passwords);
+    plan.pooler = care.pooler.enabled && has_pooler();
+    PGHERD_CHECK(plan.directory.render(plan.description, plan.postgres_bin, configuration));
+    return configuration.difference;
+}
+
+}  // namespace pgherd::local

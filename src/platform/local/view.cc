@@ -1,0 +1,169 @@
+#include "platform/local/view.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::local {
+namespace {
+
+// The states in which a cluster starts or goes over have words of their own here, for newcomers.
+std::string state_of(const ClusterView& cluster, const Member& member, const Listing& listing) {
+    const bool leads = cluster.led_by(member.name);
+    if (leads && member.running() && member.role != Role::primary && member.role != Role::standby_leader)
+        return "being promoted";
+    if (!leads && member.running() && member.role == Role::primary) return "running as primary";
+    if (member.role == Role::uninitialized && member.state == MemberState::stopped) return "no data yet";
+    return std::string(listing.state);
+}
+
+MemberView describe(const LocalMember& local, const ClusterView& cluster) {
+    MemberView view{local.name, local.port, "", "not there yet", "", ""};
+    const Member* member = cluster.member(MemberName(local.name));
+    if (!member) return view;
+    const Listing listing = list_member(cluster, cluster.config.value_or(DynamicConfig{}), *member);
+    const bool has_data = member->role != Role::uninitialized && member->state != MemberState::initdb;
+    if (has_data || cluster.led_by(member->name)) view.role = listing.role;
+    std::ranges::replace(view.role, '_', ' ');
+    view.state = state_of(cluster, *member, listing);
+    if (member->timeline) view.timeline = std::to_string(member->timeline->value);
+    if (const auto lag = listing.replay_lag ? listing.replay_lag : listing.lag) view.lag = human_bytes(*lag);
+    return view;
+}
+
+// A value of a connection string.
+std::string quoted(const std::string& value) {
+    if (value.find_first_of(" '\\") == std::string::npos) return value;
+    std::string text = "'";
+    for (const char c : value) text.append(c == '\'' || c == '\\' ? "\\" : "").push_back(c);
+    return text + "'";
+}
+
+std::string cut(std::string line, std::size_t width) {
+    std::size_t characters = 0;
+    for (std::size_t i = 0; i < line.size(); ++i) {
+        bool starts_character = (static_cast<unsigned char>(line[i]) & 0xC0) != 0x80;
+        if (starts_character && characters++ == width) return line.substr(0, i);
+    }
+    return line;
+}
+
+std::string connection_line(const Directory& directory, const Description& description,
+                            std::uint16_t LocalMember::* port, const Login& login, std::string_view more) {
+    std::vector<std::string> hosts, ports;
+    for (const LocalMember& member : description.members) {
+        hosts.emplace_back("127.0.0.1");
+        ports.push_back(std::to_string(member.*port));
+    }
+    return fmt::format(
+        "psql \"host={} port={} user={} dbname={}{} passfile={} sslmode=verify-full sslrootcert={}\"",
+        join(hosts, ","), join(ports, ","), quoted(login.user), quoted(login.database), more,
+        quoted(directory.passfile().string()), quoted(directory.ca_file().string()));
+}
+
+}  // namespace
+
+std::vector<MemberView> describe_members(const Description& description, const ClusterView& cluster,
+                                         const std::map<std::string, std::string>& down) {
+    std::vector<MemberView> members;
+    for (const LocalMember& local : description.members) {
+        members.push_back(describe(local, cluster));
+        if (auto why = down.find(local.name); why != down.end()) members.back().state = why->second;
+    }
+    return members;
+}
+
+bool is_healthy(const std::vector<MemberView>& members) {
+    return what_is_missing(members).empty();
+}
+
+std::string what_is_missing(const std::vector<MemberView>& members) {
+    auto leads = [](const MemberView& member) { return member.role == "leader"; };
+    auto leader = std::ranges::find_if(members, leads);
+    if (leader == members.end()) return "there is no leader";
+    if (leader->state != "running") return fmt::format("{}, the leader, is {}", leader->name, leader->state);
+    for (const MemberView& member : members) {
+        if (leads(member)) continue;
+        if (member.state != "streaming") return fmt::format("{} is {}", member.name, member.state);
+        if (member.timeline != leader->timeline)
+            return fmt::format("{} is on timeline {}", member.name, member.timeline);
+    }
+    return {};
+}
+
+std::vector<std::string> changes(const std::vector<MemberView>& before,
+                                 const std::vector<MemberView>& after) {
+    std::vector<std::string> lines;
+    for (const MemberView& now : after) {
+        auto old = std::ranges::find(before, now.name, &MemberView::name);
+        if (old != before.end() && old->role == now.role && old->state == now.state &&
+            old->timeline == now.timeline)
+            continue;
+        std::string line = now.name + ": ";
+        if (!now.role.empty()) line += now.role + ", ";
+        line += now.state;
+        if (!now.timeline.empty()) line += ", timeline " + now.timeline;
+        lines.push_back(std::move(line));
+    }
+    return lines;
+}
+
+std::string human_bytes(std::uint64_t bytes) {
+    constexpr std::array units{"kB", "MB", "GB", "TB"};
+    if (bytes == 0) return "0";
+    if (bytes < 1024) return fmt::format("{} B", bytes);
+    double value = double(bytes) / 1024;
+    std::size_t unit = 0;
+    for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
+    return fmt::format("{:.1f} {}", value, units[unit]);
+}
+
+Login usual_login(const Care& care, const Passwords& passwords) {
+    const auto may_log_in = [&](const std::string& name) {
+        const auto user = care.users.find(name);
+        return user != care.users.end() && !user->second.absent && passwords.contains(name);
+    };
+    for (const auto& [name, database] : care.databases)
+        if (!database.absent && may_log_in(database.owner)) return {database.owner, name};
+    for (const auto databases : {&UserWish::writes, &UserWish::reads})
+        for (const auto& [name, user] : care.users)
+            if (may_log_in(name) && !(user.*databases).empty()) return {name, (user.*databases).front()};
+    return {};
+}
+
+std::string psql_line(const Directory& directory, const Description& description, const Login& login) {
+    return connection_line(directory, description, &LocalMember::port, login,
+                           " target_session_attrs=read-write");
+}
+
+std::string pooler_line(const Directory& directory, const Description& description, const Login& login) {
+    return connection_line(directory, description, &LocalMember::pooler_port, login, "");
+}
+
+std::string render(const View& view, std::size_t width) {
+    std::vector<std::string> lines;
+    lines.push_back(fmt::format("{} — {}", view.title, view.status));
+    lines.emplace_back();
+    constexpr const char* row = "  {:<12} {:<16} {:<8} {:<22} {:>3} {:>9}";
+    auto add_row = [&](auto&&... cells) {
+        std::string line = fmt::format(fmt::runtime(row), cells...);
+        lines.emplace_back(line.substr(0, line.find_last_not_of(' ') + 1));
+    };
+    add_row("member", "role", "port", "state", "TL", "lag");
+    for (const MemberView& member : view.members)
+        add_row(member.name, member.role, std::to_string(member.port), member.state, member.timeline,
+                member.lag);
+    if (!view.events.empty()) lines.emplace_back();
+    for (const std::string& event : view.events) lines.push_back("  " + event);
+    if (!view.hints.empty()) lines.emplace_back();
+    std::string text;
+    for (std::string& line : lines) text += cut(std::move(line), width) + "\n";
+    // Hints are there to be copied, so they are not cut.
+    for (const std::string& hint : view.hints) text += hint + "\n";
+    return text;
+}
+
+}  // namespace pgherd::local

@@ -1,0 +1,88 @@
+// One unit for each machine: systemd keeps the supervisor alive, which runs the agent, the steward and what
+// the steward asks for. Everything that changes lies in /var/lib/pgherd, what people edit in /etc/pgherd.
+#include "platform/systemd/render_machine.h"
+
+#include <fmt/format.h>
+
+#include "platform/member/render.h"
+#include "platform/member/render_layer.h"
+#include "supervisor/plan/layer_yaml.h"
+
+namespace pgherd {
+namespace {
+
+constexpr const char* kProgram = "/usr/local/bin/pgherd";
+constexpr const char* kAgentFile = "/etc/pgherd/agent.yml";
+constexpr const char* kMachineState = "/var/lib/pgherd";
+constexpr const char* kMachineSocket = "/run/pgherd/supervisor.socket";
+
+constexpr std::string_view kUnit = R"([Unit]
+Description=PostgreSQL with pgherd: member {member} of cluster {cluster}
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+Type=notify
+User=postgres
+StateDirectory=pgherd
+StateDirectoryMode=0700
+RuntimeDirectory=pgherd
+Environment=PEBBLE=/etc/pgherd PEBBLE_SOCKET={socket} PEBBLE_PERSIST=never
+ExecStart={program} supervisor run --verbose
+# The supervisor ends its services in order; systemd kills what is left after it.
+KillMode=mixed
+TimeoutStopSec=5min
+Restart=on-failure
+
+[Install]
+WantedBy=multi-user.target
+)";
+
+Password secret(const char* name) {
+    return {.file = fmt::format("{}/{}", kMachineSecretsDir, name)};
+}
+
+ClusterSpec cluster_spec(const ClusterDocument& document, const EtcdStore& etcd) {
+    ClusterSpec cluster = spread_cluster_defaults();
+    cluster.scope = document.name.empty() ? "pg" : document.name;
+    cluster.superuser_password = secret("superuser-password");
+    cluster.replication_password = secret("replication-password");
+    cluster.rewind_password = secret("rewind-password");
+    cluster.rest_password = secret("restapi-password");
+    cluster.rest_username = "pgherd";
+    cluster.dynamic_config = apply_document(document, cluster.dynamic_config);
+    cluster.store = etcd;
+    return cluster;
+}
+
+MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) {
+    MemberSpec member{
+        .name = machine.name,
+        .host = machine.address,
+        .listen_host = "0.0.0.0",
+        .data_dir = fmt::format("{}/data", kMachineState),
+        .bin_dir = document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "",
+        .steward_dir = fmt::format("{}/steward", kMachineState),
+        .supervisor_socket = kMachineSocket,
+        .clone_from = true};
+    use_usual_ports(member);
+    member.tls = tls_files_in(kMachineTlsDir);
+    return member;
+}
+
+}  // namespace
+
+std::vector<MachineFile> render_machine(const ClusterDocument& document, const Machine& machine,
+                                        const EtcdStore& etcd) {
+    const ClusterSpec cluster = cluster_spec(document, etcd);
+    const AgentService agent{"postgresql", machine.name, kAgentFile, kMachineState};
+    supervise::Layer layer = agents_layer(kProgram, {agent});
+    layer.sections.services.emplace("steward", steward_service(kProgram, agent));
+    return {{kAgentFile, render_agent_yaml(cluster, member_spec(document, machine))},
+            {"/etc/pgherd/layers/001-agents.yaml", supervise::layer_yaml(layer)},
+            {"/etc/systemd/system/pgherd.service",
+             fmt::format(kUnit, fmt::arg("member", machine.name.text()), fmt::arg("cluster", cluster.scope),
+                         fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))}};
+}
+
+}  // namespace pgherd

@@ -1,0 +1,34 @@
+// A cluster document to the files of a machine of its own, where systemd runs the supervisor.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/spec/cluster_document.h"
+#include "platform/member/spec.h"
+
+namespace pgherd {
+
+struct Machine {
+    MemberName name;
+    std::string address;  // where the others reach it
+};
+
+struct MachineFile {
+    std::string path;  // on the machine
+    std::string text;
+};
+
+// Where the machines look for the passwords that members share; a file each, named as in `kMachineSecrets`.
+inline constexpr const char* kMachineSecretsDir = "/etc/pgherd/secrets";
+inline constexpr const char* kMachineSecrets[] = {"superuser-password", "replication-password",
+                                                  "rewind-password", "restapi-password"};
+
+// With `tls` in the document: server.crt, server.key and ca.crt of the machine.
+inline constexpr const char* kMachineTlsDir = "/etc/pgherd/tls";
+
+// `etcd`: where members meet.
+std::vector<MachineFile> render_machine(const ClusterDocument& document, const Machine& machine,
+                                        const EtcdStore& etcd);
+
+}  // namespace pgherd

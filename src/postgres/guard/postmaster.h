@@ -1,0 +1,58 @@
+// The postmaster, from its start to the end of its last process.
+//
+// Sessions outlive a dead postmaster for tens of milliseconds and can still acknowledge a commit. As the
+// guard is a subreaper, they become its children, and it kills every one of them. Only then is the instance
+// gone. An orphan is spared only if its environment can be read and has the brain's mark. The children of an
+// adopted postmaster do not come to the guard. It finds them by their program and their working directory,
+// which is the data directory for every process of PostgreSQL.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lib/base/result.h"
+#include "postgres/guard/processes.h"
+#include "postgres/guard/protocol.h"
+
+namespace pgherd::guard {
+
+class Postmaster {
+  public:
+    ~Postmaster();
+
+    Status start(const ProcessSpec& spec);
+    Status adopt(pid_t pid);
+    Status send(int signal) const;
+    // Sends SIGKILL to it and to everything that came from it. sweep() tells when all are gone.
+    void kill_all();
+
+    // Called for each child that was reaped. True if it was the postmaster.
+    bool reaped(pid_t pid, int status);
+    // Called when an adopted postmaster has died (its pidfd is readable).
+    void adopted_died();
+    // Kills what is left of a dead postmaster, but not `brain`. True when nothing is left.
+    bool sweep(pid_t brain);
+
+    PostmasterPhase phase() const { return phase_; }
+    pid_t pid() const { return pid_; }
+    std::uint64_t start_time() const { return start_time_; }
+    bool adopted() const { return adopted_; }
+    int last_exit() const { return last_exit_; }
+    int pidfd() const { return pidfd_; }  // of an adopted one, else -1
+    std::string take_error() { return take_start_error(errors_); }
+
+  private:
+    std::vector<pid_t> left_behind(pid_t brain) const;
+    void close_pidfd();
+
+    PostmasterPhase phase_ = PostmasterPhase::none;
+    pid_t pid_ = 0;
+    std::uint64_t start_time_ = 0;
+    bool adopted_ = false;
+    Footprint footprint_;  // of an adopted one
+    int pidfd_ = -1;
+    int errors_ = -1;
+    int last_exit_ = 0;
+};
+
+}  // namespace pgherd::guard

@@ -1,0 +1,94 @@
+#include "postgres/scram/document_passwords.h"
+
+#include <array>
+#include <filesystem>
+
+#include <fmt/format.h>
+#include <openssl/rand.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/scram/scram.h"
+
+namespace pgherd {
+namespace {
+
+constexpr std::size_t kSaltLength = 16;
+constexpr std::size_t kPasswordLength = 32;
+
+Result<std::string> random_bytes(std::size_t count) {
+    std::string bytes(count, '\0');
+    if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) != 1)
+        return fail("OpenSSL gives no random numbers");
+    return bytes;
+}
+
+// 64 letters, so that each byte chooses one evenly. None has to be quoted anywhere.
+Result<std::string> random_password() {
+    static constexpr std::string_view letters =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+    PGHERD_TRY(std::string password, random_bytes(kPasswordLength));
+    for (char& c : password) c = letters[static_cast<unsigned char>(c) % letters.size()];
+    return password;
+}
+
+Result<std::string> first_line(const std::string& path) {
+    PGHERD_TRY(const std::string text, read_file(path, "password file"));
+    std::string line = text.substr(0, text.find('\n'));
+    if (line.ends_with('\r')) line.pop_back();
+    return line;
+}
+
+Result<std::string> made_password(const std::string& path) {
+    auto known = first_line(path);
+    if (known || known.error().code != ErrorCode::not_found) return known;
+    PGHERD_TRY(std::string password, random_password());
+    PGHERD_CHECK(write_file_atomically(path, password + "\n"));
+    return password;
+}
+
+Result<std::string> verifier_from(const std::string& path, bool made, const std::string& live) {
+    PGHERD_TRY(const std::string password, made ? made_password(path) : first_line(path));
+    if (scram_accepts(live, password)) return live;
+    PGHERD_TRY(const std::string salt, random_bytes(kSaltLength));
+    auto verifier = scram_verifier(password, salt);
+    if (!verifier) return std::unexpected(with_context(verifier.error(), path));
+    return verifier;
+}
+
+}  // namespace
+
+// The name of a user may hold anything, that of a file no "/". A "%" begins the code of such a character.
+std::string made_password_file(const PasswordFolders& folders, const std::string& user) {
+    std::string name;
+    for (const char c : user)
+        name += c == '/' || c == '%' || (c == '.' && name.empty())
+                    ? fmt::format("%{:02X}", static_cast<unsigned char>(c))
+                    : std::string(1, c);
+    return (std::filesystem::path(folders.made) / name).string();
+}
+
+Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders) {
+    for (auto& [name, user] : users) {
+        if (user.absent || !user.password.empty()) continue;
+        const auto known = live.find(name);
+        const std::string stored = known == live.end() ? "" : known->second.password;
+        const bool made = user.password_file.empty();
+        if (made && folders.made.empty()) {
+            user.password = stored;
+            continue;
+        }
+        const std::string path =
+            made ? made_password_file(folders, name)
+                 : (std::filesystem::path(folders.document) / user.password_file).string();
+        auto verifier = verifier_from(path, made, stored);
+        if (!verifier)
+            return std::unexpected(
+                with_context(verifier.error(), fmt::format("cannot set the password of user \"{}\"", name)));
+        user.password = std::move(*verifier);
+        user.password_file.clear();
+    }
+    return {};
+}
+
+}  // namespace pgherd

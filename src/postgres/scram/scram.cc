@@ -1,0 +1,90 @@
+#include "postgres/scram/scram.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+#include <fmt/format.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd {
+namespace {
+
+constexpr std::string_view kScram = "SCRAM-SHA-256$";
+constexpr std::uint64_t kMostIterations = 10'000'000;  // takes more than a second; no server stores that
+
+const unsigned char* bytes(std::string_view text) {
+    return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+std::string hmac(std::string_view key, std::string_view text) {
+    std::array<unsigned char, SHA256_DIGEST_LENGTH> digest;
+    unsigned int length = 0;
+    HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), bytes(text), text.size(), digest.data(),
+         &length);
+    return {digest.begin(), digest.end()};
+}
+
+std::string sha256(std::string_view text) {
+    std::array<unsigned char, SHA256_DIGEST_LENGTH> digest;
+    SHA256(bytes(text), text.size(), digest.data());
+    return {digest.begin(), digest.end()};
+}
+
+struct Keys {
+    std::string stored;
+    std::string server;
+};
+
+// StoredKey = H(HMAC(PBKDF2(password, salt, iterations), "Client Key")), and ServerKey in the same way.
+std::optional<Keys> derive(std::string_view password, std::string_view salt, int iterations) {
+    std::array<unsigned char, SHA256_DIGEST_LENGTH> digest;
+    if (!PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), bytes(salt),
+                           static_cast<int>(salt.size()), iterations, EVP_sha256(), digest.size(),
+                           digest.data()))
+        return std::nullopt;
+    const std::string salted(digest.begin(), digest.end());
+    return Keys{.stored = sha256(hmac(salted, "Client Key")), .server = hmac(salted, "Server Key")};
+}
+
+}  // namespace
+
+Result<std::string> scram_verifier(std::string_view password, std::string_view salt, int iterations) {
+    if (password.empty()) return invalid("the password is empty");
+    if (std::ranges::any_of(password, [](char c) { return static_cast<unsigned char>(c) > 127; }))
+        return invalid(
+            "the password has other than ASCII characters, which clients and servers may write in several "
+            "ways; choose one without them");
+    const auto keys = derive(password, salt, iterations);
+    if (!keys) return fail("OpenSSL cannot derive a key from the password");
+    return fmt::format("{}{}:{}${}:{}", kScram, iterations, base64_encode(salt), base64_encode(keys->stored),
+                       base64_encode(keys->server));
+}
+
+bool scram_accepts(std::string_view stored, std::string_view password) {
+    if (!stored.starts_with(kScram)) return false;
+    const auto parts = split(stored.substr(kScram.size()), '$');  // <iterations>:<salt>, <stored>:<server>
+    if (parts.size() != 2) return false;
+    const auto how = split(parts[0], ':');
+    const auto keys = split(parts[1], ':');
+    if (how.size() != 2 || keys.size() != 2) return false;
+    const auto iterations = parse_uint(how[0]);
+    const auto salt = base64_decode(how[1]);
+    const auto wanted = base64_decode(keys[0]);
+    if (!iterations || *iterations == 0 || *iterations > kMostIterations || !salt || !wanted) return false;
+    const auto derived = derive(password, *salt, static_cast<int>(*iterations));
+    return derived && derived->stored == *wanted;
+}
+
+std::string derived_password(std::string_view secret, std::string_view purpose) {
+    std::string text;
+    for (const char byte : hmac(secret, purpose))
+        text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+    return text;
+}
+
+}  // namespace pgherd

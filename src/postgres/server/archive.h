@@ -1,0 +1,36 @@
+// The archive of the WAL, as far as PostgreSQL has to do with it, where a steward looks after backups.
+//
+// A standby that lacks WAL asks the archive for it, but it gets an answer only while the steward permits
+// that: PostgreSQL also asks at each promotion, and a repository that is away would delay every failover.
+// What it has asked for in vain it writes down for the steward.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cluster/model/agent_config.h"
+#include "cluster/model/dynamic_config.h"
+#include "postgres/server/rendering.h"
+
+namespace pgherd::postgres {
+
+// Sets archive_mode and archive_command, if users have not set them themselves.
+//
+// Archiving is switched on from the start, as that takes a restart. Without a repository the command is
+// /bin/true, with which PostgreSQL keeps no WAL for it.
+void add_archiving(const AgentConfig& agent, const DynamicConfig& dynamic, Parameters& parameters);
+
+// How pgBackRest is called here, as words of a shell command.
+std::string pgbackrest_command(const AgentConfig& agent);
+std::string pgbackrest_configuration(const AgentConfig& agent);  // the file; the steward writes it
+
+// The restore_command of standbys; empty if there is no steward.
+std::string fetch_command(const AgentConfig& agent);
+bool is_fetch_command(std::string_view restore_command);
+
+// Files in the steward's directory. The first one exists as long as a standby may fetch WAL …
+std::string fetch_permit(const std::string& directory);
+// … and the second one has the name of the WAL file that it has asked for in vain last.
+std::string missed_wal(const std::string& directory);
+
+}  // namespace pgherd::postgres

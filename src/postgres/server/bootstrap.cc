@@ -1,0 +1,240 @@
+// Making a new cluster: initdb or the user's method, the first start, the users. When a step fails, the whole
+// directory is moved aside.
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+
+#include <fmt/format.h>
+
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/assert.h"
+#include "lib/base/environment.h"
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/instance.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+
+bool has_option(const std::vector<std::string>& options, std::initializer_list<std::string_view> prefixes) {
+    return std::ranges::any_of(options, [&](const std::string& option) {
+        return std::ranges::any_of(prefixes,
+                                   [&](std::string_view prefix) { return option.starts_with(prefix); });
+    });
+}
+
+std::string create_or_alter(const std::string& user, const std::string& attributes,
+                            const std::string& encrypted) {
+    const std::string password = encrypted.empty() ? "" : " PASSWORD " + quote_literal(encrypted);
+    const std::string name = quote_identifier(user);
+    return fmt::format(
+        "DO $pgherd$ BEGIN IF EXISTS (SELECT FROM pg_roles WHERE rolname = {0}) THEN ALTER ROLE {1} WITH "
+        "{2}{3}; "
+        "ELSE CREATE ROLE {1} WITH {2}{3}; END IF; END $pgherd$",
+        quote_literal(user), name, attributes, password);
+}
+
+// The functions that pg_rewind calls on the source (PostgreSQL documentation, pg_rewind).
+std::string rewind_grants(const std::string& user) {
+    std::string sql;
+    for (const char* function :
+         {"pg_ls_dir(text, boolean, boolean)", "pg_stat_file(text, boolean)", "pg_read_binary_file(text)",
+          "pg_read_binary_file(text, bigint, bigint, boolean)"})
+        sql +=
+            fmt::format("GRANT EXECUTE ON FUNCTION pg_catalog.{} TO {};", function, quote_identifier(user));
+    return sql;
+}
+
+}  // namespace
+
+Async<void> Instance::run_initdb() {
+    PGHERD_CO_TRY(const Binaries programs, binaries());
+    const auto& options = config_.bootstrap.initdb;
+    const Credentials& superuser = config_.postgres.superuser;
+    std::vector<std::string> argv{programs.path("initdb"), "--pgdata=" + data_dir(),
+                                  "--username=" + superuser.username, "--no-sync"};
+    const TemporaryFile secret(secret_path(data_dir()));
+    if (superuser.password.empty()) {
+        argv.insert(argv.end(), {"--auth-local=peer", "--auth-host=reject"});
+    } else {
+        PGHERD_CO_CHECK(write_file(identity_, secret.path(), superuser.password + "\n"));
+        argv.insert(argv.end(), {"--auth=scram-sha-256", "--pwfile=" + secret.path()});
+    }
+    if (!has_option(options, {"--data-checksums", "-k", "--no-data-checksums"}))
+        argv.push_back("--data-checksums");
+    if (!has_option(options, {"--encoding", "-E"})) argv.push_back("--encoding=UTF8");
+    // The collation is the same on every machine, whatever the environment of the first member says.
+    if (!has_option(options, {"--locale", "--lc-", "--no-locale", "--icu"}))
+        argv.push_back("--locale=C.UTF-8");
+    for (const auto& option : options)
+        if (option != "--no-data-checksums" || programs.major() >= 18) argv.push_back(option);
+    PGHERD_CO_TRY(
+        const ChildResult result,
+        co_await run_child(identity_, {.argv = argv, .environment = filling_environment({"LC_MESSAGES=C"})},
+                           after(minutes(10))));
+    if (!result.succeeded())
+        co_return fail(fmt::format("cannot create {}: initdb {}", data_dir(), result.describe()));
+    PGHERD_CO_CHECK(begin_access_file());
+    co_return co_await sync_data();
+}
+
+// The file of initdb is pgherd's to replace, unless users have lines to add to it.
+Status Instance::begin_access_file() const {
+    const std::string file = config_dir() + "/pg_hba.conf";
+    const std::vector<std::string>& lines = config_.bootstrap.pg_hba;
+    if (lines.empty() || !settings().hba.empty())
+        return config_dir() == data_dir() ? remove_file(file) : Status{};
+    const auto text = read_file(file);
+    return write_file(identity_, file, text.value_or("") + "\n" + join(lines, "\n") + "\n");
+}
+
+Async<void> Instance::run_custom_bootstrap() {
+    const ReplicaMethod& method = *config_.bootstrap.custom;
+    PGHERD_CO_CHECK(co_await run_method(method, "bootstrap", {}, hours(24 * 7)));
+    restored_ = true;
+    custom_recovery_ = config_.bootstrap.custom_recovery_conf;
+    if (config_.bootstrap.custom_keep_existing_recovery_conf) co_return Status{};
+    PGHERD_CO_CHECK(remove_file(data_dir() + "/standby.signal"));
+    if (!custom_recovery_.empty()) {
+        custom_recovery_.emplace("recovery_target_action", "promote");
+        custom_recovery_.emplace("recovery_target_timeline", "latest");
+        PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/recovery.signal", ""));
+    }
+    co_return Status{};
+}
+
+// This program does it, as it does every restore. The instance that it leaves was shut down in order.
+Async<void> Instance::fetch_first_data() {
+    Identity own = identity_;
+    own.change = false;  // it reads what this process may read, and gives the files to PostgreSQL's user
+    std::vector<std::string> settings;
+    for (const auto& [name, value] : current_environment())
+        if (name.starts_with("PATRONI_")) settings.push_back(fmt::format("{}={}", name, value));
+    PGHERD_CO_TRY(const ChildResult result,
+                  co_await run_child(own,
+                                     {.argv = {"/proc/self/exe", "first-data", config_.source},
+                                      .environment = filling_environment(settings)},
+                                     after(hours(24 * 7))));
+    if (!result.succeeded()) co_return fail(result.describe());
+    restored_ = true;
+    co_return Status{};
+}
+
+Async<void> Instance::await_end_of_recovery(Instant deadline) {
+    while (true) {
+        PGHERD_CO_TRY(const Table answer, co_await query("SELECT pg_is_in_recovery() AS standby", deadline));
+        if (answer.at(0, "standby") == "f") co_return Status{};
+        if (gone()) co_return fail(fmt::format("cannot recover: PostgreSQL {}", why_it_ended()));
+        co_await guard_.changed().wait(after(milliseconds(200)));
+    }
+}
+
+Async<void> Instance::create_users() {
+    const Instant deadline = after(minutes(1));
+    PGHERD_CO_TRY(const auto session, co_await connect_local(deadline));
+    const PostgresConfig& postgres = config_.postgres;
+    const auto encrypted = [&](const Credentials& user) -> Result<std::string> {
+        if (user.password.empty()) return std::string();
+        return session->encrypt_password(user.username, user.password);
+    };
+    std::vector<std::string> statements;
+    PGHERD_CO_TRY(const std::string superuser, encrypted(postgres.superuser));
+    statements.push_back(create_or_alter(postgres.superuser.username, "LOGIN SUPERUSER", superuser));
+    if (postgres.replication.username != postgres.superuser.username) {
+        PGHERD_CO_TRY(const std::string replication, encrypted(postgres.replication));
+        statements.push_back(
+            create_or_alter(postgres.replication.username, "LOGIN REPLICATION", replication));
+    }
+    const Credentials& rewind = postgres.rewind;
+    if (!rewind.username.empty() && rewind.username != postgres.superuser.username) {
+        PGHERD_CO_TRY(const std::string password, encrypted(rewind));
+        if (rewind.username != postgres.replication.username)
+            statements.push_back(create_or_alter(rewind.username, "LOGIN", password));
+        statements.push_back(rewind_grants(rewind.username));
+    }
+    for (const auto& statement : statements) {
+        auto done = co_await session->query(statement, deadline);
+        if (!done)
+            co_return std::unexpected(with_context(std::move(done).error(), "cannot create the users"));
+    }
+    co_return Status{};
+}
+
+Async<void> Instance::run_post_bootstrap() {
+    const std::string& command = config_.bootstrap.post_bootstrap;
+    if (command.empty()) co_return Status{};
+    // Statements must not wait for standbys that do not exist yet.
+    auto environment =
+        tool_environment(identity_, {"PGPASSFILE=" + password_file_path(config_),
+                                     "PGOPTIONS=" + sql::usual_settings() + " -c synchronous_commit=local"});
+    PGHERD_CO_TRY(const ChildResult result,
+                  co_await run_child(identity_,
+                                     users_command(identity_, command, {conninfo_text(local_conninfo())},
+                                                   std::move(environment)),
+                                     after(hours(24))));
+    if (!result.succeeded())
+        co_return fail(fmt::format("cannot finish the bootstrap: post_bootstrap {}", result.describe()));
+    co_return Status{};
+}
+
+Async<void> Instance::bring_up_new_cluster() {
+    const bool custom =
+        !config_.bootstrap.method.empty() && config_.bootstrap.method != "initdb" && config_.bootstrap.custom;
+    const auto care = read_care(config_.bootstrap.dcs);
+    const bool from_backup = !custom && care && !care->backup.origin.to.empty();
+    PGHERD_CO_CHECK(custom        ? co_await run_custom_bootstrap()
+                    : from_backup ? co_await fetch_first_data()
+                                  : co_await run_initdb());
+    spec_ = StartSpec{.standby = false};
+    PGHERD_CO_CHECK(co_await launch(
+        true,
+        after(custom || from_backup ? Duration(hours(24)) : Duration(config_.postgres.pg_ctl_timeout))));
+    if (custom) PGHERD_CO_CHECK(co_await await_end_of_recovery(after(hours(24 * 7))));
+    PGHERD_CO_CHECK(co_await create_users());
+    if (custom || from_backup) PGHERD_CO_CHECK(co_await become_a_cluster());
+    PGHERD_CO_CHECK(co_await run_post_bootstrap());
+    PGHERD_CO_CHECK(write_file(identity_, unregistered_path(data_dir()),
+                               "a new cluster that the store does not know yet\n"));
+    co_return clear_journal(data_dir());
+}
+
+// From now on the users' own settings count, also for who may log in. The server reads them before it answers
+// anybody who comes after the signal.
+Async<void> Instance::become_a_cluster() {
+    restored_ = false;
+    custom_recovery_.clear();
+    PGHERD_CO_CHECK(put_back(config_dir() + "/pg_hba.conf"));
+    PGHERD_CO_CHECK(co_await write_configuration());
+    co_return co_await send_signal(SIGHUP);
+}
+
+void Instance::registered() {
+    if (const auto removed = remove_file(unregistered_path(data_dir())); !removed)
+        log_.warning("postgres-registered", removed.error().message);
+}
+
+Async<void> Instance::bootstrap(Progress progress) {
+    PGHERD_CO_CHECK(co_await take_directory("bootstrap"));
+    PGHERD_CO_CHECK(co_await prepare_directory());
+    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "bootstrap"));
+    if (progress) progress("creating a new cluster");
+    auto done = co_await bring_up_new_cluster();
+    if (done) co_return done;
+    restored_ = false;
+    custom_recovery_.clear();
+    if (const auto stopped = co_await stop(StopMode::immediate, {}, after(milliseconds(0))); !stopped)
+        co_return done;
+    PGHERD_ASSERT(gone(), "the data of a running server is about to be moved");
+    if (const auto moved = co_await remove_files(move_aside); !moved)
+        co_return std::unexpected(with_context(moved.error(), done.error().message));
+    co_return done;
+}
+
+}  // namespace pgherd::postgres

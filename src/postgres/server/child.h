@@ -1,0 +1,47 @@
+// Runs PostgreSQL's tools and users' commands as child processes of the right user. They end with this
+// process. When the wait is cancelled or its deadline passes, the whole process group is killed.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "lib/eventloop/async.h"
+#include "postgres/server/identity.h"
+
+namespace pgherd::postgres {
+
+struct ChildSpec {
+    std::vector<std::string> argv;
+    std::vector<std::string> environment;             // see tool_environment()
+    std::string working_directory = "/";              // empty: that of this process
+    std::function<void(std::string_view)> on_output;  // gets each piece of output
+    int inherited_fd = -1;                            // stays open in the child
+};
+
+struct ChildResult {
+    int status = 0;      // wait status
+    std::string output;  // standard output and error; the last 64 kB of them
+
+    bool succeeded() const { return status == 0; }
+    // "exited with code 1: <last line>" or "was ended by signal 9"
+    std::string describe() const;
+};
+
+// Errors: not_found (the program cannot be executed), timeout.
+Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant deadline);
+// A command from the configuration, with these arguments after its own words. It runs where the agent was
+// started, or in "/" if its user may not enter that directory.
+ChildSpec users_command(const Identity& identity, const std::string& command,
+                        const std::vector<std::string>& arguments, std::vector<std::string> environment);
+
+// The environment of this process without PG* and without the agent's own settings, which hold passwords.
+// HOME and USER are those of the identity. `extra` has "NAME=value".
+std::vector<std::string> tool_environment(const Identity& identity, const std::vector<std::string>& extra);
+// The same for the postmaster, without the guard's mark.
+std::vector<std::string> server_environment(const Identity& identity);
+
+// The processes that were started with this variable, "NAME=value". Fails if they cannot be looked at now.
+Result<std::vector<pid_t>> processes_with(const std::string& variable);
+
+}  // namespace pgherd::postgres

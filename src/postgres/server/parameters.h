@@ -1,0 +1,24 @@
+// Parameters that PostgreSQL does not take, as its own program tells: only that knows the names, the units
+// and the ranges of its version.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "lib/base/result.h"
+#include "postgres/server/rendering.h"
+
+namespace pgherd::postgres {
+
+// Whether postgresql.conf can have a line for it: "work_mem", "pg_stat_statements.max".
+bool is_parameter_name(std::string_view name);
+// The parameters that the program has complained of when it read a configuration file, and why.
+Parameters complaints(std::string_view output, const Parameters& parameters);
+// The names in `postgres --describe-config` of parameters that are read at a start only.
+Parameters read_at_start(std::string_view description);
+
+// The settings with which PostgreSQL has run last, as a file keeps them.
+std::string kept_text(const UserSettings& settings);
+Result<UserSettings> read_kept(std::string_view text);
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,36 @@
+// Tablespaces outside the data directory: the directories that `pg_tblspc` links to.
+//
+// A new copy fills them again, and pg_basebackup refuses those that are not empty. So what a former data
+// directory has in them must go with it. This is one directory, PG_<major>_<catalog version>, which two
+// instances cannot share. pgherd touches nothing else in a tablespace, and nothing that another instance of
+// this machine uses.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lib/base/result.h"
+
+namespace pgherd::postgres {
+
+// Moves what a data directory that was moved aside has in its tablespaces to "<tablespace>.failed", in place
+// of an older one. Its links then lead there, so that it cannot write into its successor. Calling this twice
+// does no harm.
+Status move_tablespaces_aside(const std::string& moved_data_dir);
+// Removes the content instead, for a data directory that is removed.
+Status remove_linked_tablespaces(const std::string& data_dir);
+// Removes the whole tablespaces of a data directory that lie in directories which pgherd has made for it:
+// their paths begin with `made`.
+Status remove_made_tablespaces(const std::string& data_dir, const std::string& made);
+// Moves the tablespaces that are plain directories in pg_tblspc of a stopped instance into the directory
+// `made`, and links them: pgBackRest backs up no others.
+Status move_tablespaces_out(const std::string& data_dir, const std::string& made);
+// Removes the directories of all versions from a tablespace that was empty when a copy of ours began.
+Status clear_tablespace(const std::string& tablespace);
+// True if it does not exist or is empty.
+bool may_be_filled(const std::string& tablespace);
+// The place where pg_basebackup with these options (--tablespace-mapping) puts the tablespace that the source
+// has in `location`.
+std::string mapped_tablespace(const std::string& location, const std::vector<std::string>& options);
+
+}  // namespace pgherd::postgres

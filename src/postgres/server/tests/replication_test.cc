@@ -1,0 +1,408 @@
+// Two members with a real PostgreSQL each: copies, streaming, promotions and rewinds.
+#include <future>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "postgres/server/binaries.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/tests/member.h"
+
+namespace pgherd::postgres {
+namespace {
+
+using guard::testing::eventually;
+using testing::alive;
+using testing::as_server_user;
+using testing::content;
+using testing::Member;
+using namespace std::chrono_literals;
+
+class ReplicationTest : public testing::MembersTest {};
+
+TEST_F(ReplicationTest, ClonesFollowsPromotesAndRewinds) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    one.sql("CREATE TABLE t (n int); INSERT INTO t VALUES (1)");
+    ASSERT_DONE(two.clone(one.upstream("two")));  // the slot does not exist yet
+    ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().sync_slots({{"two", {}}}, std::move(done)); }));
+    ASSERT_DONE(two.start_standby(one.upstream("two")));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.standby() && now.streaming(); }));
+    EXPECT_EQ(two.observe().timeline.value, 1u);
+    ASSERT_DONE(two.arm(100ms));
+    loop_.run_until([] { return false; }, 300ms);
+    EXPECT_TRUE(two.observe().standby())
+        << "a standby was ended at the deadline of a lock that it does not need";
+    EXPECT_TRUE(one.becomes([](const PostgresState& now) {
+        return now.replication.size() == 1 && now.replication[0].application_name == "two" &&
+               now.slots[0].active;
+    }));
+    EXPECT_EQ(content(two.data_dir() + "/postgresql.conf").find("s3cret"), std::string::npos);
+
+    // Synchronous: confirmed in the walsender as well.
+    ASSERT_DONE(one.get<Lsn>(
+        [&](Done<Lsn> done) { one.postgres().set_synchronous_standby_names("1 (two)", std::move(done)); }));
+    EXPECT_EQ(one.observe().replication.at(0).sync_state, "sync");
+    // Nor is a change of the number alone a guess: with two wanted and one there, a commit waits from the
+    // first on.
+    ASSERT_DONE(one.get<Lsn>([&](Done<Lsn> done) {
+        one.postgres().set_synchronous_standby_names("ANY 1 (two, three)", std::move(done));
+    }));
+    one.sql("INSERT INTO t VALUES (0); DELETE FROM t WHERE n = 0");
+    ASSERT_DONE(one.get<Lsn>([&](Done<Lsn> done) {
+        one.postgres().set_synchronous_standby_names("ANY 2 (two, three)", std::move(done));
+    }));
+    EXPECT_EQ(one.observe().replication.at(0).sync_state, "quorum");
+    // A commit that waits ends, although the standby has confirmed it before its name was there.
+    ASSERT_DONE(one.get<Lsn>(
+        [&](Done<Lsn> done) { one.postgres().set_synchronous_standby_names("1 (three)", std::move(done)); }));
+    auto waiting = std::async(std::launch::async, [&] { return one.sql("INSERT INTO t VALUES (0)"); });
+    ASSERT_TRUE(eventually([&] {
+        return one.sql(
+                   "SELECT flush_lsn >= pg_current_wal_flush_lsn() FROM pg_stat_replication WHERE EXISTS "
+                   "(SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep')") == "t";
+    }));
+    ASSERT_DONE(one.get<Lsn>(
+        [&](Done<Lsn> done) { one.postgres().set_synchronous_standby_names("1 (two)", std::move(done)); }));
+    EXPECT_EQ(waiting.wait_for(3s), std::future_status::ready);
+    one.sql("DELETE FROM t WHERE n = 0");
+    // A standby takes it over for the time after its promotion.
+    const auto replayed = two.get<Lsn>([&](Done<Lsn> done) {
+        two.postgres().set_synchronous_standby_names("ANY 1 (one)", std::move(done));
+    });
+    ASSERT_DONE(replayed);
+    EXPECT_TRUE(replayed->valid());
+    EXPECT_EQ(two.sql("SHOW synchronous_standby_names"), "ANY 1 (one)");
+    ASSERT_DONE(two.get<Lsn>(
+        [&](Done<Lsn> done) { two.postgres().set_synchronous_standby_names("", std::move(done)); }));
+    ASSERT_DONE(one.get<Lsn>(
+        [&](Done<Lsn> done) { one.postgres().set_synchronous_standby_names("", std::move(done)); }));
+
+    // A restarted brain of a standby keeps the upstream when it reloads.
+    two.restart_brain();
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().reload(std::move(done)); }));
+    EXPECT_NE(content(two.data_dir() + "/postgresql.conf").find(std::to_string(one.config().postgres.port)),
+              std::string::npos);
+
+    // A standby is not promoted without a deadline.
+    EXPECT_FALSE(two.act([&](Done<void> done) { two.postgres().promote({}, std::move(done)); }));
+
+    // The primary crashes with WAL that the standby does not have.
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().follow({}, std::move(done)); }));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return !now.streaming(); }));
+    one.sql("INSERT INTO t VALUES (2)");
+    ::kill(one.postmaster(), SIGKILL);
+    ASSERT_TRUE(loop_.run_until([&] { return one.seen(PostgresEvent::postmaster_died); }, 10s));
+    EXPECT_EQ(two.observe().timeline.value, 1u);
+    const Instant begin = boottime_now();
+    ASSERT_DONE(two.promote());
+    RecordProperty("promotion_ms", static_cast<int>((boottime_now() - begin) / 1ms));
+    EXPECT_EQ(two.sql("INSERT INTO t VALUES (3) RETURNING n"), "3");
+    EXPECT_TRUE(two.becomes([](const PostgresState& now) {
+        return now.primary() && now.timeline.value == 2 && now.timeline_history.size() == 1;
+    }));
+
+    const auto history = one.get<UpstreamHistory>([&](Done<UpstreamHistory> done) {
+        one.postgres().upstream_history(two.upstream(), boottime_now() + 5s, std::move(done));
+    });
+    ASSERT_DONE(history);
+    EXPECT_EQ(history->timeline.value, 2u);
+    Upstream by_name = two.upstream();
+    by_name.host = "127.0.0.77,localhost";  // nobody is at the first
+    EXPECT_TRUE(one.get<UpstreamHistory>([&](Done<UpstreamHistory> done) {
+        one.postgres().upstream_history(by_name, boottime_now() + 5s, std::move(done));
+    }));
+    EXPECT_FALSE(history->in_recovery);
+    ASSERT_EQ(history->switchpoints.size(), 1u);
+
+    // Nobody answers there: nothing is changed, and the directory is as good as before.
+    Upstream nobody{MemberName("x"), "127.0.0.1", free_port(), ""};
+    const auto unreached =
+        one.act([&](Done<void> done) { one.postgres().rewind(nobody, nullptr, std::move(done)); });
+    ASSERT_FALSE(unreached);
+    EXPECT_EQ(unreached.error().code, ErrorCode::unavailable) << unreached.error().message;
+    EXPECT_EQ(one.observe().data, DataDirectory::valid);
+
+    // The crashed one's lock file names a process that is something else by now.
+    const Program other(as_server_user({"/usr/bin/sleep", "infinity"}), root_.path() + "/sleep.log");
+    std::ofstream(one.data_dir() + "/postmaster.pid") << fmt::format("{}\n{}\n", other.pid(), one.data_dir());
+    // pg_rewind trusts pg_control of the source, which names the new timeline only after a checkpoint.
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(std::move(done)); }));
+    ASSERT_DONE(
+        one.act([&](Done<void> done) { one.postgres().rewind(two.upstream(), nullptr, std::move(done)); }));
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().sync_slots({{"one", {}}}, std::move(done)); }));
+    ASSERT_DONE(one.start_standby(two.upstream("one")));
+    ASSERT_TRUE(
+        one.becomes([](const PostgresState& now) { return now.streaming() && now.timeline.value == 2; }));
+    EXPECT_TRUE(one.becomes([&](const PostgresState&) {
+        return one.sql("SELECT string_agg(n::text, ',' ORDER BY n) FROM t") == "1,3";
+    }));
+
+    // A planned change of roles, to a timeline number above some that others have claimed.
+    ASSERT_DONE(two.stop(StopMode::fast));
+    ASSERT_DONE(one.promote(Timeline{5}));
+    EXPECT_TRUE(one.becomes([](const PostgresState& now) {
+        return now.primary() && now.timeline.value == 5 && now.newest_timeline.value == 5;
+    }));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    EXPECT_TRUE(
+        two.becomes([](const PostgresState& now) { return now.streaming() && now.timeline.value == 5; }));
+
+    // What a promotion that never happened leaves behind is no obstacle for the next start.
+    ASSERT_DONE(two.stop(StopMode::fast));
+    std::ofstream(two.data_dir() + "/pg_wal/00000006.history") << "# pgherd passed over this number\n";
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    EXPECT_TRUE(two.becomes([](const PostgresState& now) {
+        return now.streaming() && now.timeline.value == 5 && now.newest_timeline.value == 5;
+    }));
+    // Nor are they where a standby that runs finds them.
+    std::ofstream(two.data_dir() + "/pg_wal/00000006.history") << "# pgherd passed over this number\n";
+    ASSERT_DONE(one.stop(StopMode::fast));
+    ASSERT_DONE(one.arm());
+    ASSERT_DONE(one.start_primary());
+    EXPECT_TRUE(
+        two.becomes([](const PostgresState& now) { return now.streaming() && now.timeline.value == 5; }));
+    ASSERT_DONE(two.promote(Timeline{9}));
+    EXPECT_TRUE(two.becomes([](const PostgresState& now) {
+        return now.primary() && now.timeline.value == 9 && now.timeline_history.size() == 3;
+    }));
+}
+
+// The process that replays WAL may start another one that receives it, as long as it has not read that there
+// is nobody to receive from.
+TEST_F(ReplicationTest, HasNotLeftAPrimaryWhileItMayReceiveFromItAgain) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.standby() && now.streaming(); }));
+    const std::vector<pid_t> replaying = two.processes("startup"), receiving = two.processes("walreceiver");
+    ASSERT_EQ(replaying.size(), 1u);
+    ASSERT_EQ(receiving.size(), 1u);
+    ::kill(replaying.front(), SIGSTOP);
+    ::kill(receiving.front(), SIGTERM);
+    ASSERT_TRUE(eventually([&] { return !alive(receiving.front()); }));
+    const auto leave = [&] {
+        return two.act([&](Done<void> done) { two.postgres().follow({}, std::move(done)); });
+    };
+    EXPECT_FALSE(leave());
+    ::kill(replaying.front(), SIGCONT);
+    ASSERT_DONE(leave());
+    EXPECT_TRUE(two.processes("walreceiver").empty());
+}
+
+TEST_F(ReplicationTest, LeavesAnIncompleteDirectoryWhenACloneFails) {
+    Member one(loop_, root_.path(), "one");
+    EXPECT_FALSE(one.clone({MemberName("x"), "127.0.0.1", free_port(), ""}));
+    EXPECT_EQ(one.observe().data, DataDirectory::incomplete);
+    EXPECT_FALSE(one.start_standby({}));
+
+    // Its remains do not take the place of what was moved aside before.
+    std::filesystem::create_directory(one.data_dir() + ".failed");
+    std::ofstream(one.data_dir() + ".failed/letter.txt") << "dear";
+    ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().quarantine(std::move(done)); }));
+    EXPECT_EQ(one.observe().data, DataDirectory::absent);
+    EXPECT_EQ(content(one.data_dir() + ".failed/letter.txt"), "dear");
+}
+
+// Of a brain that was killed: pg_basebackup ends with it, and the part of it that receives WAL does not.
+// It keeps the slot, for which the standby would wait for ever.
+TEST_F(ReplicationTest, EndsWhatAnInterruptedCloneHasLeftRunning) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().sync_slots({{"two", {}}}, std::move(done)); }));
+    const auto binaries = find_binaries(one.config().postgres, std::nullopt);
+    ASSERT_DONE(binaries);
+    Program copy(
+        as_server_user({"/usr/bin/env", "PGHERD_FILLS=" + two.data_dir(), binaries->path("pg_basebackup"),
+                        "--pgdata=" + two.data_dir(), "--wal-method=stream", "--slot=two",
+                        "--checkpoint=fast", "--max-rate=32k",
+                        fmt::format("--dbname=host=127.0.0.1 port={} user=replicator password=repl-s3cret",
+                                    one.config().postgres.port)}),
+        root_.path() + "/copy.log");
+    const auto receives = [&] {
+        return one.sql("SELECT active FROM pg_replication_slots WHERE slot_name = 'two'") == "t";
+    };
+    ASSERT_TRUE(eventually(receives)) << content(root_.path() + "/copy.log");
+    copy.stop();
+    std::ofstream(two.data_dir() + ".pgherd") << "clone under way: the data directory is incomplete\n";
+
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().quarantine(std::move(done)); }));
+    EXPECT_TRUE(eventually([&] { return !receives(); }));
+    ASSERT_DONE(two.clone(one.upstream("two")));
+    ASSERT_DONE(two.start_standby(one.upstream("two")));
+    EXPECT_TRUE(two.becomes([](const PostgresState& now) { return now.standby() && now.streaming(); }));
+}
+
+// Paths as in the examples of Patroni, relative to where the agent was started.
+TEST_F(ReplicationTest, UnderstandsRelativePathsAndKnowsHowFarARewindCame) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(two.bootstrap());
+    const auto before = std::filesystem::current_path();
+    std::filesystem::current_path(root_.path());
+    one.config().postgres.data_dir = "data/one";
+    one.config().postgres.socket_dir = "..";
+    one.config().postgres.parameters["unix_socket_directories"] = "..";
+    one.config().log.dir = ".";
+    one.restart_brain();
+    std::filesystem::current_path(before);
+    ASSERT_DONE(one.bootstrap());
+    EXPECT_TRUE(one.observe().primary());
+    EXPECT_TRUE(std::filesystem::exists(root_.path() + "/data/one/PG_VERSION"));
+    ASSERT_DONE(one.stop(StopMode::fast));
+
+    const std::string tool = root_.path() + "/pg_rewind";
+    one.config().postgres.bin_name["pg_rewind"] = "../../../../.." + tool;
+    one.postgres().reconfigure(one.config());
+    const auto rewinds = [&](const std::string& script) {
+        std::ofstream(tool) << "#!/bin/sh\n" << script << "\nexit 1\n";
+        ::chmod(tool.c_str(), 0755);
+        const auto done =
+            one.act([&](Done<void> end) { one.postgres().rewind(two.upstream(), nullptr, std::move(end)); });
+        EXPECT_FALSE(done);
+        return done ? ErrorCode::cancelled : done.error().code;
+    };
+    EXPECT_EQ(rewinds("echo 'pg_rewind: error: could not find common ancestor'"), ErrorCode::invalid);
+    EXPECT_EQ(one.observe().data, DataDirectory::valid);
+    EXPECT_EQ(rewinds("echo 'pg_rewind: fatal: server closed the connection unexpectedly'"),
+              ErrorCode::unavailable);
+    EXPECT_EQ(one.observe().data, DataDirectory::valid);
+    // It says more after its announcement than is kept: it took long, or was told to be talkative.
+    EXPECT_EQ(rewinds("echo 'pg_rewind: need to copy 51 MB (total source directory size is 63 MB)'\n"
+                      "yes '1024/52224 kB (1%) copied' | head -n 9999"),
+              ErrorCode::failed);
+    const PostgresState state = one.observe();
+    EXPECT_EQ(state.data, DataDirectory::incomplete);
+    EXPECT_TRUE(state.half_rewound);
+}
+
+TEST_F(ReplicationTest, IsCopiedAnewWithATablespaceElsewhere) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    const std::string first = root_.path() + "/space-one", second = root_.path() + "/space-two";
+    const auto identity = find_identity("");
+    ASSERT_DONE(identity);
+    ASSERT_DONE(make_directory(*identity, first));
+    two.config().postgres.basebackup = {"--tablespace-mapping=" + first + "=" + second};
+    two.postgres().reconfigure(two.config());
+    ASSERT_DONE(one.bootstrap());
+    one.sql("CREATE TABLESPACE elsewhere LOCATION '" + first + "'");
+    ASSERT_EQ(one.sql("CREATE TABLE t (n int) TABLESPACE elsewhere; INSERT INTO t VALUES (7)"), "");
+    const auto follows = [&] {
+        ASSERT_DONE(two.clone(one.upstream()));
+        ASSERT_DONE(two.start_standby(one.upstream()));
+        EXPECT_TRUE(two.becomes([&](const PostgresState&) { return two.sql("SELECT n FROM t") == "7"; }));
+        EXPECT_FALSE(std::filesystem::is_empty(second));
+        ASSERT_DONE(two.stop(StopMode::fast));
+    };
+    follows();
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().quarantine(std::move(done)); }));
+    EXPECT_TRUE(std::filesystem::is_empty(second));
+    EXPECT_FALSE(std::filesystem::is_empty(second + ".failed"));
+    follows();
+
+    // Killed in the middle: there is no link yet that would tell what it has filled.
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().quarantine(std::move(done)); }));
+    ASSERT_DONE(write_journal(*identity, two.data_dir(), "clone", {second}));
+    std::filesystem::create_directories(second + "/PG_15_202209061/5");
+    follows();
+    EXPECT_EQ(one.sql("SELECT n FROM t"), "7");
+}
+
+TEST_F(ReplicationTest, RestartsInTheRoleThatSomebodyHasGivenItByHand) {
+    Member one(loop_, root_.path(), "one");
+    const auto restart = [&](Done<void> done) { one.postgres().restart(20s, std::move(done)); };
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(one.stop(StopMode::fast));
+    std::ofstream(one.data_dir() + "/standby.signal") << "made by hand";
+    ASSERT_DONE(one.arm());
+    ASSERT_DONE(one.act(restart));
+    ASSERT_EQ(one.sql("SELECT pg_is_in_recovery()"), "t");
+    ASSERT_EQ(one.sql("SELECT pg_promote()"), "t");
+    ASSERT_DONE(one.act(restart));
+    EXPECT_EQ(one.sql("SELECT pg_is_in_recovery()"), "f");
+}
+
+// A promotion that is under way takes its number when it ends, so what stands for the numbers before it
+// has to stay.
+TEST_F(ReplicationTest, DoesNotKnowTheOutcomeOfAPromotionThatFallsSilent) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    two.config().postgres.pg_ctl_timeout = 2s;
+    two.postgres().reconfigure(two.config());
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.standby() && now.streaming(); }));
+    ASSERT_EQ(two.processes("startup").size(), 1u);
+    ::kill(two.processes("startup").front(), SIGSTOP);
+    ASSERT_DONE(two.arm());
+    std::optional<Status> promoted;
+    two.postgres().promote(Timeline{5}, [&](Status done) { promoted = std::move(done); });
+    const std::string stand_in = two.data_dir() + "/pg_wal/00000004.history";
+    ASSERT_TRUE(loop_.run_until([&] { return std::filesystem::exists(stand_in); }, 5s));
+    for (const pid_t pid : two.processes("postgres postgres")) ::kill(pid, SIGSTOP);
+    ASSERT_TRUE(loop_.run_until([&] { return promoted.has_value(); }, 10s));
+    ASSERT_FALSE(*promoted);
+    EXPECT_TRUE(promoted->error().maybe_done()) << promoted->error().message;
+    EXPECT_TRUE(std::filesystem::exists(stand_in));
+
+    for (const pid_t pid : two.server_processes()) ::kill(pid, SIGCONT);
+    EXPECT_TRUE(
+        two.becomes([](const PostgresState& now) { return now.primary() && now.timeline.value == 5; }));
+}
+
+// It answers as soon as it is consistent, with a position that is too low for as long as the rest takes.
+TEST_F(ReplicationTest, KnowsWhenARestartedStandbyHasReadAllItsOwnWal) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.streaming() && !now.reads_own_wal; }));
+    one.sql("CREATE TABLE t (n int)");
+    // The end of a record. The primary's own position can be in the middle of one that goes on with the next
+    // page.
+    const Lsn committed = parse_lsn(one.sql("SELECT pg_logical_emit_message(true, '', '')")).value();
+    ASSERT_TRUE(two.becomes([&](const PostgresState& now) { return now.received >= committed; }));
+    ::kill(two.postmaster(), SIGKILL);
+    ASSERT_TRUE(loop_.run_until([&] { return two.seen(PostgresEvent::postmaster_died); }, 10s));
+
+    auto& parameters = two.instance().dynamic.parameters;
+    parameters["recovery_min_apply_delay"] = "1h";
+    two.postgres().configure(two.instance());
+    ASSERT_DONE(two.start_standby({}));
+    const PostgresState reading = two.observe();
+    EXPECT_TRUE(reading.reads_own_wal);
+    EXPECT_LT(reading.position, committed);
+
+    parameters["recovery_min_apply_delay"] = "0";
+    two.postgres().configure(two.instance());
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().reload(std::move(done)); }));
+    EXPECT_TRUE(two.becomes([&](const PostgresState& now) { return !now.reads_own_wal; }));
+    EXPECT_GE(two.observe().position, committed);
+}
+
+// All of it happens in one WAL file, whose parts on former timelines PostgreSQL renames for the archive.
+TEST_F(ReplicationTest, TakesAStandbyBackThatWasAwayForTwoPromotions) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    one.instance().dynamic.parameters = {{"archive_mode", "on"}, {"archive_command", "/bin/true"}};
+    one.postgres().configure(one.instance());
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.streaming(); }));
+    ASSERT_DONE(two.stop(StopMode::fast));
+    for (int promotion = 1; promotion <= 2; ++promotion) {
+        one.sql("CREATE TABLE t" + std::to_string(promotion) + " (n int)");
+        one.events().clear();
+        ::kill(one.postmaster(), SIGKILL);
+        ASSERT_TRUE(loop_.run_until([&] { return one.seen(PostgresEvent::postmaster_died); }, 10s));
+        ASSERT_DONE(one.start_standby({}));
+        ASSERT_DONE(one.promote());
+        ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().checkpoint(std::move(done)); }));
+    }
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    EXPECT_TRUE(
+        two.becomes([](const PostgresState& now) { return now.streaming() && now.timeline.value == 3; }));
+}
+
+}  // namespace
+}  // namespace pgherd::postgres

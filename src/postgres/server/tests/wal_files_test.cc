@@ -1,0 +1,77 @@
+// A standby with a real PostgreSQL was on its way to timeline 2, whose leader has died.
+#include <filesystem>
+#include <fstream>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "postgres/server/tests/member.h"
+
+namespace pgherd::postgres {
+namespace {
+
+using testing::Member;
+
+class InterruptedTimelineSwitch : public testing::MembersTest {
+  protected:
+    // Afterwards `standby` is stopped, with all WAL of timeline 1 and the history file of timeline 2.
+    void prepare(Member& first, Member& standby) {
+        ASSERT_DONE(standby.start_standby(first.upstream()));
+        first.sql("CREATE TABLE t AS SELECT generate_series(1, 1000) AS n");
+        file_ = first.sql("SELECT pg_walfile_name(pg_current_wal_lsn())");
+        ASSERT_TRUE(standby.becomes([](const PostgresState& now) { return now.streaming(); }));
+        ASSERT_DONE(first.stop(StopMode::fast));
+        const Lsn last = first.observe().control.value().checkpoint;
+        ASSERT_TRUE(standby.becomes([&](const PostgresState& now) { return now.replayed > last; }));
+        const Lsn end = standby.observe().replayed;
+        ASSERT_DONE(standby.stop(StopMode::immediate));
+        std::ofstream(standby.data_dir() + "/pg_wal/00000002.history")
+            << fmt::format("1\t{}\tno recovery target specified\n", to_string(end));
+    }
+    void receive_one_page(Member& standby) const {
+        const std::string wal = standby.data_dir() + "/pg_wal/", torn = wal + "00000002" + file_.substr(8);
+        std::string bytes = testing::content(wal + file_);
+        std::fill(bytes.begin() + 8192, bytes.end(), '\0');
+        std::ofstream(torn + ".new") << bytes;
+        std::filesystem::permissions(torn + ".new", std::filesystem::perms::all);
+        std::filesystem::rename(torn + ".new", torn);
+    }
+    static bool gets_all_rows(Member& member) {
+        return member.becomes([&](const PostgresState& now) {
+            return !now.reads_own_wal && member.sql("SELECT count(*) FROM t") == "1000";
+        });
+    }
+
+    std::string file_;  // the last one of timeline 1
+};
+
+TEST_F(InterruptedTimelineSwitch, HidesNoWalFromAStartOrAPromotion) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_NO_FATAL_FAILURE(prepare(one, two));
+    receive_one_page(two);
+    ASSERT_DONE(two.start_standby({}));
+    EXPECT_TRUE(gets_all_rows(two));
+    receive_one_page(two);
+    ASSERT_DONE(two.promote(Timeline{3}));
+    EXPECT_TRUE(gets_all_rows(two));
+}
+
+TEST_F(InterruptedTimelineSwitch, DoesNotKeepAnotherStandbyFromFollowing) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two"),
+        late(loop_, root_.path(), "late");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(late.clone(one.upstream()));
+    ASSERT_NO_FATAL_FAILURE(prepare(one, two));
+    ASSERT_DONE(two.start_standby({}));
+    ASSERT_TRUE(gets_all_rows(two));
+    ASSERT_DONE(two.promote(Timeline{3}));
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(std::move(done)); }));
+    ASSERT_DONE(late.start_standby(two.upstream()));
+    EXPECT_TRUE(gets_all_rows(late));
+}
+
+}  // namespace
+}  // namespace pgherd::postgres

@@ -1,0 +1,27 @@
+// The WAL files in which one timeline ends and the next one begins.
+//
+// Each of the two timelines has such a file, and they are the same up to the place where the timelines part.
+// PostgreSQL reads the old timeline's last records from the new timeline's file, for itself and for its
+// standbys. But it does not make sure that this file is there and has them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lib/base/result.h"
+
+namespace pgherd::postgres {
+
+// A standby receives the first file of a new timeline from its beginning. If that is interrupted, the
+// half-filled file hides WAL that the standby has: it does not start any more, and crashes in a promotion.
+// This fills such files up from those of the timeline before. The server may run: it would write the same.
+Status complete_first_wal_files(const std::string& data_dir);
+
+struct WalCopy {
+    std::string from, to;  // names in pg_wal
+};
+// The files that a standby on an earlier timeline asks this promoted server for, and that are not there.
+// Either the promotion has renamed one to NAME.partial, or this server has no record of that timeline.
+Result<std::vector<WalCopy>> missing_wal_files(const std::string& data_dir);
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,122 @@
+#include "steward/backup/backup_source.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/command_words.h"
+#include "lib/json/fields.h"
+#include "postgres/server/rendering.h"
+#include "postgres/sql/own_session.h"
+#include "steward/backup/pgbackrest.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::int64_t kMostLag = 64 * 1024 * 1024;  // the backup waits until the standby has caught up
+
+// People who work with Juju know it by the name that postgresql-k8s gives it.
+std::string name_of_service(const Settings& settings) {
+    if (!settings.outer_supervisor_socket.empty()) return "pgbackrest server";
+    return settings.service_prefix + "backup-server";
+}
+
+// The server reads its certificate when it starts.
+std::string age_of(const std::string& file) {
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(file, error);
+    return error ? "" : std::to_string(written.time_since_epoch() / 1s);
+}
+
+supervise::Service service(const Settings& settings) {
+    supervise::Service service;
+    service.summary = "lends the files of this member to backups";
+    service.startup = "disabled";  // so that a replan does not start one that was stopped
+    service.override = "replace";
+    service.command = join_command(
+        {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
+    service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
+    service.environment["PGOPTIONS"] = sql::usual_settings();
+    service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.backup_tls.cert_file);
+    if (::geteuid() == 0)
+        service.owner.user =
+            settings.agent.postgres.run_as.empty() ? "postgres" : settings.agent.postgres.run_as;
+    return service;
+}
+
+// Synchronous standbys come last: commits wait for them.
+std::vector<MemberSeen> candidates(const Situation& now) {
+    std::vector<MemberSeen> standbys;
+    for (const auto& [name, member] : now.members)
+        if (name != now.self && member.state == "streaming" && member.lag.value_or(kMostLag) < kMostLag)
+            standbys.push_back(member);
+    std::ranges::sort(standbys, {},
+                      [](const MemberSeen& member) { return std::pair(member.synchronous(), member.name); });
+    return standbys;
+}
+
+}  // namespace
+
+Async<void> BackupSource::lend() {
+    const Settings& settings = tools_.settings;
+    if (!settings.lends_files()) co_return Status{};
+    const supervise::Service wanted = service(settings);
+    if (lent_ == wanted) co_return Status{};
+    stopped_ = false;
+    PGHERD_CO_CHECK(co_await services_.run(name_of_service(settings), wanted));
+    lent_ = wanted;
+    co_return Status{};
+}
+
+Async<void> BackupSource::keep() {
+    if (stopped_ || (!lent_ && tools_.settings.outer_supervisor_socket.empty())) co_return Status{};
+    lent_.reset();
+    PGHERD_CO_CHECK(co_await services_.stop(name_of_service(tools_.settings)));
+    stopped_ = true;
+    co_return Status{};
+}
+
+void BackupSource::show(JsonObject& shown) const {
+    if (!lent_) return;
+    const Settings& settings = tools_.settings;
+    shown["files"] = JsonObject{{"port", settings.backup_server.port},
+                                {"config", PgBackRest::configuration_file(settings)},
+                                {"data_dir", settings.agent.postgres.data_dir},
+                                {"socket_dir", PgBackRest::socket_directory(settings.agent.postgres)}};
+}
+
+Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& now) {
+    const Settings& settings = tools_.settings;
+    if (settings.backup_tls.cert_file.empty()) co_return std::nullopt;
+    for (const MemberSeen& member : candidates(now)) {
+        const auto answer = co_await agent_.call_member("GET", member.api_url, "steward", "", 5s);
+        const auto duties = answer ? parse_json_object(*answer) : std::unexpected(answer.error());
+        const JsonObject* files = duties ? object_in(object_or_empty(*duties, "backup"), "files") : nullptr;
+        if (!files) continue;
+        // Certificates name hosts. pgBackRest does not look for addresses in them.
+        const std::string host = member.host == "127.0.0.1" ? "localhost" : member.host;
+        Standby standby{.name = member.name, .options = {"--backup-standby"}};
+        const auto add = [&](std::string_view option, const auto& value) {
+            standby.options.push_back(fmt::format("--pg2-{}={}", option, value));
+        };
+        add("host", host);
+        add("host-type", "tls");
+        add("host-port", number_in(*files, "port"));
+        add("host-ca-file", settings.backup_tls.ca_file);
+        add("host-cert-file", settings.backup_tls.cert_file);
+        add("host-key-file", settings.backup_tls.key_file);
+        add("host-config", text_in(*files, "config"));
+        add("path", text_in(*files, "data_dir"));
+        add("port", member.port);
+        add("socket-path", text_in(*files, "socket_dir"));
+        add("user", settings.agent.postgres.superuser.username);
+        co_return standby;
+    }
+    co_return std::nullopt;
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,45 @@
+// Whose files a backup reads.
+//
+// It is a standby where one is healthy, so that the primary keeps its disk for its clients. For that, each
+// standby runs pgBackRest's server, which lends the files over TLS to members with a certificate of the
+// cluster. Where it cannot be reached, the primary's own files do as well.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "steward/core/agent_api.h"
+#include "steward/core/services.h"
+#include "steward/core/situation.h"
+#include "steward/core/tools.h"
+
+namespace pgherd::steward {
+
+class BackupSource {
+  public:
+    BackupSource(const Tools& tools, AgentApi& agent)
+        : tools_(tools), agent_(agent), services_(tools.loop, tools.settings.outermost_supervisor()) {}
+
+    // Afterwards this member lends its files, if it has a certificate and a port for that.
+    Async<void> lend();
+    // Afterwards it does not.
+    Async<void> keep();
+    // For other members: where to ask, and what is where here.
+    void show(JsonObject& shown) const;
+
+    struct Standby {
+        std::string name;
+        std::vector<std::string> options;  // with which pgBackRest reads its files
+    };
+    Async<std::optional<Standby>> find(const Situation& now);
+
+  private:
+    const Tools& tools_;
+    AgentApi& agent_;
+    Services services_;
+    std::optional<supervise::Service> lent_;  // as it runs
+    bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
+};
+
+}  // namespace pgherd::steward

@@ -1,0 +1,356 @@
+#include "steward/backup/draft.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <set>
+
+#include <boost/asio/experimental/awaitable_operators.hpp>
+#include <fcntl.h>
+#include <fmt/format.h>
+
+#include "lib/base/descriptor.h"
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/child.h"
+#include "postgres/server/controldata.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/tablespaces.h"
+#include "postgres/server/wal_confinement.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kLongestRecovery = 24h * 7;  // of many terabytes
+constexpr Duration kLookForDraft = 50ms;
+constexpr std::string_view kConfineFailed = "pgherd confine-wal: ";
+
+// What PostgreSQL says when there is no such moment in what was archived, or when this backup is too young
+// for it.
+bool target_is_elsewhere(std::string_view output) {
+    return output.find("recovery ended before configured recovery target was reached") !=
+               std::string_view::npos ||
+           output.find("requested recovery stop point is before consistent recovery point") !=
+               std::string_view::npos;
+}
+
+// What follows the last of these marks in its line.
+std::string last_after(std::string_view mark, const std::string& output) {
+    const auto at = output.rfind(mark);
+    if (at == std::string::npos) return {};
+    const auto begin = at + mark.size();
+    return output.substr(begin, output.find('\n', begin) - begin);
+}
+
+// Why the server has ended. If it could not get WAL, pgBackRest has said why.
+std::string last_fatal(const std::string& output) {
+    const std::string fatal = last_after("FATAL:  ", output);
+    if (const std::string refused = last_after(kConfineFailed, output); !refused.empty())
+        return fmt::format("{} ({})", fatal, refused);
+    const std::string archive = last_after("ERROR: [", output);
+    const bool of_archive = fatal.starts_with("could not restore file") && !archive.empty();
+    return of_archive ? fmt::format("{} (pgBackRest: [{})", fatal, archive) : fatal;
+}
+
+// The archive also has histories and labels, whose names have a dot.
+bool names_a_segment(std::string_view name) {
+    return name.size() == 24 && !name.contains('.');
+}
+
+// What ALTER SYSTEM has set in the cluster of the backup.
+constexpr const char* kAltered = "/postgresql.auto.conf";
+
+Status move_if_there(const std::string& from, const std::string& to) {
+    std::error_code error;
+    std::filesystem::rename(from, to, error);
+    if (error && error != std::errc::no_such_file_or_directory)
+        return fail(fmt::format("cannot rename {} to {}: {}", from, to, error.message()));
+    return {};
+}
+
+}  // namespace
+
+Draft::Draft(const Tools& tools, const PgBackRest& pgbackrest, std::string place, std::string configuration,
+             bool in_background)
+    : tools_(tools),
+      pgbackrest_(pgbackrest),
+      place_(std::move(place)),
+      configuration_(std::move(configuration)),
+      in_background_(in_background) {}
+
+std::vector<std::string> Draft::politely(std::vector<std::string> argv) const {
+    if (in_background_)
+        argv.insert(argv.begin(), {"/usr/bin/env", "nice", "-n", "19", "ionice", "-t", "-c", "3"});
+    return argv;
+}
+
+Result<postgres::Binaries> Draft::binaries() const {
+    PGHERD_TRY(const auto version, postgres::data_version(place_));
+    return postgres::find_binaries(tools_.settings.agent.postgres, version);
+}
+
+Async<void> Draft::fetch(const care::BackupSeen& backup, std::string tablespaces) {
+    tablespaces_ = std::move(tablespaces);
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    PGHERD_CO_CHECK(postgres::make_directory(identity, place_));
+    PGHERD_CO_CHECK(postgres::remove_made_tablespaces(place_, tablespaces_));
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(place_, error))
+        if (!error) std::filesystem::remove_all(entry.path(), error);
+    if (error) co_return fail(fmt::format("cannot empty {}: {}", place_, error.message()));
+    std::vector<std::string> words{"restore",
+                                   fmt::format("--repo={}", backup.repository),
+                                   "--set=" + backup.label,
+                                   "--type=none",
+                                   "--pg1-path=" + place_,
+                                   "--tablespace-map-all=" + tablespaces_};
+    if (in_background_) words.push_back("--process-max=1");
+    PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery));
+    co_return Status{};
+}
+
+Async<postgres::Parameters> Draft::limits() const {
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
+    PGHERD_CO_TRY(const auto result,
+                  co_await postgres::run_child(
+                      identity,
+                      {.argv = {programs.path("pg_controldata"), place_},
+                       .environment = postgres::tool_environment(identity, {"LC_ALL=C", "LANGUAGE=C"})},
+                      after(10s)));
+    if (!result.succeeded()) co_return fail(fmt::format("cannot read pg_control: {}", result.describe()));
+    PGHERD_CO_TRY(const auto control, postgres::parse_controldata(result.output));
+    postgres::Parameters limits(control.limits.begin(), control.limits.end());
+    if (!tools_.server_address()) co_return limits;
+    const Instant deadline = after(10s);
+    PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
+    for (const auto& [name, value] : control.limits) {
+        PGHERD_CO_TRY(const auto answer, co_await session->query("SHOW " + name, deadline));
+        const std::int64_t today = parse_int(answer.at(0, name)).value_or(0);
+        limits[name] = std::to_string(std::max(today, parse_int(value).value_or(0)));
+    }
+    co_return limits;
+}
+
+// All recovery settings are in a file of their own, so that nothing of them is left in the instance. What was
+// altered in the cluster of the backup waits until the end: it could override them, archive WAL to the
+// cluster's own archive, or load a library that works for the cluster.
+Status Draft::prepare(const care::Target& target, Timeline from, int program) const {
+    PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    for (std::uint32_t number = 2; number <= from.value; ++number) {
+        const std::string name = fmt::format("/pg_wal/{:08X}.history", number);
+        const auto text = read_file(tools_.settings.agent.postgres.data_dir + name);
+        if (text) PGHERD_CHECK(postgres::write_file(identity, place_ + name, *text));
+    }
+    PGHERD_CHECK(postgres::write_file(identity, place_ + "/recovery.signal", ""));
+    PGHERD_CHECK(postgres::make_directory(identity, own_files()));
+    PGHERD_CHECK(confine_copied_wal());
+    PGHERD_CHECK(move_if_there(place_ + kAltered, own_files() + kAltered));
+    PGHERD_CHECK(postgres::write_file(identity, own_files() + "/hba.conf", "local all all trust\n"));
+    postgres::Parameters settings = care::recovery_settings(target, from);
+    settings["restore_command"] = fetch_command(program);
+    settings["hba_file"] = own_files() + "/hba.conf";
+    // WAL of the new timeline waits here until the instance has taken over.
+    settings["archive_mode"] = "on";
+    settings["archive_command"] = "";
+    settings["allow_in_place_tablespaces"] = "on";
+    settings["recovery_init_sync_method"] = "syncfs";
+    return postgres::write_file(identity, configuration_, postgres::conf_lines(settings));
+}
+
+// A backup that was made with `archive-copy` brings WAL, which PostgreSQL reads if the archive lacks it.
+Status Draft::confine_copied_wal() const {
+    std::set<std::string> segments;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(place_ + "/pg_wal", error))
+        if (names_a_segment(entry.path().filename().string())) segments.insert(entry.path().string());
+    if (error) return fail(fmt::format("cannot read {}/pg_wal: {}", place_, error.message()));
+    PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    const std::string notes = own_files() + "/copied";
+    PGHERD_CHECK(postgres::make_directory(identity, notes));
+    for (const std::string& segment : segments) PGHERD_CHECK(postgres::confine_wal_file(segment, notes));
+    return {};
+}
+
+// pgBackRest fetches files ahead in a background process. That process needs the same lock as archiving, so
+// this instance has a lock of its own. A background process that finds the lock taken ends without a word,
+// and its file never comes (pgBackRest's issue 2423). So the second command fetches such a file directly.
+//
+// PostgreSQL takes a code up to 125 for the end of the WAL. pgBackRest has 1 for a file that is not in the
+// archive, and others for an archive that cannot be read, which must not shorten the recovery.
+//
+// This program is called by a descriptor, as PostgreSQL's user may have no way to its file. The shell's codes
+// for a program that it cannot run are above 125, too.
+std::string Draft::fetch_command(int program) const {
+    const std::string data = "--pg1-path=" + place_, lock = "--lock-path=" + own_files();
+    return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }}; )"
+                       R"(/proc/self/fd/{} confine-wal %f "%p" {})",
+                       pgbackrest_.command({data, lock, "--spool-path=" + own_files(), "--archive-timeout=10",
+                                            "archive-get"}),
+                       pgbackrest_.command({data, lock, "--no-archive-async", "archive-get"}), program,
+                       postgres::command_word(own_files()));
+}
+
+Async<void> Draft::remove_own_files() const {
+    PGHERD_CO_CHECK(move_if_there(own_files() + kAltered, place_ + kAltered));
+    // pgBackRest may still write and rename files there that it fetches ahead.
+    const Instant deadline = after(10s);
+    std::error_code error;
+    const auto changes_meanwhile = [&] {
+        return error == std::errc::directory_not_empty || error == std::errc::no_such_file_or_directory;
+    };
+    std::filesystem::remove_all(own_files(), error);
+    while (changes_meanwhile() && boottime_now() < deadline) {
+        co_await pause_for(50ms);
+        std::filesystem::remove_all(own_files(), error);
+    }
+    if (error) co_return fail(fmt::format("cannot remove {}: {}", own_files(), error.message()));
+    co_return Status{};
+}
+
+// The address is a socket in a directory that nobody else can enter. Subscriptions would take the changes
+// that the cluster's own are waiting for.
+std::vector<std::string> Draft::server_command(const postgres::Binaries& programs,
+                                               const postgres::Parameters& limits) const {
+    std::vector<std::string> argv{programs.path("postgres"), "-D", place_, "--config-file=" + configuration_};
+    postgres::Parameters parameters{{"hot_standby", "off"},
+                                    {"listen_addresses", ""},
+                                    {"unix_socket_directories", place_},
+                                    {"port", "5432"},
+                                    {"log_destination", "stderr"},
+                                    {"logging_collector", "off"},
+                                    {"ssl", "off"},
+                                    {"max_logical_replication_workers", "0"}};
+    parameters.insert(limits.begin(), limits.end());
+    for (const auto& [name, value] : parameters) {
+        argv.push_back("-c");
+        argv.push_back(name + "=" + value);
+    }
+    return politely(std::move(argv));
+}
+
+Async<void> Draft::run(const care::Target& target, Timeline from, const postgres::Parameters& limits,
+                       const Work& work) const {
+    using namespace asio::experimental::awaitable_operators;
+    const Descriptor program(::open("/proc/self/exe", O_PATH | O_CLOEXEC));
+    if (!program) co_return fail(fmt::format("cannot open this program's file: {}", std::strerror(errno)));
+    PGHERD_CO_CHECK(prepare(target, from, program.get()));
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
+    const std::vector<std::string> argv = server_command(programs, limits);
+    bool ended = false, recovered = false;
+    const auto serve = [&]() -> Async<postgres::ChildResult> {
+        auto result =
+            co_await postgres::run_child(identity,
+                                         {.argv = argv,
+                                          .environment = postgres::tool_environment(identity, {"LC_ALL=C"}),
+                                          .inherited_fd = program.get()},
+                                         after(kLongestRecovery));
+        ended = true;
+        co_return result;
+    };
+    const auto [server, worked] = co_await (serve() && work_and_stop(ended, recovered, work));
+    if (!server) co_return std::unexpected(server.error());
+    if (worked && server->succeeded()) {
+        PGHERD_CO_CHECK(postgres::move_tablespaces_out(place_, tablespaces_));
+        co_return co_await remove_own_files();
+    }
+    if (recovered && !worked) co_return std::unexpected(worked.error());
+    if (target_is_elsewhere(server->output))
+        co_return fail(ErrorCode::not_found,
+                       fmt::format("there is no \"{}\" in the archived WAL", target.text));
+    const std::string fatal = last_fatal(server->output);
+    co_return fail(fmt::format("the backup does not recover to {}: {}", target.text,
+                               !fatal.empty() ? fatal
+                               : !worked      ? worked.error().message
+                                              : server->describe()));
+}
+
+// Whoever has made the cluster may have called its superuser otherwise: `operator` is that of Canonical's
+// charm.
+Async<std::unique_ptr<sql::Connection>> Draft::connect() const {
+    const std::string& own = tools_.settings.agent.postgres.superuser.username;
+    Error why;
+    const std::array names{own, std::string("postgres"), std::string("operator")};
+    for (const std::string& name : names) {
+        auto session = co_await sql::Connection::open({{"host", place_},
+                                                       {"port", "5432"},
+                                                       {"user", name},
+                                                       {"dbname", "postgres"},
+                                                       {"options", sql::superuser_settings()}},
+                                                      after(1min));
+        if (session) co_return session;
+        if (name == own) why = std::move(session).error();
+    }
+    co_return std::unexpected(std::move(why));
+}
+
+Async<void> Draft::make_superuser(sql::Connection& session) const {
+    const std::string& name = tools_.settings.agent.postgres.superuser.username;
+    PGHERD_CO_TRY(
+        const auto known,
+        co_await session.query("SELECT FROM pg_roles WHERE rolname = " + quote_literal(name), after(1min)));
+    if (known.rows.empty())
+        PGHERD_CO_CHECK(co_await session.query(
+            fmt::format("CREATE ROLE {} SUPERUSER LOGIN", quote_identifier(name)), after(1min)));
+    co_return Status{};
+}
+
+Async<void> Draft::set_passwords(sql::Connection& session, std::vector<Credentials> users) const {
+    for (const Credentials& user : users) {
+        if (user.username.empty() || user.password.empty()) continue;
+        PGHERD_CO_TRY(const std::string password, session.encrypt_password(user.username, user.password));
+        PGHERD_CO_CHECK(
+            co_await session.query(fmt::format("ALTER ROLE {} PASSWORD {}", quote_identifier(user.username),
+                                               quote_literal(password)),
+                                   after(1min)));
+    }
+    co_return Status{};
+}
+
+Async<void> Draft::check() const {
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
+    const std::string& superuser = tools_.settings.agent.postgres.superuser.username;
+    PGHERD_CO_TRY(
+        const auto result,
+        co_await postgres::run_child(
+            identity,
+            {.argv = politely({programs.path("pg_amcheck"), "--host=" + place_, "--port=5432",
+                               "--username=" + superuser, "--no-password", "--all", "--install-missing"}),
+             .environment = postgres::tool_environment(identity, {"LC_ALL=C"})},
+            after(kLongestRecovery)));
+    if (!result.succeeded()) co_return fail(fmt::format("pg_amcheck {}", result.describe()));
+    co_return Status{};
+}
+
+Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work& work) const {
+    while (true) {
+        if (ended) co_return fail("PostgreSQL has ended");
+        const auto lock = postgres::read_lock_file(place_);
+        if (lock && *lock && (*lock)->status == "ready") break;
+        co_await pause_for(kLookForDraft);
+    }
+    const auto session = co_await connect();
+    recovered = session.has_value();
+    const Status done = session ? co_await work(**session) : std::unexpected(session.error());
+    const auto lock = postgres::read_lock_file(place_);
+    if (lock && *lock) ::kill((*lock)->pid, SIGINT);
+    co_return done;
+}
+
+int confine_wal_main(const std::vector<std::string>& args) {
+    if (args.size() == 3 && !names_a_segment(args[0])) return 0;
+    const Status done =
+        args.size() == 3 ? postgres::confine_wal_file(args[1], args[2]) : fail("expected NAME FILE NOTES");
+    if (!done) fmt::print(stderr, "{}{}\n", kConfineFailed, done.error().message);
+    return done ? 0 : 255;
+}
+
+}  // namespace pgherd::steward

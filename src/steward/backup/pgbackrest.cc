@@ -1,0 +1,181 @@
+#include "steward/backup/pgbackrest.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <thread>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/child.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/identity.h"
+#include "postgres/server/rendering.h"
+#include "postgres/sql/own_session.h"
+#include "steward/policy/render_pgbackrest.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Another pgBackRest works here, such as the one that archives. It seldom takes long.
+constexpr int kLocked = 50 << 8;  // as a wait status
+constexpr Duration kPatienceForLock = 15s;
+constexpr Duration kNextAttempt = 250ms;
+
+Result<std::string> first_line(const std::string& path, std::string_view what) {
+    if (path.empty()) return std::string();
+    PGHERD_TRY(const std::string text, read_file(path, what));
+    std::string line(trim(split(text, '\n').front()));
+    if (line.empty()) return fail(ErrorCode::invalid, fmt::format("{} {} is empty", what, path));
+    return line;
+}
+
+Result<BackupSpec::Secrets> secrets_of(const RepositoryWish& repository) {
+    BackupSpec::Secrets secrets;
+    PGHERD_TRY(secrets.passphrase, first_line(repository.passphrase_file, "passphrase file"));
+    if (repository.bucket.empty()) return secrets;
+    PGHERD_TRY(secrets.key, first_line(repository.key_file, "key file"));
+    PGHERD_TRY(secrets.secret, first_line(repository.secret_file, "secret file"));
+    return secrets;
+}
+
+Error told(Error error) {
+    if (error.code == ErrorCode::not_found)
+        error.message = "pgBackRest is not installed here (the package is called pgbackrest)";
+    return error;
+}
+
+}  // namespace
+
+std::string PgBackRest::socket_directory(const PostgresConfig& postgres) {
+    constexpr std::size_t kLine = 4;
+    const auto lock = read_file(postgres.data_dir + "/postmaster.pid");
+    const auto lines = split(lock.value_or(""), '\n');
+    return lines.size() > kLine && !lines[kLine].empty() ? lines[kLine] : postgres.socket_dir;
+}
+
+std::string PgBackRest::program() {
+    const char* path = std::getenv("PATH");
+    for (const std::string& directory : split(path ? path : "/usr/bin:/bin", ':'))
+        if (const std::string file = directory + "/pgbackrest"; ::access(file.c_str(), X_OK) == 0)
+            return file;
+    return "pgbackrest";
+}
+
+std::string PgBackRest::configuration_file(const Settings& settings) {
+    return settings.directory + "/pgbackrest.conf";
+}
+
+Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> hosts) const {
+    const AgentConfig& agent = tools_.settings.agent;
+    const std::string& directory = tools_.settings.directory;
+    BackupSpec spec{.stanza = stanza_,
+                    .directory = directory + "/pgbackrest",
+                    .data_dir = agent.postgres.data_dir,
+                    .socket_dir = socket_directory(agent.postgres),
+                    .port = agent.postgres.port,
+                    .superuser = agent.postgres.superuser.username,
+                    .cores = int(std::thread::hardware_concurrency())};
+    if (tools_.settings.lends_files())
+        spec.server = {.listen = tools_.settings.backup_server,
+                       .certificate = tools_.settings.backup_tls.cert_file,
+                       .key = tools_.settings.backup_tls.key_file,
+                       .authorities = tools_.settings.backup_tls.ca_file,
+                       .clients = std::move(hosts)};
+    for (const auto& [name, repository] : wish.repositories) {
+        auto secrets = secrets_of(repository);
+        if (!secrets)
+            return std::unexpected(
+                with_context(std::move(secrets).error(), fmt::format("cannot use the repository {}", name)));
+        spec.secrets[name] = std::move(*secrets);
+    }
+    PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
+    for (const char* folder : {"", "/spool", "/lock", "/log"})
+        PGHERD_CHECK(postgres::make_directory(identity, spec.directory + folder));
+    // pgBackRest tells what is wrong with one that cannot be made, and the other repositories are of use.
+    for (const auto& [name, repository] : wish.repositories)
+        if (repository.bucket.empty())
+            static_cast<void>(postgres::make_directory(identity, repository.path, 0750));
+    return postgres::write_file(identity, configuration_, render_pgbackrest_conf(wish, spec));
+}
+
+std::vector<std::string> PgBackRest::words(std::vector<std::string> arguments) const {
+    arguments.insert(arguments.begin(), {"pgbackrest", "--config=" + configuration_, "--stanza=" + stanza_});
+    return arguments;
+}
+
+std::string PgBackRest::command(std::vector<std::string> arguments) const {
+    std::string text;
+    for (const std::string& word : words(std::move(arguments))) text += postgres::command_word(word) + " ";
+    return text;
+}
+
+Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration limit,
+                                   std::function<void(std::string_view)> on_output) const {
+    const AgentConfig& agent = tools_.settings.agent;
+    const std::string name = arguments.front();
+    PGHERD_CO_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
+    std::vector<std::string> argv = words(std::move(arguments));
+    argv.front() = program();
+    const postgres::ChildSpec child{.argv = std::move(argv),
+                                    .environment = postgres::tool_environment(
+                                        identity, {"PGPASSFILE=" + postgres::password_file_path(agent),
+                                                   "PGOPTIONS=" + sql::usual_settings()}),
+                                    .on_output = std::move(on_output)};
+    const Instant patience = after(kPatienceForLock);
+    auto result = co_await postgres::run_child(identity, child, after(limit));
+    while (result && result->status == kLocked && boottime_now() < patience) {
+        co_await pause_for(kNextAttempt);
+        result = co_await postgres::run_child(identity, child, after(limit));
+    }
+    if (!result) co_return std::unexpected(told(result.error()));
+    if (result->succeeded()) co_return std::move(result->output);
+    // The last error says why; hints follow it.
+    const auto at = result->output.rfind("ERROR: ");
+    const std::string why =
+        at == std::string::npos
+            ? result->describe()
+            : join(split(trim(std::string_view(result->output).substr(at + 7)), '\n'), " ");
+    co_return fail(fmt::format("pgbackrest {} failed: {}", name, why));
+}
+
+std::string PgBackRest::lost_wal() const {
+    const auto log = read_file(fmt::format("{}/pgbackrest/log/{}-archive-push-async.log",
+                                           tools_.settings.directory, tools_.settings.agent.scope));
+    return care::last_lost_file(log.value_or(""));
+}
+
+// The process that archives leaves a file for each WAL file that it could not push: a number, and in the next
+// line the reason.
+std::string PgBackRest::archive_trouble() const {
+    const std::string folder =
+        fmt::format("{}/pgbackrest/spool/archive/{}/out", tools_.settings.directory, stanza_);
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
+        if (entry.path().extension() != ".error") continue;
+        const auto lines = split(read_file(entry.path().string()).value_or(""), '\n');
+        if (lines.size() > 1) return std::string(trim(lines[1]));
+    }
+    return {};
+}
+
+Async<void> PgBackRest::is_installed() const {
+    PGHERD_CO_TRY(const postgres::Identity identity,
+                  postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    const auto result = co_await postgres::run_child(
+        identity, {.argv = {program(), "version"}, .environment = postgres::tool_environment(identity, {})},
+        after(std::chrono::seconds(10)));
+    if (!result) co_return std::unexpected(told(result.error()));
+    co_return Status{};
+}
+
+Async<care::Inventory> PgBackRest::inventory() const {
+    PGHERD_CO_TRY(const std::string output, co_await run({"info", "--output=json"}, std::chrono::minutes(2)));
+    co_return care::read_inventory(output);
+}
+
+}  // namespace pgherd::steward

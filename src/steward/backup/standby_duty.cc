@@ -1,0 +1,113 @@
+#include "steward/backup/standby_duty.h"
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/archive.h"
+#include "postgres/server/identity.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kLookAtStandby = 2s;
+constexpr Duration kAsksAgain = 30s;  // PostgreSQL asks every second or every five, if it has time
+
+bool runs(const MemberSeen& member) {
+    return member.state == "running" || member.state == "starting" || member.state == "streaming";
+}
+
+}  // namespace
+
+Async<Report> StandbyDuty::attend(News& news) {
+    const SituationPtr now = news.latest();
+    const MemberSeen* self = now->member(now->self);
+    const MemberSeen* primary = now->primary_member();
+    // In a paused cluster an operator decides what is copied.
+    const bool may_help = primary && !now->beside_primary() && self && runs(*self) && !now->config.pause;
+    if (may_help) {
+        PGHERD_CO_CHECK(make_place());
+        look_for_missed();
+    }
+    // A standby says that it streams until the primary has refused to send what it asks for. So that counts
+    // only when PostgreSQL misses nothing.
+    const bool streams = may_help && self->state == "streaming" && missed_.file.empty();
+    care::StandbyFacts facts{.follows = !may_help || streams,
+                             .has_repository = !now->care.backup.repositories.empty()};
+    if (!facts.follows) {
+        facts.missed = missed_.file;
+        facts.missed_for = missed_.last - missed_.first;
+        if (facts.missed_for > Duration::zero()) {
+            PGHERD_CO_TRY(facts.oldest, co_await oldest_wal(*primary));
+        }
+    }
+    const care::StandbyStep step = care::next_step(facts);
+    if (step.order == care::StandbyOrder::leave) {
+        missed_ = {};
+        PGHERD_CO_CHECK(permit(false));
+        co_return Report{};
+    }
+    if (step.order == care::StandbyOrder::fetch) PGHERD_CO_CHECK(permit(true));
+    if (step.order == care::StandbyOrder::copy) {
+        tools_.log.warning("standby", std::string(step.rule));
+        PGHERD_CO_CHECK(co_await agent_.call("POST", "reinitialize", "{}", 10s));
+        missed_ = {};
+    }
+    const bool waits = step.order == care::StandbyOrder::wait;
+    co_return Report{std::string(waits ? "" : step.rule), kLookAtStandby};
+}
+
+// Where PostgreSQL writes down what it misses.
+Status StandbyDuty::make_place() const {
+    PGHERD_TRY(const postgres::Identity identity,
+               postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    const std::filesystem::path file = postgres::missed_wal(tools_.settings.directory);
+    return postgres::make_directory(identity, file.parent_path().string());
+}
+
+void StandbyDuty::look_for_missed() {
+    const std::string path = postgres::missed_wal(tools_.settings.directory);
+    std::error_code error;
+    const auto asked = std::filesystem::last_write_time(path, error);
+    const std::string file(trim(read_file(path).value_or("")));
+    if (error || file.empty() || std::filesystem::file_time_type::clock::now() - asked > kAsksAgain)
+        missed_ = {};
+    else if (file != missed_.file)
+        missed_ = {file, asked, asked};
+    else
+        missed_.last = asked;
+}
+
+// The users who rewind may read the names of files.
+Async<std::string> StandbyDuty::oldest_wal(const MemberSeen& primary) const {
+    const PostgresConfig& server = tools_.settings.agent.postgres;
+    const Credentials& user = server.rewind.username.empty() ? server.superuser : server.rewind;
+    auto parameters =
+        postgres::replication_conninfo(tools_.settings.agent, {.host = primary.host, .port = primary.port});
+    for (const auto& [name, value] : user.options) parameters[name] = value;
+    parameters["user"] = user.username;
+    parameters["dbname"] = "postgres";
+    parameters["application_name"] = "pgherd steward";
+    parameters["options"] = sql::usual_settings();
+    const Instant deadline = after(10s);
+    PGHERD_CO_TRY(const auto session, co_await sql::Connection::open(std::move(parameters), deadline));
+    PGHERD_CO_TRY(const auto answer,
+                  co_await session->query("SELECT coalesce(min(right(name, 16)), '') AS oldest FROM "
+                                          "pg_ls_dir('pg_wal', true, false) AS name WHERE name ~ "
+                                          "'^[0-9A-F]{24}$'",
+                                          deadline));
+    const std::string place = answer.at(0, "oldest");
+    co_return place.empty() ? "" : "00000000" + place;
+}
+
+Status StandbyDuty::permit(bool fetch) const {
+    const std::string path = postgres::fetch_permit(tools_.settings.directory);
+    if (fetch == postgres::exists(path)) return {};
+    if (!fetch) return postgres::remove_file(path);
+    PGHERD_TRY(const postgres::Identity identity,
+               postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    return postgres::write_file(identity, path, "");
+}
+
+}  // namespace pgherd::steward

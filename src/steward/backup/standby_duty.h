@@ -1,0 +1,38 @@
+// Helps a standby that needs WAL which the primary has removed (steward/policy/standby.h).
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "steward/core/agent_api.h"
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+#include "steward/policy/standby.h"
+
+namespace pgherd::steward {
+
+class StandbyDuty : public Duty {
+  public:
+    explicit StandbyDuty(const Tools& tools) : tools_(tools), agent_(tools.loop, tools.settings.agent) {}
+
+    std::string_view name() const override { return "standby"; }
+    Async<Report> attend(News& news) override;
+
+  private:
+    // The WAL file that PostgreSQL asks for in vain, and when it was first and last seen to do so.
+    struct Missed {
+        std::string file;
+        std::filesystem::file_time_type first, last;
+    };
+
+    Status make_place() const;
+    void look_for_missed();
+    Async<std::string> oldest_wal(const MemberSeen& primary) const;
+    Status permit(bool fetch) const;
+
+    const Tools& tools_;
+    AgentApi agent_;
+    Missed missed_;
+};
+
+}  // namespace pgherd::steward

@@ -1,0 +1,59 @@
+// Proves by schedule that a backup can be restored: the newest one is restored beside a standby, up to the
+// last change in the archive, started, and read in whole by pg_amcheck.
+//
+// One member does it for the cluster: a standby that no commit waits for, if there is one. It takes as little
+// of the disk and the processors as it can, and stops when the member becomes the primary.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "steward/backup/draft.h"
+#include "steward/backup/pgbackrest.h"
+#include "steward/core/duty.h"
+#include "steward/core/orders.h"
+#include "steward/core/tools.h"
+
+namespace pgherd::steward {
+
+class VerifyDuty : public Duty {
+  public:
+    explicit VerifyDuty(const Tools& tools);
+
+    std::string_view name() const override { return "verify"; }
+    Async<Report> attend(News& news) override;
+    void show_metrics(Exposition& metrics) const override;
+    void show(JsonObject& shown) const override;
+
+  private:
+    // What has become of an attempt. The latest one is kept in a file.
+    struct Outcome {
+        std::string backup;
+        WallTime at;
+        Duration took{};  // until the restored instance took writes
+        bool good = false;
+        std::string text;
+    };
+
+    Status read_outcome();
+    Status keep_outcome() const;
+    Async<void> carry_out(News& news, std::optional<std::string> order);
+    asio::awaitable<void> await_office(News& news);
+    Async<void> verify(Outcome& attempt);
+    Async<care::BackupSeen> newest_backup(Timeline& timeline) const;
+    Status clear() const;
+    void progress(std::string text);
+
+    const Tools& tools_;
+    PgBackRest pgbackrest_;
+    Draft draft_;
+    Orders orders_{"verify", [this] { on_change(); }};
+    std::optional<std::string> order_;  // that is being carried out
+    std::string work_;
+    std::optional<Outcome> latest_;
+    WallTime began_;  // this steward: moments before that are not made up for if nothing is known of them
+    std::uint64_t failures_ = 0;
+    bool prepared_ = false;
+};
+
+}  // namespace pgherd::steward

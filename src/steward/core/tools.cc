@@ -1,0 +1,41 @@
+#include "steward/core/tools.h"
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/rendering.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::steward {
+namespace {
+
+// Lines of postmaster.pid. Where the server listens stands there, whatever its configuration says by now.
+constexpr std::size_t kPort = 3;
+constexpr std::size_t kSocketDirectory = 4;
+
+}  // namespace
+
+Result<sql::ConnectionParameters> Tools::server_address() const {
+    const auto pid_file = read_file(settings.agent.postgres.data_dir + "/postmaster.pid");
+    if (!pid_file) return fail(ErrorCode::unavailable, "PostgreSQL does not run here");
+    const std::vector<std::string> lines = split(*pid_file, '\n');
+    if (lines.size() <= kSocketDirectory) return fail(ErrorCode::unavailable, "PostgreSQL is starting");
+    return sql::ConnectionParameters{
+        {"host", lines[kSocketDirectory].empty() ? "127.0.0.1" : lines[kSocketDirectory]},
+        {"port", std::string(trim(lines[kPort]))}};
+}
+
+Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Instant deadline) const {
+    const PostgresConfig& server = settings.agent.postgres;
+    PGHERD_CO_TRY(sql::ConnectionParameters parameters, server_address());
+    for (const auto& [name, value] : server.superuser.options) parameters.emplace(name, value);
+    parameters["user"] = server.superuser.username;
+    // The agent keeps the password there that counts now.
+    parameters["passfile"] = postgres::password_file_path(settings.agent);
+    parameters["dbname"] = std::move(database);
+    parameters["application_name"] = "pgherd steward";
+    parameters["gssencmode"] = "disable";
+    parameters["options"] = sql::superuser_settings();
+    co_return co_await sql::Connection::open(std::move(parameters), deadline);
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,24 @@
+// What duties work with. It all outlives them.
+#pragma once
+
+#include "lib/eventloop/loop.h"
+#include "lib/ports/log.h"
+#include "postgres/sql/connection.h"
+#include "steward/core/settings.h"
+
+namespace pgherd::steward {
+
+struct Tools {
+    EventLoop& loop;
+    Log& log;
+    const Settings& settings;
+
+    // Where this member's own server listens: `host`, which may be a directory, and `port`. Error:
+    // unavailable, while it does not run.
+    Result<sql::ConnectionParameters> server_address() const;
+    // A session of the superuser on this member's own server. It does not matter here whether that is the
+    // primary.
+    Async<std::unique_ptr<sql::Connection>> connect(std::string database, Instant deadline) const;
+};
+
+}  // namespace pgherd::steward

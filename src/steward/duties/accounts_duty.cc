@@ -1,0 +1,164 @@
+#include "steward/duties/accounts_duty.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "steward/duties/accounts_facts.h"
+#include "steward/policy/pgbouncer_charm.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kBetweenLooks = 5min;  // between two looks for what somebody has changed by hand
+constexpr Duration kStatementTime = 60s;
+
+// Nobody's queries shall queue behind a statement of ours that waits for a lock.
+Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const std::string& database) {
+    PGHERD_CO_TRY(auto session, co_await tools.connect(database, after(kStatementTime)));
+    PGHERD_CO_CHECK(co_await session->query("SET client_min_messages = error; SET lock_timeout = '3s'",
+                                            after(kStatementTime)));
+    co_return session;
+}
+
+std::string count_of(std::size_t count, std::string_view one) {
+    return fmt::format("{} {}{}", count, one, count == 1 ? "" : "s");
+}
+
+}  // namespace
+
+Async<Report> AccountsDuty::attend(News& news) {
+    const SituationPtr now = news.latest();
+    const care::AccountWishes wishes{now->care.databases, now->care.users};
+    if (!now->beside_primary() || wishes.empty()) {
+        forget();
+        co_return Report{.text = wishes.empty() ? "no databases or users are asked for"
+                                                : "the steward beside the primary looks after them",
+                         .elsewhere = !wishes.empty()};
+    }
+    if (settled_ != wishes || boottime_now() >= look_again_) {
+        const bool anew = settled_ != wishes;
+        forget();
+        PGHERD_CO_CHECK(co_await settle(wishes));
+        if (!problems_.empty()) co_return fail(join(problems_, "; "));
+        settled_ = wishes;
+        look_again_ = after(kBetweenLooks);
+        // Other duties care for each database, too.
+        if (anew) news.look_again();
+    }
+    co_return Report{fmt::format("{}, {}", count_of(wishes.databases.size(), "database"),
+                                 count_of(wishes.users.size(), "user")),
+                     left_until(look_again_)};
+}
+
+void AccountsDuty::forget() {
+    settled_.reset();
+    users_.clear();
+    problems_.clear();
+    unfinished_.clear();
+    refused_.clear();
+}
+
+// An extension that is missing holds up nobody.
+bool AccountsDuty::can_work(const UserWish& user) const {
+    const auto unfinished = [&](const std::string& database) { return unfinished_.contains(database); };
+    return !unfinished(std::string(care::kHomeDatabase)) && std::ranges::none_of(user.reads, unfinished) &&
+           std::ranges::none_of(user.writes, unfinished);
+}
+
+// An error means that the server is gone, or no primary any more. What it refuses becomes a problem.
+Async<void> AccountsDuty::settle(const care::AccountWishes& wishes) {
+    const std::set<std::string> for_pgbouncer = care::pgbouncer_charm_databases(wishes);
+    if (!for_pgbouncer.empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_pgbouncer_charm));
+    PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_server));
+    for (const std::string& database : wishes.databases_in_use()) {
+        const auto wish = wishes.databases.find(database);
+        PGHERD_CO_CHECK(
+            co_await settle_inside(database, wish == wishes.databases.end() ? DatabaseWish{} : wish->second));
+    }
+    for (const std::string& database : for_pgbouncer)
+        PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
+    for (const auto& [name, wish] : wishes.users)
+        if (!wish.absent && !refused_.contains(name) && can_work(wish)) users_.push_back(name);
+    if (!care::leaving(wishes).empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
+    co_return Status{};
+}
+
+Async<void> AccountsDuty::settle_server(const care::AccountWishes& wishes, Planner& plan) {
+    const std::string home(care::kHomeDatabase);
+    PGHERD_CO_TRY(const auto session, co_await open_session(tools_, home));
+    PGHERD_CO_TRY(care::ServerSeen seen, co_await read_server(*session, wishes, after(kStatementTime)));
+    const PostgresConfig& config = tools_.settings.agent.postgres;
+    seen.agents_users = {config.superuser.username, config.replication.username, config.rewind.username};
+    co_return co_await carry_out(*session, home, plan(wishes, seen));
+}
+
+Async<void> AccountsDuty::settle_inside(const std::string& database, const DatabaseWish& wish) {
+    const auto session = co_await open_session(tools_, database);
+    if (!session) {
+        problems_.push_back(session.error().message);
+        unfinished_.insert(database);
+        co_return Status{};
+    }
+    PGHERD_CO_TRY(const care::InsideSeen seen,
+                  co_await read_inside(**session, database, after(kStatementTime)));
+    co_return co_await carry_out(**session, database, care::plan_inside(database, wish, seen));
+}
+
+Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database) {
+    const auto session = co_await open_session(tools_, database);
+    if (!session) {
+        problems_.push_back(session.error().message);
+        co_return Status{};
+    }
+    PGHERD_CO_TRY(const sql::Table seen,
+                  co_await (*session)->query(care::pgbouncer_charm_functions_query(), after(kStatementTime)));
+    if (seen.at(0, "there") == "t") co_return Status{};
+    co_return co_await run(**session, care::pgbouncer_charm_functions(database));
+}
+
+// `session` is one of `database`.
+Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string& database,
+                                    const care::AccountPlan& plan) {
+    for (const care::Statement& statement : plan.statements) {
+        if (statement.database == database) {
+            PGHERD_CO_CHECK(co_await run(session, statement));
+            continue;
+        }
+        // Some databases let nobody in.
+        const auto other = co_await open_session(tools_, statement.database);
+        if (other)
+            PGHERD_CO_CHECK(co_await run(**other, statement));
+        else
+            problems_.push_back(with_context(other.error(), "cannot " + statement.what).message);
+    }
+    problems_.insert(problems_.end(), plan.problems.begin(), plan.problems.end());
+    refused_.insert(plan.refused.begin(), plan.refused.end());
+    co_return Status{};
+}
+
+Async<void> AccountsDuty::run(sql::Connection& session, const care::Statement& statement) {
+    const auto done = co_await session.query(statement.sql, after(kStatementTime));
+    if (done) {
+        tools_.log.info("accounts", "done: " + statement.what);
+    } else {
+        const Error error = with_context(done.error(), "cannot " + statement.what);
+        if (!session.ok()) co_return std::unexpected(error);
+        problems_.push_back(error.message);
+        if (statement.needed) unfinished_.insert(statement.database);
+    }
+    co_return Status{};
+}
+
+void AccountsDuty::show(JsonObject& shown) const {
+    shown["users"] = boost::json::array(users_.begin(), users_.end());
+}
+
+void AccountsDuty::show_metrics(Exposition& out) const {
+    out.single("pgherd_steward_accounts_problems", problems_.size());
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,49 @@
+// Databases and users of the cluster document: made, changed and removed beside the primary.
+//
+// It looks when the document has changed, when the primary has, and every few minutes, in case somebody has
+// changed the server by hand. In between it has no session.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+#include "steward/policy/accounts.h"
+
+namespace pgherd::steward {
+
+class AccountsDuty : public Duty {
+  public:
+    explicit AccountsDuty(const Tools& tools) : tools_(tools) {}
+
+    std::string_view name() const override { return "accounts"; }
+    Async<Report> attend(News& news) override;
+    void show_metrics(Exposition& out) const override;
+    void show(JsonObject& shown) const override;
+
+  private:
+    using Planner = care::AccountPlan(const care::AccountWishes&, const care::ServerSeen&);
+
+    void forget();
+    Async<void> settle(const care::AccountWishes& wishes);
+    Async<void> settle_server(const care::AccountWishes& wishes, Planner& plan);
+    Async<void> settle_inside(const std::string& database, const DatabaseWish& wish);
+    Async<void> settle_pgbouncer_functions(const std::string& database);
+    Async<void> carry_out(sql::Connection& session, const std::string& database,
+                          const care::AccountPlan& plan);
+    Async<void> run(sql::Connection& session, const care::Statement& statement);
+    bool can_work(const UserWish& user) const;
+
+    const Tools& tools_;
+    std::vector<std::string> problems_;           // of the pass that runs, or the last one
+    std::set<std::string> unfinished_;            // databases in which it could not do something
+    std::set<std::string> refused_;               // users that it must not change
+    std::optional<care::AccountWishes> settled_;  // what the server has had since the last pass
+    std::vector<std::string> users_;              // who can log in by now, so that others need not try
+    Instant look_again_;
+};
+
+}  // namespace pgherd::steward

@@ -1,0 +1,38 @@
+// Looks after the volumes of the data directory, the WAL and the tablespaces: says how full they are, and
+// keeps the reserve (steward/policy/disk.h) as the file `disk.reserve` in the steward's directory.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/eventloop/worker.h"
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+#include "steward/duties/volumes.h"
+
+namespace pgherd::steward {
+
+class DiskDuty : public Duty {
+  public:
+    explicit DiskDuty(const Tools& tools) : tools_(tools), worker_(tools.loop, "disk", 1) {}
+
+    std::string_view name() const override { return "disk"; }
+    Async<Report> attend(News& news) override;
+    void show_metrics(Exposition& out) const override;
+
+  private:
+    std::string reserve_path() const;
+    void read_volumes();
+    Async<void> look_after_reserve(const Situation& situation);
+    Report report(std::int64_t wished) const;
+
+    const Tools& tools_;
+    Worker worker_;  // a disk that hangs holds up nobody else
+    VolumesSeen seen_;
+    std::map<dev_t, std::vector<care::Reading>> readings_;
+    std::optional<Instant> full_since_;  // the volume of the data directory
+};
+
+}  // namespace pgherd::steward

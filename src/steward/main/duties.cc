@@ -1,0 +1,33 @@
+#include "steward/main/duties.h"
+
+#include "steward/backup/backup_duty.h"
+#include "steward/backup/standby_duty.h"
+#include "steward/backup/verify_duty.h"
+#include "steward/duties/accounts_duty.h"
+#include "steward/duties/certificates_duty.h"
+#include "steward/duties/disk_duty.h"
+#include "steward/duties/metrics_duty.h"
+#include "steward/duties/restart_duty.h"
+#include "steward/duties/server_log_duty.h"
+#include "steward/pooler/pooler_duty.h"
+
+namespace pgherd::steward {
+
+std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
+    std::vector<std::unique_ptr<Duty>> duties;
+    duties.push_back(make_pooler_duty(tools));  // the first, as clients may be waiting for a new steward
+    duties.push_back(std::make_unique<CertificatesDuty>(tools));
+    duties.push_back(std::make_unique<AccountsDuty>(tools));
+    duties.push_back(make_pooler_login_duty(tools));
+    duties.push_back(make_standby_pooler_duty(tools));
+    duties.push_back(std::make_unique<DiskDuty>(tools));
+    duties.push_back(std::make_unique<MetricsDuty>(tools));
+    duties.push_back(std::make_unique<BackupDuty>(tools));
+    duties.push_back(std::make_unique<VerifyDuty>(tools));
+    duties.push_back(std::make_unique<StandbyDuty>(tools));
+    duties.push_back(std::make_unique<RestartDuty>(tools));
+    duties.push_back(std::make_unique<ServerLogDuty>(tools));
+    return duties;
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,169 @@
+#include "steward/main/steward.h"
+
+#include <csignal>
+#include <memory>
+
+#include <fmt/format.h>
+
+#include "cluster/client/member_client.h"
+#include "cluster/patroni/agent_config.h"
+#include "lib/command_line/argument_parser.h"
+#include "lib/eventloop/log.h"
+#include "lib/eventloop/signals.h"
+#include "lib/eventloop/watched_files.h"
+#include "lib/json/json.h"
+#include "steward/core/duty_loop.h"
+#include "steward/core/tools.h"
+#include "steward/main/duties.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kFooter =
+    "The file is the agent's own. Its section `steward` says where the pooler and the exporters listen.\n"
+    "\nexamples:\n"
+    "  pgherd steward /etc/pgherd/member.yml\n"
+    "\nexit codes: 0 ended by a signal, 1 the configuration forbids to run, 2 wrong usage.";
+
+class Steward {
+  public:
+    Steward(Settings settings, std::string path)
+        : settings_(std::move(settings)),
+          path_(std::move(path)),
+          log_(settings_.agent.name.text() + " steward",
+               parse_log_level(settings_.agent.log.level).value_or(LogLevel::info),
+               settings_.agent.log.json ? LogFormat::json : LogFormat::plain),
+          agent_(loop_, settings_.agent.ctl, [this](const ServerEvent& event) { heard(event); }),
+          tasks_(loop_.context()) {
+        situation_.self = settings_.agent.name.text();
+    }
+
+    int run() {
+        const Signals signals(loop_, {SIGTERM, SIGINT, SIGHUP}, [this](int number) {
+            if (number == SIGHUP) return reload();
+            loop_.stop();
+        });
+        files_.watch(files_of(settings_.agent));
+        reload();  // They may have changed before anybody has watched them.
+        for (std::unique_ptr<Duty>& duty : make_duties(tools_))
+            duties_.push_back(
+                std::make_unique<DutyLoop>(std::move(duty), news_, log_, [this] { report_soon(); }));
+        agent_.follow({settings_.agent.restapi.url()});
+        loop_.run();
+        tasks_.close();
+        return 0;
+    }
+
+  private:
+    void heard(const ServerEvent& event) {
+        if (!apply_event(situation_, event.type, event.data)) return;
+        auto now = std::make_shared<const Situation>(situation_);
+        if (event.type == "positions") return news_.tell_quietly(std::move(now));
+        news_.tell(std::move(now));
+        if (std::exchange(begun_, true)) return;
+        for (const auto& duty : duties_) tasks_.spawn(duty->run());
+    }
+
+    // Duties that end together are reported together.
+    void report_soon() {
+        if (std::exchange(report_due_, true)) return;
+        report_timer_ = loop_.clock().call_at(loop_.clock().now() + 20ms, [this] {
+            report_due_ = false;
+            report();
+        });
+    }
+    void report() {
+        // Whoever reads this may hand us an order, which comes as an event.
+        if (!agent_.events().connected()) return report_in(1s);
+        JsonObject duties;
+        Exposition metrics({{"scope", settings_.agent.scope}, {"name", situation_.self}});
+        metrics.family("pgherd_steward_duty_failures");
+        for (const auto& loop : duties_) {
+            const DutyLoop::State& state = loop->state();
+            JsonObject shown;
+            loop->duty().show(shown);
+            if (state.attended) {
+                shown["state"] = state.failures > 0 ? "failing" : "well";
+                shown["text"] = state.text;
+                shown["since"] = to_iso(state.since);
+                if (state.elsewhere) shown["elsewhere"] = true;
+            }
+            if (!shown.empty()) duties[loop->duty().name()] = std::move(shown);
+            if (!state.attended) continue;
+            metrics.sample(state.failures, {{"duty", loop->duty().name()}});
+        }
+        for (const auto& loop : duties_) loop->duty().show_metrics(metrics);
+        if (!situation_.care_mistake.empty())
+            duties["configuration"] = JsonObject{{"state", "failing"}, {"text", situation_.care_mistake}};
+        const JsonObject body{{"duties", std::move(duties)}, {"metrics", metrics.take()}};
+        agent_.call("PUT", settings_.agent.restapi.url(), "steward", to_text(body), loop_.clock().now() + 5s,
+                    [this](const Result<HttpClientResponse>& answer) {
+                        // An agent that was restarted knows nothing of us.
+                        if (answer && answer->status == 200) return;
+                        report_in(5s);
+                    });
+    }
+    void report_in(Duration pause) {
+        retry_ = loop_.clock().call_at(loop_.clock().now() + pause, [this] { report_soon(); });
+    }
+
+    // The configuration may be a directory, in which files come and go.
+    static std::vector<std::string> files_of(const AgentConfig& agent) {
+        std::vector<std::string> files =
+            agent_config_files(agent.source).value_or(std::vector<std::string>());
+        files.insert(files.end(),
+                     {agent.source, agent.restapi.password_file, agent.postgres.replication.password_file});
+        return files;
+    }
+
+    void reload() {
+        auto settings = load_settings(path_);
+        if (!settings)
+            return log_.error("reload-refused", "the old configuration stays: " + settings.error().message);
+        if (files_.watch(files_of(settings->agent))) return reload();
+        settings_ = std::move(*settings);
+        agent_.use_credentials(settings_.agent.ctl);
+        agent_.follow({settings_.agent.restapi.url()});
+        if (begun_) news_.tell(std::make_shared<const Situation>(situation_));
+    }
+
+    Settings settings_;
+    std::string path_;
+    EventLoop loop_;
+    LogWriter log_;
+    MemberClient agent_;
+    Situation situation_;
+    News news_;
+    Tools tools_{loop_, log_, settings_};
+    std::vector<std::unique_ptr<DutyLoop>> duties_;
+    WatchedFiles files_{loop_, [this] { reload(); }};
+    Tasks tasks_;
+    Timer report_timer_;
+    Timer retry_;
+    bool report_due_ = false;
+    bool begun_ = false;
+};
+
+}  // namespace
+
+int steward_main(const std::vector<std::string>& args) {
+    std::string path;
+    ArgumentParser parser(
+        "pgherd steward",
+        "Looks after databases and users, certificates, the pooler and the disk of one member, beside "
+        "its agent.",
+        kFooter);
+    parser.word("CONFIG", path, "the agent's configuration file, or a directory of *.yml files").otherwise =
+        "the variable PATRONI_CONFIGURATION";
+    if (const auto code = parser.read(args)) return *code;
+    auto settings = load_settings(path);
+    if (!settings) {
+        fmt::print(stderr, "pgherd steward: {}\n", settings.error().message);
+        return 1;
+    }
+    return Steward(std::move(*settings), path).run();
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,345 @@
+#include "steward/policy/accounts.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::care {
+namespace {
+
+std::string id(std::string_view name) {
+    return quote_identifier(name);
+}
+
+// PostgreSQL does not remember who has given a right. So whoever has one from pgherd is a member of this
+// role, too, which can do nothing by itself.
+std::string holders_of(std::string_view right) {
+    return fmt::format("pgherd_has_{}", right);
+}
+bool holds_a_right(const std::string& role) {
+    return std::ranges::any_of(kRights, [&](std::string_view right) { return role == holders_of(right); });
+}
+
+// PostgreSQL does not remember who has created a role either. A user with `adopt: false` is created as a
+// member of this one.
+constexpr const char* kCreated = "pgherd_created";
+
+class ServerPlanner {
+  public:
+    ServerPlanner(const AccountWishes& wishes, const ServerSeen& seen) : wishes_(wishes), seen_(seen) {}
+
+    AccountPlan plan() {
+        if (wishes_.empty()) return {};
+        if (!seen_.roles.contains(std::string(kGiver)))
+            add("create the role in whose name pgherd gives memberships",
+                fmt::format("CREATE ROLE {} NOINHERIT", id(kGiver)));
+        for (const auto& [name, user] : wishes_.users)
+            if (!user.absent && may_change(name)) settle_user(name, user);
+        for (const std::string& name : wishes_.databases_in_use()) {
+            if (has_database(name)) {
+                settle_groups(groups_of(name));
+                settle_database(name);
+            } else {
+                plan_.problems.push_back(
+                    fmt::format("there is no database \"{}\" for its users; add it under databases", name));
+            }
+        }
+        for (const auto& [name, user] : wishes_.users) {
+            if (user.absent || !may_change(name)) continue;
+            settle_memberships(name, user);
+            settle_rights(name, user);
+        }
+        return std::move(plan_);
+    }
+
+    AccountPlan plan_removals() {
+        for (const auto& [name, database] : wishes_.databases)
+            if (database.absent) remove_database(name);
+        for (const auto& [name, user] : wishes_.users)
+            if (user.absent && !is_somebody_elses(name) && may_change(name)) remove_user(name);
+        return std::move(plan_);
+    }
+
+  private:
+    void add(std::string what, std::string sql, bool secret = false) {
+        plan_.statements.push_back({std::move(what), std::string(kHomeDatabase), std::move(sql), secret});
+    }
+    const RoleSeen* role(const std::string& name) const {
+        const auto found = seen_.roles.find(name);
+        return found == seen_.roles.end() ? nullptr : &found->second;
+    }
+    // Whether there will be such a role once the statements so far have run.
+    bool has_role(const std::string& name) const {
+        const auto wish = wishes_.users.find(name);
+        return role(name) || (wish != wishes_.users.end() && !wish->second.absent);
+    }
+    bool has_database(const std::string& name) const {
+        return seen_.databases.contains(name) || wishes_.databases.contains(name);
+    }
+    bool is_somebody_elses(const std::string& name) const {
+        const auto wish = wishes_.users.find(name);
+        return wish != wishes_.users.end() && !wish->second.adopt && role(name) &&
+               !role(name)->member_of.contains(kCreated);
+    }
+    bool may_change(const std::string& name) {
+        const bool of_agents = seen_.agents_users.contains(name) || name == seen_.superuser;
+        if (!of_agents && !is_somebody_elses(name)) return true;
+        const std::string_view why = of_agents
+                                         ? "belongs to the agents, whose configuration is the place for it"
+                                         : "exists already, and is left as it is; choose another name";
+        if (plan_.refused.insert(name).second)
+            plan_.problems.push_back(fmt::format("the user \"{}\" {}", name, why));
+        return false;
+    }
+
+    void settle_user(const std::string& name, const UserWish& wish) {
+        const RoleSeen* seen = role(name);
+        std::string options;
+        if (!seen || !seen->login) options += " LOGIN";
+        if (wish.connections != (seen ? seen->connections : -1))
+            options += fmt::format(" CONNECTION LIMIT {}", wish.connections);
+        const bool new_password = !wish.password.empty() && (!seen || seen->password != wish.password);
+        if (new_password) options += fmt::format(" PASSWORD {}", quote_literal(wish.password));
+        if (!seen && !wish.adopt) {
+            make_role(kCreated);
+            options += " IN ROLE " + id(kCreated);
+        }
+        if (options.empty()) return;
+        add(fmt::format("{} the user \"{}\"", seen ? "change" : "create", name),
+            fmt::format("{} ROLE {}{}", seen ? "ALTER" : "CREATE", id(name), options), new_password);
+    }
+
+    // A role that nobody logs in with, and that has no rights by itself.
+    void make_role(const std::string& name) {
+        if (!role(name) && made_.insert(name).second)
+            add(fmt::format("create the role \"{}\"", name), "CREATE ROLE " + id(name));
+    }
+
+    void settle_groups(const Groups& groups) {
+        for (const std::string& group : {groups.reads, groups.writes, groups.heirs}) make_role(group);
+        const RoleSeen* writers = role(groups.writes);
+        if (!writers || !writers->member_of.contains(groups.reads))
+            add("let writers read", fmt::format("GRANT {} TO {}", id(groups.reads), id(groups.writes)));
+    }
+
+    void settle_database(const std::string& name) {
+        const auto wish = wishes_.databases.find(name);
+        const auto seen = seen_.databases.find(name);
+        const std::string owner = wish == wishes_.databases.end() ? "" : known_owner(name, wish->second);
+        const bool fresh = seen == seen_.databases.end();
+        if (fresh) {
+            add(fmt::format("create the database \"{}\"", name),
+                fmt::format("CREATE DATABASE {}{} ALLOW_CONNECTIONS false", id(name),
+                            owner.empty() ? "" : " OWNER " + id(owner)));
+        } else if (!owner.empty() && seen->second.owner != owner) {
+            give_database(name, owner);
+        }
+        const std::string readers = groups_of(name).reads;
+        const std::string invite =
+            fmt::format("GRANT CONNECT, TEMPORARY ON DATABASE {} TO {}", id(name), id(readers));
+        // A database opens when it is closed to strangers, so an interruption leaves none that is open to
+        // all.
+        if (fresh || seen->second.unfinished)
+            add(fmt::format("open the database \"{}\" for its users", name),
+                fmt::format(
+                    "REVOKE ALL ON DATABASE {0} FROM PUBLIC; {1}; ALTER DATABASE {0} ALLOW_CONNECTIONS "
+                    "true",
+                    id(name), invite));
+        else if (!seen->second.guests.contains(readers))
+            add(fmt::format("let its users into the database \"{}\"", name), invite);
+    }
+
+    void give_database(const std::string& name, const std::string& owner) {
+        add(fmt::format("give the database \"{}\" to \"{}\"", name, owner),
+            fmt::format("ALTER DATABASE {} OWNER TO {}", id(name), id(owner)));
+    }
+
+    // Empty if there is no such role, or no wish.
+    std::string known_owner(const std::string& name, const DatabaseWish& wish) {
+        if (is_somebody_elses(wish.owner)) return "";
+        if (wish.owner.empty() || has_role(wish.owner)) return wish.owner;
+        plan_.problems.push_back(fmt::format(
+            "cannot give the database \"{}\" to \"{}\": there is no such role; add it under users", name,
+            wish.owner));
+        return "";
+    }
+
+    std::set<std::string> wished_memberships(const std::string& name, const UserWish& wish) {
+        std::set<std::string> wished;
+        for (const std::string& database : wish.reads)
+            if (has_database(database)) wished.insert(groups_of(database).reads);
+        for (const std::string& database : wish.writes)
+            if (has_database(database)) wished.insert(groups_of(database).writes);
+        for (const auto& [database, its] : wishes_.databases)
+            if (its.owner == name && !its.absent)
+                wished.insert({groups_of(database).writes, groups_of(database).heirs});
+        for (const std::string& other : wish.roles) {
+            if (has_role(other))
+                wished.insert(other);
+            else
+                plan_.problems.push_back(
+                    fmt::format("cannot make \"{}\" a member of \"{}\": there is no such role", name, other));
+        }
+        return wished;
+    }
+
+    const RoleSeen& role_or_nothing(const std::string& name) const {
+        static const RoleSeen nothing;
+        return role(name) ? *role(name) : nothing;
+    }
+
+    void settle_memberships(const std::string& name, const UserWish& wish) {
+        const RoleSeen& seen = role_or_nothing(name);
+        const std::set<std::string> wished = wished_memberships(name, wish);
+        for (const std::string& group : wished)
+            if (!seen.member_of.contains(group))
+                add(fmt::format("make \"{}\" a member of \"{}\"", name, group), membership(group, name));
+        for (const std::string& group : seen.given)
+            if (!wished.contains(group) && !holds_a_right(group))
+                add(fmt::format("end the membership of \"{}\" in \"{}\"", name, group),
+                    end_of_membership(group, name));
+    }
+
+    // Only who may administer a role can give it to others.
+    static std::string membership(const std::string& group, const std::string& name) {
+        return fmt::format("GRANT {0} TO {2} WITH ADMIN OPTION; GRANT {0} TO {1} GRANTED BY {2}", id(group),
+                           id(name), id(kGiver));
+    }
+    static std::string end_of_membership(const std::string& group, const std::string& name) {
+        return fmt::format("REVOKE {} FROM {} GRANTED BY {}", id(group), id(name), id(kGiver));
+    }
+
+    void settle_rights(const std::string& name, const UserWish& wish) {
+        for (const std::string_view right : kRights) {
+            const std::string holders = holders_of(right);
+            const bool wished = std::ranges::find(wish.rights, right) != wish.rights.end();
+            if (wished == role_or_nothing(name).given.contains(holders)) continue;
+            if (wished) make_role(holders);
+            add(fmt::format("{} \"{}\" the right \"{}\"", wished ? "give" : "take from", name, right),
+                fmt::format("ALTER ROLE {} {}{}; {}", id(name), wished ? "" : "no", right,
+                            wished ? membership(holders, name) : end_of_membership(holders, name)));
+        }
+    }
+
+    void remove_database(const std::string& name) {
+        if (name == kHomeDatabase) {
+            plan_.problems.push_back(
+                fmt::format("the database \"{}\" stays, as agents and tools connect to it", name));
+            return;
+        }
+        if (seen_.databases.contains(name))
+            add(fmt::format("remove the database \"{}\"", name),
+                fmt::format("DROP DATABASE {} WITH (FORCE)", id(name)));
+        const Groups groups = groups_of(name);
+        for (const std::string& group : {groups.writes, groups.reads, groups.heirs})
+            if (role(group)) remove_role(group);
+    }
+
+    void remove_user(const std::string& name) {
+        if (!role(name)) return;
+        add(fmt::format("lock out the user \"{}\"", name), fmt::format("ALTER ROLE {} NOLOGIN", id(name)));
+        add(fmt::format("end the sessions of the user \"{}\"", name),
+            fmt::format("SELECT pg_terminate_backend(pid, 3000) FROM pg_stat_activity WHERE usename = {}",
+                        quote_literal(name)));
+        remove_role(name);
+    }
+
+    bool is_to_go(const std::string& database) const {
+        const auto wish = wishes_.databases.find(database);
+        return wish != wishes_.databases.end() && wish->second.absent && database != kHomeDatabase;
+    }
+
+    // What it owns goes to the heirs, database by database, as a session sees only its own one. Functions and
+    // views must not go to the superuser: they would run with all rights for everybody who may use them.
+    // Those of a role that is a superuser itself do so already, and some things only a superuser can own.
+    void remove_role(const std::string& name) {
+        const bool is_superuser = role(name)->superuser;
+        // Whoever owns a database may create in it, which is not for the heirs.
+        for (const auto& [database, seen] : seen_.databases)
+            if (seen.owner == name && !is_to_go(database)) give_database(database, seen_.superuser);
+        std::set<std::string> databases = role(name)->databases;
+        databases.insert(std::string(kHomeDatabase));
+        for (const std::string& database : databases) {
+            if (is_to_go(database)) continue;
+            const std::string heir = is_superuser ? seen_.superuser : groups_of(database).heirs;
+            if (!is_superuser) make_role(heir);
+            plan_.statements.push_back(
+                {fmt::format("give what \"{}\" owns in the database \"{}\" to \"{}\"", name, database, heir),
+                 database,
+                 fmt::format("REASSIGN OWNED BY {0} TO {1}; DROP OWNED BY {0}", id(name), id(heir))});
+        }
+        add(fmt::format("remove the role \"{}\"", name), "DROP ROLE " + id(name));
+    }
+
+    const AccountWishes& wishes_;
+    const ServerSeen& seen_;
+    std::set<std::string> made_;  // roles without a login that the plan makes
+    AccountPlan plan_;
+};
+
+}  // namespace
+
+std::set<std::string> AccountWishes::databases_in_use() const {
+    std::set<std::string> names;
+    for (const auto& [name, database] : databases)
+        if (!database.absent) names.insert(name);
+    for (const auto& [name, user] : users) {
+        if (user.absent) continue;
+        names.insert(user.reads.begin(), user.reads.end());
+        names.insert(user.writes.begin(), user.writes.end());
+    }
+    return names;
+}
+
+std::set<std::string> leaving(const AccountWishes& wishes) {
+    std::set<std::string> names;
+    for (const auto& [name, user] : wishes.users)
+        if (user.absent) names.insert(name);
+    for (const auto& [name, database] : wishes.databases) {
+        if (!database.absent) continue;
+        const Groups groups = groups_of(name);
+        names.insert({groups.reads, groups.writes, groups.heirs});
+    }
+    return names;
+}
+
+AccountPlan plan_server(const AccountWishes& wishes, const ServerSeen& seen) {
+    return ServerPlanner(wishes, seen).plan();
+}
+
+AccountPlan plan_removals(const AccountWishes& wishes, const ServerSeen& seen) {
+    return ServerPlanner(wishes, seen).plan_removals();
+}
+
+AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, const InsideSeen& seen) {
+    AccountPlan plan;
+    const auto add = [&](std::string what, std::string sql) {
+        plan.statements.push_back(
+            {fmt::format("{} in the database \"{}\"", what, database), database, std::move(sql)});
+    };
+    if (seen.public_is_open)
+        add("give the schema public to the owner",
+            "ALTER SCHEMA public OWNER TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC");
+    for (const std::string& grant : grants(groups_of(database), seen.gaps))
+        add("set the rights of readers and writers", grant);
+    for (const std::string& extension : wish.extensions) {
+        if (seen.extensions.contains(extension)) continue;
+        if (seen.available.contains(extension)) {
+            add(fmt::format("create the extension \"{}\"", extension),
+                fmt::format("CREATE EXTENSION IF NOT EXISTS {} SCHEMA public CASCADE", id(extension)));
+            plan.statements.back().needed = false;
+        } else {
+            plan.problems.push_back(fmt::format(
+                "the database \"{0}\" cannot have the extension \"{1}\": it is not installed on this "
+                "machine; "
+                "install its package on all members (on Debian: apt-cache search postgresql-{2} {1})",
+                database, extension, seen.version));
+        }
+    }
+    return plan;
+}
+
+}  // namespace pgherd::care

@@ -1,0 +1,105 @@
+#include "steward/policy/render_pgbackrest.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace pgherd {
+namespace {
+
+constexpr std::int64_t kMegabyte = 1024 * 1024;
+
+class Conf {
+  public:
+    void section(std::string_view name) { text_ += fmt::format("[{}]\n", name); }
+    template <class Value>
+    void set(std::string_view key, const Value& value) {
+        text_ += fmt::format("{}={}\n", key, value);
+    }
+    std::string take() { return std::move(text_); }
+
+  private:
+    std::string text_ = "# Written by pgherd, changes here are lost.\n";
+};
+
+void put_bucket(Conf& conf, const std::string& repo, const RepositoryWish& wish,
+                const BackupSpec::Secrets& secrets) {
+    conf.set(repo + "type", "s3");
+    conf.set(repo + "s3-bucket", wish.bucket);
+    conf.set(repo + "s3-endpoint", wish.endpoint);
+    conf.set(repo + "s3-region", wish.region);
+    conf.set(repo + "s3-uri-style", wish.host_style ? "host" : "path");
+    conf.set(repo + "s3-key", secrets.key);
+    conf.set(repo + "s3-key-secret", secrets.secret);
+    if (!wish.ca_file.empty()) conf.set(repo + "storage-ca-file", wish.ca_file);
+}
+
+void put_repository(Conf& conf, int number, const RepositoryWish& wish, const BackupSpec::Secrets& secrets,
+                    Duration keep) {
+    const std::string repo = fmt::format("repo{}-", number);
+    conf.set(repo + "path", wish.path);
+    if (!wish.bucket.empty()) put_bucket(conf, repo, wish, secrets);
+    if (!secrets.passphrase.empty()) {
+        conf.set(repo + "cipher-type", "aes-256-cbc");
+        conf.set(repo + "cipher-pass", secrets.passphrase);
+    }
+    conf.set(repo + "bundle", "y");
+    conf.set(repo + "retention-full-type", "time");
+    conf.set(repo + "retention-full",
+             std::max<std::int64_t>(1, std::chrono::ceil<std::chrono::days>(keep).count()));
+}
+
+void put_server(Conf& conf, const BackupSpec::Server& server, const std::string& stanza) {
+    conf.set("tls-server-address", server.listen.host.empty() ? "*" : server.listen.host);
+    conf.set("tls-server-port", server.listen.port);
+    conf.set("tls-server-cert-file", server.certificate);
+    conf.set("tls-server-key-file", server.key);
+    conf.set("tls-server-ca-file", server.authorities);
+    for (const std::string& client : server.clients) conf.set("tls-server-auth", client + "=" + stanza);
+}
+
+}  // namespace
+
+std::string render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member) {
+    Conf conf;
+    conf.section("global");
+    int number = 0;
+    for (const auto& [name, repository] : wish.repositories) {
+        const auto secrets = member.secrets.find(name);
+        put_repository(conf, ++number, repository,
+                       secrets == member.secrets.end() ? BackupSpec::Secrets{} : secrets->second, wish.keep);
+    }
+    conf.set("spool-path", member.directory + "/spool");
+    conf.set("lock-path", member.directory + "/lock");
+    conf.set("log-path", member.directory + "/log");
+    conf.set("log-level-file", "warn");
+    conf.set("log-level-console", "off");
+    conf.set("log-level-stderr", "warn");
+    conf.set("compress-type", "zst");
+    conf.set("start-fast", "y");
+    // A server that is away is noticed after some seconds instead of minutes.
+    conf.set("io-timeout", 10);
+    conf.set("archive-async", "y");
+    conf.set("archive-push-queue-max", std::max(wish.queue, 16 * kMegabyte));
+    conf.set("process-max", wish.processes > 0 ? wish.processes : std::max(1, member.cores / 2));
+    if (member.server) put_server(conf, *member.server, member.stanza);
+    // PostgreSQL waits for its last archive command before it ends, and a switchover for that. The WAL is
+    // sent by a process beside it, however long that takes.
+    conf.section("global:archive-push");
+    conf.set("archive-timeout", 2);
+    // pgBackRest gives a silent server up after four times this. The steward lists the backups before
+    // anything else, so it knows of the trouble then.
+    conf.section("global:info");
+    conf.set("io-timeout", 3);
+    // Nobody else needs the machine as much as a restore does.
+    conf.section("global:restore");
+    conf.set("process-max", std::max(2, 2 * member.cores));
+    conf.section(member.stanza);
+    conf.set("pg1-path", member.data_dir);
+    conf.set("pg1-port", member.port);
+    conf.set("pg1-user", member.superuser);
+    if (!member.socket_dir.empty()) conf.set("pg1-socket-path", member.socket_dir);
+    return conf.take();
+}
+
+}  // namespace pgherd

@@ -1,0 +1,43 @@
+// pgbackrest.conf of one member. Every member has the same repositories, since each may become the primary.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/spec/care.h"
+#include "lib/base/endpoint.h"
+
+namespace pgherd {
+
+// What pgBackRest must know of one member.
+struct BackupSpec {
+    struct Secrets {
+        std::string key;
+        std::string secret;
+        std::string passphrase;
+    };
+    std::string stanza;     // how the cluster is called in the repositories
+    std::string directory;  // for the files that pgBackRest needs itself
+    std::string data_dir;
+    std::string socket_dir;
+    std::uint16_t port = 5432;
+    std::string superuser;
+    std::map<std::string, Secrets> secrets;  // of the repositories that have some
+    int cores = 1;
+    // Lends this member's files to backups that others make.
+    struct Server {
+        Endpoint listen;
+        std::string certificate;
+        std::string key;
+        std::string authorities;
+        std::vector<std::string> clients;  // common names in the certificates of those who may ask
+    };
+    std::optional<Server> server = {};
+};
+// pgbackrest.conf. It holds secrets.
+std::string render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
+
+}  // namespace pgherd

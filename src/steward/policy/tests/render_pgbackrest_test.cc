@@ -1,0 +1,77 @@
+// What pgBackRest reads, compared with what is expected.
+#include "steward/policy/render_pgbackrest.h"
+
+#include <gtest/gtest.h>
+
+namespace pgherd {
+namespace {
+
+bool has_line(const std::string& text, const std::string& line) {
+    return text.find("\n" + line + "\n") != std::string::npos;
+}
+
+BackupSpec member() {
+    return {.stanza = "demo",
+            .directory = "/steward/pgbackrest",
+            .data_dir = "/data",
+            .socket_dir = "/run/pg",
+            .port = 5433,
+            .superuser = "postgres",
+            .secrets = {{"s3", {.key = "K", .secret = "S", .passphrase = "P"}}},
+            .cores = 8};
+}
+
+TEST(PgBackRestConf, NumbersTheRepositoriesInTheOrderOfTheirNames) {
+    const BackupWish wish{.repositories = {{"disk", {.path = "/backups"}},
+                                           {"s3",
+                                            {.path = "/c1",
+                                             .bucket = "b",
+                                             .endpoint = "s3.local:17070",
+                                             .region = "eu",
+                                             .host_style = true,
+                                             .ca_file = "/ca.crt"}}},
+                          .keep = std::chrono::hours(24 * 30)};
+    const std::string text = render_pgbackrest_conf(wish, member());
+    for (const char* line :
+         {"repo1-path=/backups", "repo1-retention-full=30", "repo2-path=/c1", "repo2-type=s3",
+          "repo2-s3-bucket=b", "repo2-s3-endpoint=s3.local:17070", "repo2-s3-region=eu",
+          "repo2-s3-uri-style=host", "repo2-s3-key=K", "repo2-s3-key-secret=S",
+          "repo2-storage-ca-file=/ca.crt", "repo2-cipher-type=aes-256-cbc", "repo2-cipher-pass=P",
+          "process-max=4", "[demo]", "pg1-path=/data", "pg1-port=5433", "pg1-socket-path=/run/pg",
+          "pg1-user=postgres"})
+        EXPECT_TRUE(has_line(text, line)) << line << "\n" << text;
+    EXPECT_FALSE(has_line(text, "repo1-cipher-type=aes-256-cbc"));
+}
+
+// pgBackRest counts whole days.
+TEST(PgBackRestConf, KeepsBackupsForNoLessThanWasAskedFor) {
+    const auto text = [](int hours) {
+        return render_pgbackrest_conf(
+            {.repositories = {{"disk", {.path = "/backups"}}}, .keep = std::chrono::hours(hours)}, member());
+    };
+    EXPECT_TRUE(has_line(text(24), "repo1-retention-full=1"));
+    EXPECT_TRUE(has_line(text(36), "repo1-retention-full=2"));
+    EXPECT_TRUE(has_line(text(0), "repo1-retention-full=1"));
+}
+
+TEST(PgBackRestConf, LendsFilesOnlyToMembers) {
+    BackupSpec spec = member();
+    EXPECT_EQ(render_pgbackrest_conf({}, spec).find("tls-server"), std::string::npos);
+    spec.server = {.listen = {"10.0.0.1", 8432},
+                   .certificate = "/tls/server.crt",
+                   .key = "/tls/server.key",
+                   .authorities = "/tls/ca.crt",
+                   .clients = {"db1", "db2"}};
+    const std::string text = render_pgbackrest_conf({}, spec);
+    for (const char* line : {"tls-server-address=10.0.0.1", "tls-server-port=8432",
+                             "tls-server-auth=db1=demo", "tls-server-auth=db2=demo"})
+        EXPECT_TRUE(has_line(text, line)) << line << "\n" << text;
+}
+
+TEST(PgBackRestConf, BoundsTheWalThatWaitsForARepository) {
+    const std::string text = render_pgbackrest_conf({.queue = 0}, member());
+    EXPECT_TRUE(has_line(text, "archive-push-queue-max=16777216")) << "a segment must be able to wait";
+}
+
+}  // namespace
+}  // namespace pgherd

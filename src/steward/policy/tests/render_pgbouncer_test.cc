@@ -1,0 +1,68 @@
+#include "steward/policy/render_pgbouncer.h"
+
+#include <gtest/gtest.h>
+
+namespace pgherd {
+namespace {
+
+using namespace std::chrono_literals;
+
+PgbouncerSpec spec() {
+    return {.wish = {.hold = 90s},
+            .servers = {{"10.0.0.1", 5432}},
+            .listen = {"0.0.0.0", 6432},
+            .directory = "/srv/steward",
+            .users_file = "/srv/steward/users",
+            .login = "reader",
+            .pool_size = 10,
+            .database_size = 30};
+}
+
+void expect_line(const std::string& text, const std::string& line) {
+    EXPECT_NE(text.find("\n" + line + "\n"), std::string::npos) << line << " is not in:\n" << text;
+}
+
+TEST(RenderPgbouncer, LeadsAllDatabasesToTheServers) {
+    PgbouncerSpec two = spec();
+    expect_line(render_pgbouncer_ini(two), "* = host=10.0.0.1 port=5432 auth_user=reader");
+    two.servers.push_back({"10.0.0.2", 5432});
+    expect_line(render_pgbouncer_ini(two), "* = host=10.0.0.1,10.0.0.2 port=5432 auth_user=reader");
+}
+
+TEST(RenderPgbouncer, LetsClientsWaitForAPrimary) {
+    const std::string text = render_pgbouncer_ini(spec());
+    expect_line(text, "query_wait_timeout = 90");
+    expect_line(text, "client_login_timeout = 95");
+}
+
+TEST(RenderPgbouncer, OffersAndUsesTls) {
+    EXPECT_EQ(render_pgbouncer_ini(spec()).find("tls"), std::string::npos);
+    PgbouncerSpec encrypted = spec();
+    encrypted.tls = {.cert_file = "/tls/server.crt", .key_file = "/tls/server.key"};
+    encrypted.server_sslmode = "verify-full";
+    encrypted.server_ca_file = "/tls/ca.crt";
+    const std::string text = render_pgbouncer_ini(encrypted);
+    expect_line(text, "client_tls_sslmode = prefer");
+    expect_line(text, "client_tls_ca_file = /tls/ca.crt");
+    expect_line(text, "server_tls_sslmode = verify-full");
+    encrypted.tls_required = true;
+    expect_line(render_pgbouncer_ini(encrypted), "client_tls_sslmode = require");
+}
+
+TEST(RenderPgbouncer, ReadsTheLoginsThatItHasWritten) {
+    const std::vector<PoolerLogin> logins{{"reader_2", "new"}, {"reader_1", "former"}};
+    EXPECT_EQ(read_pgbouncer_users(render_pgbouncer_users(logins)), logins);
+    EXPECT_TRUE(read_pgbouncer_users("half a \"line").empty());
+}
+
+TEST(RenderPgbouncer, TakesAUsersOwnSettings) {
+    PgbouncerSpec own = spec();
+    own.wish.settings = {{"server_lifetime", "60"}, {"max_client_conn", "5"}};
+    const std::string text = render_pgbouncer_ini(own);
+    expect_line(text, "server_lifetime = 60");
+    expect_line(text, "max_client_conn = 5");
+    EXPECT_EQ(text.find("max_client_conn = 1000"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace pgherd

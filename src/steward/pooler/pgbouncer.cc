@@ -1,0 +1,306 @@
+#include "steward/pooler/pgbouncer.h"
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/descriptor.h"
+#include "lib/base/files.h"
+#include "steward/policy/render_pgbouncer.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kCommand = 2s;         // of the console
+constexpr Duration kReload = 10s;         // it reads all its certificates
+constexpr Duration kFirstAnswer = 10s;    // until there is a console
+constexpr Duration kLogins = 1s;          // for logins that are under way
+constexpr Duration kFirstLogins = 300ms;  // until they are under way when it goes on
+constexpr Duration kArrival = 100ms;      // until it has read what was sent to it
+constexpr Duration kMoment = 2ms;
+constexpr const char* kInForce = ".in-force";  // the stamp of the files that it has read
+
+// The file is not synced. That would take as long as the checkpoint of a new primary on the same disk, and
+// clients wait meanwhile. What a power failure has left of it is written anew.
+Status write_quickly(const std::string& path, const std::string& text) {
+    const std::string fresh = path + std::string(kUnfinished);
+    const Descriptor file(::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    if (file && write_all(file.get(), text) && ::rename(fresh.c_str(), path.c_str()) == 0) return {};
+    return fail(fmt::format("cannot write {}: {}", path, std::strerror(errno)));
+}
+
+// Whether a pool has server connections of this kind.
+bool has_any(const sql::Table& pools, std::string_view kind) {
+    for (std::size_t row = 0; row < pools.rows.size(); ++row)
+        if (pools.at(row, kind) != "0") return true;
+    return false;
+}
+
+// Whether clients wait in a pool without a connection to the server.
+bool awaits_first_login(const sql::Table& pools) {
+    for (std::size_t row = 0; row < pools.rows.size(); ++row) {
+        const auto none = [&](std::string_view kind) { return pools.at(row, kind) == "0"; };
+        if (!none("cl_waiting") && none("sv_active") && none("sv_idle") && none("sv_used") &&
+            none("sv_tested"))
+            return true;
+    }
+    return false;
+}
+
+bool is_whole(const std::string& text) {
+    return text.starts_with(';') && text.ends_with('\n');
+}
+
+}  // namespace
+
+PgBouncer::PgBouncer(const Tools& tools, Identity identity, std::function<void()> changed)
+    : tools_(tools),
+      identity_(std::move(identity)),
+      changed_(std::move(changed)),
+      services_(tools.loop, tools.settings.supervisor_socket),
+      pausing_(tools.loop.context()) {}
+
+std::string PgBouncer::file() const {
+    return tools_.settings.directory + "/" + identity_.name + ".ini";
+}
+
+std::string PgBouncer::stamp() const {
+    std::vector<std::string> files = certificates_;
+    files.push_back(file());
+    return file_stamp(files);
+}
+
+Async<void> PgBouncer::run(const std::string& program, const std::string& first,
+                           std::vector<std::string> certificates) {
+    certificates_ = std::move(certificates);
+    if (!console_ || !co_await tell("SHOW VERSION")) {
+        const auto running = co_await sql::Connection::open(console_address(), after(kCommand));
+        PGHERD_CO_CHECK(find_configuration(first, running.has_value()));
+        const std::string read = stamp();
+        PGHERD_CO_TRY(
+            const bool started,
+            co_await services_.run(identity_.service, pgbouncer_service(program, file(), identity_.what)));
+        PGHERD_CO_TRY(console_, co_await open_console(after(kFirstAnswer)));
+        state_ = State::unknown;
+        if (started) PGHERD_CO_CHECK(write_quickly(file() + kInForce, read));
+    }
+    if (read_file(file() + kInForce).value_or("") == stamp()) co_return Status{};
+    co_return co_await reload();
+}
+
+Async<void> PgBouncer::reload() {
+    std::error_code ignored;
+    std::filesystem::remove(file() + kInForce, ignored);
+    const std::string read = stamp();
+    if (state_ != State::paused) PGHERD_CO_CHECK(co_await await_end_of_logins());
+    PGHERD_CO_CHECK(co_await tell("RELOAD"));
+    co_return write_quickly(file() + kInForce, read);
+}
+
+// Together with its certificates PgBouncer renews its connections to servers. It breaks off a login that is
+// under way, takes that for a failure of the server, and refuses clients until another login has succeeded.
+// So it gets pools without room for another connection, and RELOAD when the last login has ended. With that
+// it takes back the size that its file says.
+Async<void> PgBouncer::await_end_of_logins() {
+    PGHERD_CO_CHECK(co_await tell("SET default_pool_size = 0"));
+    const Instant deadline = after(kLogins);
+    while (console_ && boottime_now() < deadline) {
+        PGHERD_CO_TRY(const sql::Table pools, co_await console_->query("SHOW POOLS", after(kCommand)));
+        if (!has_any(pools, "sv_login")) break;
+        co_await pause_for(kMoment);
+    }
+    co_return Status{};
+}
+
+// What a PgBouncer that runs has read stays in force. One that is about to start might not do so with it: it
+// may name certificates that are gone.
+Status PgBouncer::find_configuration(const std::string& first, bool running) {
+    if (auto text = read_file(file()); running && text && is_whole(*text)) {
+        configuration_ = std::move(*text);
+        return {};
+    }
+    PGHERD_CHECK(write_quickly(file(), first));
+    configuration_ = first;
+    return {};
+}
+
+Async<void> PgBouncer::stop() {
+    console_.reset();
+    pausing_.close();
+    co_return co_await services_.stop(identity_.service);
+}
+
+Async<void> PgBouncer::configure(std::string ini) {
+    PGHERD_CO_CHECK(write_quickly(file(), ini));
+    PGHERD_CO_CHECK(co_await reload());
+    configuration_ = std::move(ini);
+    // Sessions on a former primary end with the transaction that is under way.
+    co_return co_await tell("SET server_fast_close = 1");
+}
+
+// --- the console
+// --------------------------------------------------------------------------------------------
+
+// PgBouncer lets its own system user in without a password.
+sql::ConnectionParameters PgBouncer::console_address() const {
+    return {{"host", tools_.settings.directory},
+            {"port", std::to_string((tools_.settings.*identity_.listens).port)},
+            {"user", "pgbouncer"},
+            {"dbname", "pgbouncer"},
+            {"gssencmode", "disable"}};
+}
+
+Async<std::unique_ptr<sql::Connection>> PgBouncer::open_console(Instant deadline) const {
+    while (true) {
+        auto console = co_await sql::Connection::open(console_address(), deadline);
+        if (console) co_return console;
+        if (boottime_now() + kMoment >= deadline)
+            co_return std::unexpected(
+                with_context(std::move(console).error(),
+                             "PgBouncer does not answer; see the log of " + identity_.service));
+        co_await pause_for(kMoment);
+    }
+}
+
+Async<void> PgBouncer::tell(std::string command) {
+    if (!console_) co_return fail(ErrorCode::unavailable, "PgBouncer does not run");
+    const auto answer = co_await console_->query(command, after(command == "RELOAD" ? kReload : kCommand));
+    if (!console_->ok()) console_.reset();
+    if (!answer) co_return std::unexpected(answer.error());
+    co_return Status{};
+}
+
+void PgBouncer::pause(bool in_order) {
+    surprised_ = surprised_ || (!in_order && state_ == State::open);
+    state_ = State::pausing;
+    pausing_.spawn(hold(++pauses_));
+}
+
+// PAUSE is answered when the last transaction has ended, so it has a session of its own.
+asio::awaitable<void> PgBouncer::hold(std::uint64_t number) {
+    const Status ended = co_await await_end_of_transactions(number);
+    if (number != pauses_) co_return;
+    state_ = ended ? State::paused : State::unknown;
+    changed_();
+}
+
+Async<void> PgBouncer::await_end_of_transactions(std::uint64_t number) {
+    PGHERD_CO_TRY(const auto console, co_await open_console(after(kCommand)));
+    // PAUSE breaks off logins that are under way, and PgBouncer takes that for a failure.
+    PGHERD_CO_TRY(const sql::Table before, co_await console->query("SHOW POOLS", after(kCommand)));
+    surprised_ = surprised_ || has_any(before, "sv_login");
+    const auto answer = co_await console->query("PAUSE", Instant::max());
+    if (answer) co_return Status{};
+    if (!console->ok()) co_return std::unexpected(answer.error());
+    // An earlier steward has paused it, and its clients must not go on now: the primary may be stopping
+    // already. PgBouncer does not tell a second time when the transactions have ended.
+    while (number == pauses_) {
+        PGHERD_CO_TRY(const sql::Table pools, co_await console->query("SHOW POOLS", after(kCommand)));
+        if (!has_any(pools, "sv_active")) break;
+        co_await pause_for(kMoment);
+    }
+    co_return Status{};
+}
+
+void PgBouncer::was_signalled() {
+    signalled_ = true;
+    if (state_ != State::open) return;
+    state_ = State::unknown;
+    surprised_ = true;
+}
+
+// PgBouncer reads a signal that was sent before a command at the latest when it has answered the next one.
+Async<void> PgBouncer::await_signal() {
+    if (!std::exchange(signalled_, false)) co_return Status{};
+    for (int answers = 0; answers < 2; ++answers) PGHERD_CO_CHECK(co_await tell("SHOW VERSION"));
+    co_return Status{};
+}
+
+// Our own PAUSE may still be on its way. If it came after RESUME, it would hold the clients for ever. It is
+// answered at once, unless transactions are under way. That PgBouncer refuses to resume what is not paused is
+// no failure.
+//
+// A pool whose last login has failed refuses clients until the next one has succeeded, but not those who wait
+// already. So SUSPEND can follow RESUME at once: then PgBouncer logs in for these, and reads nothing from
+// others. A session of its own sends it while this one waits for the answer to RESUME.
+Async<void> PgBouncer::resume(bool first_those_who_wait, const std::string& login) {
+    std::unique_ptr<sql::Connection> second;
+    if (first_those_who_wait) {
+        PGHERD_CO_CHECK(co_await knock(login));
+        PGHERD_CO_TRY(second, co_await open_console(after(kCommand)));
+    }
+    PGHERD_CO_CHECK(co_await await_signal());
+    const Instant arrived = after(kArrival);
+    while (state_ == State::pausing && boottime_now() < arrived) co_await pause_for(kMoment);
+    const Instant deadline = after(kCommand);
+    while (true) {
+        if (second) pausing_.spawn(suspend(std::move(second)));
+        const Status resumed = co_await tell("RESUME");
+        if (!resumed && !console_) co_return resumed;
+        if (resumed || state_ != State::pausing) break;
+        if (boottime_now() > deadline) co_return resumed;
+        co_await pause_for(kMoment);
+    }
+    if (first_those_who_wait) {
+        co_await await_first_logins();
+        co_await tell("RESUME");
+        // It goes on by itself when nobody is at its console any more.
+        if (!console_) co_return fail("PgBouncer does not answer any more");
+    }
+    ++pauses_;
+    pausing_.close();
+    // A signal that has come meanwhile has paused it again, or it has ignored that in SUSPEND.
+    state_ = signalled_ ? State::unknown : State::open;
+    surprised_ = signalled_;
+    co_return Status{};
+}
+
+// To look up the passwords of new clients, each database has a pool. When its last login has failed and
+// nobody waits in it, PgBouncer would refuse all new clients at first. So a user who does not exist waits
+// there.
+Async<void> PgBouncer::knock(const std::string& login) {
+    const Instant arrived = after(kArrival);
+    for (bool first = true;; first = false) {
+        PGHERD_CO_TRY(const sql::Table pools, co_await console_->query("SHOW POOLS", after(kCommand)));
+        bool all_wait = true;
+        for (std::size_t row = 0; row < pools.rows.size(); ++row) {
+            if (pools.at(row, "user") != login || pools.at(row, "cl_waiting") != "0") continue;
+            all_wait = false;
+            if (first) pausing_.spawn(knock_at(pools.at(row, "database")));
+        }
+        if (all_wait || boottime_now() > arrived) co_return Status{};
+        co_await pause_for(kMoment);
+    }
+}
+
+asio::awaitable<void> PgBouncer::knock_at(std::string database) {
+    sql::ConnectionParameters parameters = console_address();
+    parameters["user"] = "pgherd_nobody";
+    parameters["dbname"] = std::move(database);
+    co_await sql::Connection::open(std::move(parameters), after(kLogins));
+}
+
+asio::awaitable<void> PgBouncer::suspend(std::unique_ptr<sql::Connection> console) {
+    co_await pause_for(Duration{});  // RESUME is sent meanwhile
+    co_await console->query("SUSPEND", after(kCommand));
+}
+
+// It has read SUSPEND at the latest when it has answered the second question.
+asio::awaitable<void> PgBouncer::await_first_logins() {
+    const Instant begun = after(kFirstLogins), done = after(kLogins);
+    for (int answers = 1;; ++answers) {
+        const auto pools = co_await console_->query("SHOW POOLS", after(kCommand));
+        if (!pools) break;
+        const bool over = boottime_now() > (has_any(*pools, "sv_login") ? done : begun);
+        if (answers > 1 && (over || !awaits_first_login(*pools))) break;
+        co_await pause_for(kMoment);
+    }
+}
+
+}  // namespace pgherd::steward

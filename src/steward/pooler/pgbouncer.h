@@ -1,0 +1,88 @@
+// One PgBouncer of this member: its configuration, its service, and its console.
+//
+// The supervisor runs it, so that it outlives the steward. A steward that starts does not know whether its
+// predecessor has paused it. A file beside the configuration says which files PgBouncer has read.
+#pragma once
+
+#include <csignal>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "postgres/sql/connection.h"
+#include "steward/core/services.h"
+#include "steward/core/tools.h"
+#include "steward/policy/pooler.h"
+
+namespace pgherd::steward {
+
+class PgBouncer {
+  public:
+    using State = care::PoolerFacts::State;
+    struct Identity {
+        std::string name;              // of its file
+        std::string service;           // at the supervisor
+        std::string what;              // it is for, in words
+        Endpoint Settings::* listens;  // where
+    };
+    // `changed` is called when all transactions have ended after pause().
+    PgBouncer(const Tools& tools, Identity identity, std::function<void()> changed);
+    ~PgBouncer() { pausing_.close(); }
+
+    // Afterwards it runs with what its files say, and its console answers. `first`: its configuration if it
+    // does not run yet. `certificates`: the files that the configuration names.
+    Async<void> run(const std::string& program, const std::string& first,
+                    std::vector<std::string> certificates);
+    Async<void> stop();
+
+    // What is in force, once it runs.
+    const std::string& configuration() const { return configuration_; }
+    Async<void> configure(std::string ini);
+
+    // From now on no transaction begins. Does not wait for those that are under way. `in_order`: the server
+    // still lets clients in.
+    void pause(bool in_order);
+    // `first_those_who_wait`: until it has logged in for them it hears nobody else, if that does not take
+    // long. `login`: with which it looks up passwords.
+    Async<void> resume(bool first_those_who_wait, const std::string& login);
+    State state() const { return state_; }
+    // Its process pauses at this signal, too. Whoever has it sent says so afterwards.
+    static constexpr int kPauseSignal = SIGUSR1;
+    pid_t process() const { return console_ ? console_->peer_process() : 0; }
+    void was_signalled();
+    // A login may have failed, or was broken off, since it was open.
+    bool surprised() const { return surprised_; }
+
+  private:
+    std::string file() const;
+    std::string stamp() const;
+    Async<void> reload();
+    Async<void> await_end_of_logins();
+    Status find_configuration(const std::string& first, bool running);
+    sql::ConnectionParameters console_address() const;
+    Async<std::unique_ptr<sql::Connection>> open_console(Instant deadline) const;
+    Async<void> tell(std::string command);
+    Async<void> await_signal();
+    asio::awaitable<void> suspend(std::unique_ptr<sql::Connection> console);
+    Async<void> knock(const std::string& login);
+    asio::awaitable<void> knock_at(std::string database);
+    asio::awaitable<void> await_first_logins();
+    asio::awaitable<void> hold(std::uint64_t number);
+    Async<void> await_end_of_transactions(std::uint64_t number);
+
+    const Tools& tools_;
+    Identity identity_;
+    std::function<void()> changed_;
+    Services services_;
+    std::string configuration_;
+    std::vector<std::string> certificates_;
+    std::unique_ptr<sql::Connection> console_;
+    State state_ = State::unknown;
+    std::uint64_t pauses_ = 0;
+    bool signalled_ = false;  // and it may not have read that yet
+    bool surprised_ = false;
+    Tasks pausing_;
+};
+
+}  // namespace pgherd::steward

@@ -1,0 +1,25 @@
+// PgBouncer beside this member: one that leads everybody to the primary, whichever member that is, and one
+// that leads readers to the standbys. When clients are held back is decided in steward/policy/pooler.h.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "lib/base/endpoint.h"
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+
+namespace pgherd::steward {
+
+std::unique_ptr<Duty> make_pooler_duty(const Tools& tools);
+std::unique_ptr<Duty> make_standby_pooler_duty(const Tools& tools);
+// Beside the primary: the role and the functions with which PgBouncer looks up passwords.
+std::unique_ptr<Duty> make_pooler_login_duty(const Tools& tools);
+
+// Where a member's server listens, if it is there and says so.
+inline std::optional<Endpoint> address_of(const MemberSeen* member) {
+    if (!member || member->host.empty()) return std::nullopt;
+    return Endpoint{member->host, member->port};
+}
+
+}  // namespace pgherd::steward

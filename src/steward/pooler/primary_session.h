@@ -1,0 +1,57 @@
+// A session on whoever is the primary. It tells when a server takes writes, and at once when it is gone: its
+// end comes with the end of the server, long before anybody else has noticed.
+//
+// PgBouncer's own sessions end at the same moment, and a new login that fails makes it refuse clients. So it
+// has to be paused before it tries one. On a busy machine the steward would come too late for that; the
+// kernel does not: it sends PgBouncer the signal to pause when it receives the end of our session, or before
+// that when a server on this machine dies.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "lib/base/endpoint.h"
+#include "lib/eventloop/async.h"
+#include "lib/eventloop/loop.h"
+#include "postgres/sql/connection.h"
+#include "steward/policy/pooler.h"
+
+namespace pgherd::steward {
+
+class PrimarySession {
+  public:
+    using State = care::PoolerFacts::Session;
+    // `changed` is called when the state is another one, `signalled` when the signal was sent.
+    PrimarySession(EventLoop& loop, std::function<void()> changed, std::function<void()> signalled)
+        : changed_(std::move(changed)), signalled_(std::move(signalled)), tasks_(loop.context()) {}
+    ~PrimarySession() { tasks_.close(); }
+
+    // From now on with this server, and with these parameters of libpq. Nothing happens if it is with it
+    // already.
+    void follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters);
+    // Who gets which signal from the kernel when the server says something or is gone. 0 = nobody.
+    void signal(pid_t process, int signal);
+    State state() const { return state_; }
+    const std::string& trouble() const { return trouble_; }
+
+  private:
+    asio::awaitable<void> stay(sql::ConnectionParameters parameters, std::uint64_t number);
+    Async<void> await_promotion(sql::Connection& session, std::uint64_t number);
+    asio::awaitable<void> await_end(sql::Connection& session, std::uint64_t number);
+    void become(State state);
+
+    std::function<void()> changed_;
+    std::function<void()> signalled_;
+    sql::ConnectionParameters parameters_;
+    State state_ = State::untried;
+    std::string trouble_;
+    std::uint64_t number_ = 0;  // of the server that is followed
+    sql::Connection* watched_ = nullptr;
+    pid_t process_ = 0;  // that gets the signal
+    int signal_ = 0;
+    Tasks tasks_;
+};
+
+}  // namespace pgherd::steward
