@@ -1,3 +1,4 @@
+import itertools
 import os
 import sys
 
@@ -5,15 +6,29 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from herdtest import paths  # noqa: E402
+from herdtest import paths, programs, soaks  # noqa: E402
 
-if "POSTGRES_BIN" in os.environ:  # `pgherd up` takes the first PostgreSQL on the path
+if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration names no bin_dir
     os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: takes more than a minute")
+    config.addinivalue_line("markers", "long: runs only with PGHERD_LONG=1")
+    config.addinivalue_line("markers", "programs(NAME=VERSIONS, ...): runs once with each of these versions, as in pgbouncer=programs.ENDS")
     config.addinivalue_line("filterwarnings", "error::pytest.PytestUnhandledThreadExceptionWarning")
+
+
+def pytest_runtest_setup(item):
+    if item.get_closest_marker("long") and not soaks.LONG:
+        pytest.skip("a long form, which PGHERD_LONG=1 runs")
+
+
+def pytest_generate_tests(metafunc):
+    if marker := metafunc.definition.get_closest_marker("programs"):
+        each = [[wanted] if isinstance(wanted, str | int) else wanted for wanted in marker.kwargs.values()]
+        choices = [dict(zip(marker.kwargs, versions, strict=True)) for versions in itertools.product(*each)]
+        metafunc.parametrize("chosen_programs", choices, indirect=True,
+                             ids=lambda choice: ",".join(f"{name}={wanted}" for name, wanted in choice.items()))
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -22,4 +37,13 @@ def program():
         pytest.exit(f"{paths.PGHERD} is missing: ./dev build", returncode=2)
     if os.geteuid() != 0:
         pytest.exit("these tests make network namespaces and need root", returncode=2)
-    return paths.PGHERD
+    with programs.using(**programs.parse(os.environ.get("PGHERD_PROGRAMS", ""))):
+        yield paths.PGHERD
+
+
+@pytest.fixture(autouse=True)
+def chosen_programs(request):
+    """What the marker `programs` has chosen for this test. It holds for the test's own fixtures, but not for those of its module."""
+    choice = getattr(request, "param", {})
+    with programs.using(**choice):
+        yield choice

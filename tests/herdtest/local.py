@@ -37,7 +37,8 @@ class LocalHerd:
 
     def start(self, *document):
         """Gives what `up` has said."""
-        said = self.run("up", "--detach", "--dir", self.directory, *document)
+        chosen = ["--postgres-bin", paths.postgres_bin()] if "POSTGRES_BIN" in os.environ else []
+        said = self.run("up", "--detach", "--dir", self.directory, *chosen, *document)
         with open(os.path.join(self.directory, "cluster.json")) as file:
             description = json.load(file)
         self.scope = description["scope"]
@@ -137,10 +138,13 @@ class LocalHerd:
             raise ValueError(done.stderr)
         return done.stdout.strip()
 
+    def purge(self):
+        subprocess.run([paths.PGHERD, "down", "--dir", self.directory, "--purge"], capture_output=True)
+
     def close(self):
         for writer in self.writers:
             writer.kill()
-        subprocess.run([paths.PGHERD, "down", "--dir", self.directory, "--purge"], capture_output=True)
+        self.purge()
         shutil.rmtree(self.parent, ignore_errors=True)
 
 

@@ -6,6 +6,7 @@ testing process. The rest of the machine sees nothing of it.
 
   PGHERD_PROGRAMS=newest                  a whole run with the newest of each
   PGHERD_PROGRAMS=newest,postgres=16      the same, but with PostgreSQL 16; also pgbouncer=newest, postgres=14 and so on
+  POSTGRES_BIN=DIR                        a whole run with a PostgreSQL of your own, unless one of these ways chooses another
   with programs.using(postgres=17): ...   a part of a test, or a fixture
   @pytest.mark.programs(pgbouncer=ENDS)   one test, once for each value; see conftest.py
   programs.postgres_bin(14)               only the folder, for a test that needs two versions at once"""
@@ -87,11 +88,14 @@ def using(**choice):
     """Meanwhile this thread, and all that it starts, finds these versions in place of the machine's. So does a cluster that
     runs already when it starts a program again: start a cluster inside, and end it there."""
     before = dict(_mounted)
+    overruled = os.environ.pop("POSTGRES_BIN", None) if "postgres" in choice else None
     try:
         _mount({**before, **{name: version(name, wanted) for name, wanted in choice.items()}})
         yield
     finally:
         _mount(before)
+        if overruled:
+            os.environ["POSTGRES_BIN"] = overruled
 
 
 def _mount(versions):

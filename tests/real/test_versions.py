@@ -1,0 +1,149 @@
+"""The newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, each in one short step. PGHERD_PROGRAMS=newest runs any test with them."""
+import glob
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+from herdtest import processes, programs
+from herdtest.cluster import Cluster
+from herdtest.local import LocalHerd
+from herdtest.waiting import wait_for
+
+
+def is_version(name, end, found):
+    return f"{found}.".startswith(f"{programs.version(name, end)}.")
+
+
+def version_of(program):
+    word = "version" if program.endswith("pgbackrest") else "--version"
+    said = subprocess.run([program, word], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=True).stdout
+    return re.search(r"\d+(\.\d+)+", said).group()
+
+
+def fetch(url):
+    with urllib.request.urlopen(url, timeout=20) as answer:
+        return answer.read().decode()
+
+
+@pytest.mark.programs(pgbouncer=programs.ENDS)
+def test_a_test_can_ask_for_both_ends_of_a_program(chosen_programs):
+    assert is_version("pgbouncer", chosen_programs["pgbouncer"], version_of("/usr/sbin/pgbouncer"))
+
+
+def test_the_oldest_come_back_after_the_newest():
+    with programs.using(**programs.parse("oldest")):
+        with programs.using(**programs.parse("newest")):
+            pass
+        for name, program in programs.TABLE.items():
+            path = os.path.join(program.path, program.oldest, "bin", "postgres") if name == "postgres" else program.path
+            assert is_version(name, "oldest", version_of(path)), name
+
+
+@pytest.mark.parametrize("text, complaint", [("latest", "there are oldest, newest"), ("postgres=13", "14, 15, 16, 17, 18"),
+                                             ("pgpool=newest", "there is no program 'pgpool'")])
+def test_a_version_that_there_is_not_is_refused(text, complaint):
+    with pytest.raises(ValueError, match=complaint), programs.using(**programs.parse(text)):
+        pass
+
+
+@pytest.mark.programs(etcd="newest", postgres="newest")
+def test_an_agent_leads_on_the_newest_etcd():
+    cluster = Cluster(names=("a",))
+    try:
+        cluster.start()
+        said = json.loads(cluster.etcd.host.call(lambda: fetch(f"http://{cluster.etcd.endpoint}/version")))
+        assert is_version("etcd", "newest", said["etcdserver"])
+        assert cluster["a"].request("PATCH", "/config", {"postgresql": {"parameters": {"work_mem": "7MB"}}})[0] == 200
+        assert cluster.etcd.record(f"/service/{cluster.scope}/config")["postgresql"]["parameters"]["work_mem"] == "7MB"
+        wait_for("the new setting", lambda: cluster["a"].sql("show work_mem") == "7MB", 30)
+    finally:
+        cluster.close()
+
+
+@pytest.fixture(scope="module")
+def herd():
+    with programs.using(**programs.parse("newest")):
+        herd = LocalHerd()
+        try:
+            document = pathlib.Path(herd.parent, "cluster.yml")
+            document.write_text(json.dumps({"members": 2, "monitoring": {"enabled": True}}))
+            herd.start(str(document))
+            herd.wait_healthy()
+            yield herd
+        finally:
+            herd.close()
+
+
+def running(herd, name):
+    """The cluster's processes with this name, of which the kernel keeps 15 letters."""
+    supervisor = processes.parent(herd.agent_processes("member-1")[0])
+    return [pid for pid in processes.descendants(supervisor) if pathlib.Path(f"/proc/{pid}/comm").read_text().strip() == name[:15]]
+
+
+def wait_for_the_primary_behind_each_pooler(herd):
+    for name in herd.ports:
+        wait_for(f"the pooler of {name}", lambda name=name: herd.psql(herd.dsn("pooler_port", [name]), "select pg_is_in_recovery()") == "f")
+
+
+def test_up_runs_the_newest_postgresql(herd):
+    assert is_version("postgres", "newest", herd.psql(herd.dsn(), "show server_version").split()[0])
+
+
+def test_the_newest_pooler_answers_and_is_started_again_when_it_dies(herd):
+    wait_for_the_primary_behind_each_pooler(herd)
+    before = wait_for("the poolers' processes", lambda: running(herd, "pgbouncer"), 10)
+    for pid in before:
+        assert is_version("pgbouncer", "newest", version_of(f"/proc/{pid}/exe"))
+        processes.send(pid, signal.SIGKILL)
+    processes.wait_gone(before)
+    wait_for_the_primary_behind_each_pooler(herd)
+
+
+def test_the_newest_pooler_is_scraped(herd):
+    port = herd.ports[herd.wait_healthy()]["metrics_port"] + 1
+    wait_for("PgBouncer's metrics", lambda: "\npgbouncer_up 1\n" in fetch(f"http://127.0.0.1:{port}/metrics"))
+
+
+def test_the_newest_exporter_is_started(herd):
+    for pid in wait_for("the exporters' processes", lambda: running(herd, "prometheus-postgres-exporter")):
+        assert is_version("exporter", "newest", version_of(f"/proc/{pid}/exe"))
+
+
+class RefusedScrapeError(Exception):
+    """The exporter answers with an error instead of its metrics."""
+
+
+@pytest.mark.xfail(strict=True, raises=RefusedScrapeError,
+                   reason="the exporter has a pg_replication_lag_seconds of its own, which clashes with the one of pgherd's queries")
+def test_the_newest_exporter_is_scraped(herd):
+    def scrape():
+        try:
+            text = fetch(f"http://127.0.0.1:{port}/metrics")
+        except urllib.error.HTTPError as answer:
+            raise RefusedScrapeError(answer.read().decode()) from None
+        return "\npg_up 1\n" in text and text
+    port = herd.ports[herd.wait_healthy()]["metrics_port"]
+    assert "\npg_exporter_last_scrape_error 0\n" in wait_for("PostgreSQL's metrics", scrape)
+
+
+def test_the_poolers_follow_a_switchover(herd):
+    former = herd.wait_healthy()
+    wait_for_the_primary_behind_each_pooler(herd)
+    herd.ctl("switchover", "--force")
+    wait_for("another leader", lambda: herd.healthy() not in (None, former))
+    wait_for_the_primary_behind_each_pooler(herd)
+
+
+def test_the_newest_pgbackrest_makes_a_backup_that_is_verified(herd):
+    herd.wait_healthy()
+    assert "is complete" in herd.ctl("backup")
+    [catalog] = glob.glob(os.path.join(herd.directory, "**", "backup.info"), recursive=True)
+    assert is_version("pgbackrest", "newest", re.search(r'backrest-version="(.*)"', pathlib.Path(catalog).read_text()).group(1))
+    assert "is good" in herd.ctl("verify")
