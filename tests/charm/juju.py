@@ -100,9 +100,9 @@ class Juju:
             return [json.loads(line) for line in file]
 
     def status(self, unit):
-        """For instance ("active", "Primary")."""
+        """For instance ("active", "Primary"). As in Juju, it is "unknown" until a hook has set one."""
         found = [words for name, tool, words in self.log() if tool == "status-set" and name == unit]
-        return tuple(found[-1]) if found else None
+        return tuple(found[-1]) if found else ("unknown", "")
 
     def tell(self, key, bag):
         """The other application writes."""

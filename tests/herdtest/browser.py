@@ -86,7 +86,8 @@ class Browser:
         return answer["result"].get("value")
 
     def text(self, selector):
-        return self.run(f"document.querySelector({json.dumps(selector)})?.textContent")
+        """Empty while there is no such element."""
+        return self.run(f"document.querySelector({json.dumps(selector)})?.textContent ?? ''")
 
     def press(self, key, text=""):
         for kind in ("keyDown", "keyUp"):

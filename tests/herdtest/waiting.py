@@ -2,8 +2,10 @@
 import subprocess
 import time
 
-# What a condition may raise as long as it does not hold.
-NOT_YET = (OSError, ValueError, LookupError, AttributeError, TypeError, subprocess.SubprocessError)
+# What a condition may raise as long as it does not hold: nobody answers, an answer is incomplete, or a command fails. LookupError is
+# among them because answers gain their fields and rows with time. A misspelt key still fails, at the deadline and by its name.
+# TypeError, AttributeError and NameError are mistakes of the test, and end it at once.
+NOT_YET = (OSError, ValueError, LookupError, subprocess.SubprocessError)
 
 
 class CommandFailed(AssertionError, ValueError):
@@ -13,15 +15,15 @@ class CommandFailed(AssertionError, ValueError):
 def wait_for(what, condition, deadline=60.0, every=0.05):
     """Returns the first true value of condition(); fails with `what` and the last value after `deadline` seconds."""
     end = time.monotonic() + deadline
-    last = None
     while True:
+        cause = None
         try:
             last = condition()
         except NOT_YET as error:
-            last = repr(error)
+            last = cause = error
         else:
             if last:
                 return last
         if time.monotonic() > end:
-            raise AssertionError(f"waited {deadline} s in vain for: {what}; last seen: {last!r}")
+            raise AssertionError(f"waited {deadline} s in vain for: {what}; last seen: {last!r}") from cause
         time.sleep(every)

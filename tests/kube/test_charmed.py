@@ -18,7 +18,7 @@ def charm(kube, namespace, tmp_path_factory):
 
 
 def test_it_says_that_it_needs_trust_and_heals_when_it_gets_it(charm):
-    charm.until("the first hook", lambda: charm.juju.status("pgherd/0"))
+    charm.until("the first hook", lambda: charm.juju.status("pgherd/0")[0] != "unknown")
     assert charm.juju.status("pgherd/0") == ("blocked", "Insufficient permissions, try: `juju trust pgherd --scope=cluster`")
     charm.trust()
     charm.everywhere("config-changed")

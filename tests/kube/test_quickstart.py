@@ -164,7 +164,7 @@ def test_a_changed_secret_counts_without_a_restart(pg):
     values = {"superuser-password": "chosen by the user", "replication-password": "another: one", "rewind-password": "and \\ this"}
     pg.kubectl("patch", "secret", f"{pg.name}-passwords", f"--patch={json.dumps({'stringData': values})}")
     address = pg.addresses[leader]
-    # The kubelet takes up to a minute and a half to hand a changed Secret to its pods.
+    # Each kubelet hands a changed Secret to its pod only when it next looks at that pod.
     wait_for("the new password to count", lambda: logs_in(pg, "replicator", "another: one", address, replication=True), 150, every=2)
     wait_for("the superuser's too", lambda: logs_in(pg, "postgres", "chosen by the user", address), 10)
     for name in pg.addresses:

@@ -100,7 +100,7 @@ def test_after_the_leading_member_was_killed_somebody_is_promoted_and_it_rejoins
               if config in processes.command_line(pid)]
     family += [postmaster(herd, before["Member"])]
     processes.kill_all(family)
-    wait_for("a leader on a new timeline", lambda: healthy(herd)["TL"] > before["TL"], 60)
+    wait_for("a leader on a new timeline", lambda: (leader := healthy(herd)) and int(leader["TL"] or 0) > before["TL"], 60)
 
 
 @pytest.mark.parametrize("words, code, named", [

@@ -271,4 +271,4 @@ def replace_file(path, text):
 def login(herd, name):
     """The role with which the member's PgBouncer looks up passwords."""
     with open(os.path.join(herd.directory, name, "steward", "pgbouncer.ini")) as file:
-        return re.search(r" auth_user=(\S+)", file.read()).group(1)
+        return re.findall(r" auth_user=(\S+)", file.read())[0]

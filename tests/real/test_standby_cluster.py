@@ -40,6 +40,8 @@ def wait_for_roles(cluster, port, members=None):
     """The leader streams from the remote primary, and the others from the leader."""
     def settled():
         leader = standby_leader(cluster)
+        if not leader:
+            return None
         followers = [member for member in members or cluster.members if member is not leader]
         return leader if streams_from(leader, port) and all(streams_from(member, leader.port) for member in followers) else None
     try:

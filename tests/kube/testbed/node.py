@@ -43,6 +43,7 @@ oom_score = 0
         SystemdCgroup = false
 """
 
+# syncFrequency: by default a changed Secret reaches its pods only after a minute or more.
 KUBELET = """\
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
@@ -63,6 +64,7 @@ volumePluginDir: "{folder}/volume-plugins"
 imageGCHighThresholdPercent: 100
 evictionHard: {{memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%, nodefs.inodesFree: 1%}}
 maxPods: 60
+syncFrequency: 10s
 """
 
 
@@ -109,10 +111,10 @@ class Node:
         """Ready by the word of a kubelet that started after `since`."""
         def ready():
             for condition in self.cluster.api.get(f"/api/v1/nodes/{self.name}")["status"]["conditions"]:
-                if condition["type"] == "Ready":
+                if condition["type"] == "Ready" and condition["status"] == "True":
                     heard = time.strptime(condition["lastHeartbeatTime"], "%Y-%m-%dT%H:%M:%SZ")
                     # Heartbeats are in whole seconds.
-                    return condition["status"] == "True" and timegm(heard) >= int(since)
+                    return timegm(heard) >= int(since)
         wait_for(f"{self.name} to be ready", ready, deadline, hint=lambda: f"({self.cluster.daemons.logs}/{self.name}*.log)")
 
     def remove(self):
