@@ -185,8 +185,13 @@ class Member:
         """The body of GET /patroni."""
         return json.loads(self.request("GET", "/patroni", timeout=3)[1])
 
+    def times_decided(self, rule):
+        """Since its brain began."""
+        lines = self.request("GET", "/metrics")[1].splitlines()
+        return sum(int(line.split()[-1]) for line in lines if line.startswith("pgherd_decisions_total{") and f'rule="{rule}"' in line)
+
     def has_decided(self, rule):
-        return f'rule="{rule}"' in self.request("GET", "/metrics")[1]
+        return self.times_decided(rule) > 0
 
     def log(self, lines=60):
         with open(self.log_file, errors="replace") as file:

@@ -17,7 +17,7 @@ BEFORE_THE_LEASE = TTL / 2
 
 
 @pytest.fixture(scope="module")
-def cluster():
+def shared_cluster():
     cluster = Cluster(dcs={"ttl": TTL, "loop_wait": 3, "retry_timeout": 3, "synchronous_mode": "quorum"})
     cluster.led_since = {}
     try:
@@ -25,6 +25,20 @@ def cluster():
         yield cluster
     finally:
         cluster.close()
+
+
+@pytest.fixture
+def cluster(shared_cluster):
+    """Healthy, with two voters, and with failover by quorum, whatever the test before has left."""
+    for host in shared_cluster.net.hosts.values():
+        host.heal()
+    for member in shared_cluster.members:
+        if not member.process or member.process.poll() is not None:
+            member.start()
+    shared_cluster.wait_healthy(90)
+    choose_policy(shared_cluster, "quorum")
+    wait_for_voters(shared_cluster, 2)
+    return shared_cluster
 
 
 def wait_for_voters(cluster, count):
@@ -36,9 +50,9 @@ def wait_for_voters(cluster, count):
 
 
 def settled_leader(cluster):
-    """The leader, when it has led for longer than a lease: before that nobody takes its lock."""
+    """The leader, when it has led for longer than a lease: before that nobody takes its lock. A new brain begins to count anew."""
     leader = cluster.wait_healthy()
-    leadership = (leader.name, leader.status()["timeline"])
+    leadership = (leader.name, leader.status()["timeline"], *(member.brain for member in cluster.members))
     since = cluster.led_since.setdefault(leadership, time.monotonic())
     wait_for_voters(cluster, 2)
     wait_for("the leader to have led for a while", lambda: time.monotonic() - since > TTL + 1, 2 * TTL)
@@ -63,16 +77,13 @@ def choose_policy(cluster, policy):
 
 
 def test_a_running_cluster_goes_over_to_waiting_for_the_lease(cluster):
-    """It goes back at the end, which the tests after this one rely on."""
     leader = settled_leader(cluster)
     choose_policy(cluster, "lease")
     writer = cluster.writes()
     leader.kill_all()
     cluster.wait_leader(other_than=leader, deadline=3 * TTL)
     leader.start()
-    gap = finish(cluster, writer, leader)
-    choose_policy(cluster, "quorum")
-    assert gap > BEFORE_THE_LEASE
+    assert finish(cluster, writer, leader) > BEFORE_THE_LEASE
 
 
 def test_a_leader_whose_host_is_lost_is_replaced_before_its_lease_ends(cluster):
@@ -91,13 +102,14 @@ def test_a_candidate_fetches_what_only_another_standby_has(cluster):
     """One standby takes the lock of a leader that nobody hears. The other one cannot see that yet, and acknowledges one more commit."""
     leader = settled_leader(cluster)
     candidate, other = cluster.standbys()
+    recruited, fetched = (candidate.times_decided(f"{step}-before-promotion") for step in ("recruit", "fetch"))
     store = cluster.net["store"]
     for host in (candidate.host, store):
         host.cut_from(leader.host)
     leader.host.cut_from(other.host)
     other.host.cut_from(store)
     try:
-        wait_for("the candidate to wait for the other standby", lambda: candidate.has_decided("recruit-before-promotion"), 30)
+        wait_for("the candidate to wait for the other standby", lambda: candidate.times_decided("recruit-before-promotion") > recruited, 30)
         leader.host.heal()
         leader.sql("create table acknowledged_late ()")
         other.host.heal()
@@ -105,7 +117,7 @@ def test_a_candidate_fetches_what_only_another_standby_has(cluster):
     finally:
         for host in (candidate.host, other.host, leader.host, store):
             host.heal()
-    assert candidate.has_decided("fetch-before-promotion")
+    assert candidate.times_decided("fetch-before-promotion") > fetched
     assert candidate.sql("select count(*) from acknowledged_late") == "0"
 
 
@@ -126,7 +138,6 @@ def test_of_two_members_the_other_one_replaces_a_leader_whose_processes_are_kill
 def test_the_member_that_stays_leads_when_the_two_others_end_together(cluster):
     """That is how Kubernetes scales from three members to one."""
     leader = cluster.wait_healthy()
-    wait_for_voters(cluster, 2)
     leaves, stays = cluster.standbys()
     writer = cluster.writes()
     try:
@@ -143,8 +154,6 @@ def test_the_member_that_stays_leads_when_the_two_others_end_together(cluster):
 
 
 def test_a_voter_that_is_reinitialized_leaves_the_synchronous_set_by_itself(cluster):
-    cluster.wait_healthy()
-    wait_for_voters(cluster, 2)
     voter = cluster.standbys()[0]
     started = voter.status()["postmaster_start_time"]
     status, text = voter.request("POST", "/reinitialize", {})
@@ -154,7 +163,6 @@ def test_a_voter_that_is_reinitialized_leaves_the_synchronous_set_by_itself(clus
 
 def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster):
     leader = cluster.wait_healthy()
-    wait_for_voters(cluster, 2)
     lost, candidate = cluster.standbys()
     writer = cluster.writes()
     leader.host.cut_from(lost.host)
