@@ -56,5 +56,5 @@ def _patroni_image(path):
     with open(path, "wb") as out:
         config = {"config": {**build.image_config(POSTGRES, patroni.VERSION, 0)["config"], "Entrypoint": None}}
         build.write_image(out, "docker.io/library/pgherd-patroni:dev", config,
-                          [build.Layer.of_base(build.base(POSTGRES, False)), build.Layer.of_bytes(layer.getvalue())])
+                          [build.Layer.of_base(build.base(POSTGRES, build.OURS, fresh=False)), build.Layer.of_bytes(layer.getvalue())])
     return path

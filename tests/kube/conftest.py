@@ -1,4 +1,7 @@
-"""One cluster of three nodes for all tests of a run, with the workload image on them. $KUBE_STATE names its state folder."""
+"""One cluster of three nodes for all tests of a run, with the workload image on them.
+
+Its state folder, which also gives its namespaces and control groups their names, is called after the run's first file. So runs of
+different files do not meet, and a run removes what a killed one has left. $KUBE_STATE names another folder."""
 import os
 import sys
 
@@ -11,14 +14,14 @@ from testbed.cluster import Cluster  # noqa: E402
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 IMAGE = os.environ.get("KUBE_IMAGE", os.path.join(ROOT, "build", "image", "pgherd-15.tar"))
-STATE = os.environ.get("KUBE_STATE", os.path.join(ROOT, "build", "kube-test"))
 
 
 @pytest.fixture(scope="session")
-def kube():
+def kube(request):
     if not os.path.exists(IMAGE):
         pytest.exit(f"{IMAGE} is missing: ./dev image", returncode=2)
-    cluster = Cluster(STATE)
+    name = request.session.items[0].path.stem.removeprefix("test_")
+    cluster = Cluster(os.environ.get("KUBE_STATE", os.path.join(ROOT, "build", f"kube-{name}")))
     try:
         cluster.start(nodes=3)
         cluster.load(IMAGE)

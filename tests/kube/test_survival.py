@@ -11,13 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import agents
+from herdtest import soaks
 from pg import Pg
 from testbed.waiting import wait_for
 
-# Longer than Patroni's ttl, so that an outage is no short one; KUBE_OUTAGE=300 for the whole five minutes.
-OUTAGE = float(os.environ.get("KUBE_OUTAGE", "60"))
 # Failover by quorum leaves a new leader alone for the length of a lease, and the test before may just have made one.
 TTL = 8
+# An outage outlasts several leases, and one of Patroni's.
+OUTAGE = float(os.environ.get("KUBE_OUTAGE", soaks.length(4 * TTL, 300)))
 
 
 @pytest.fixture(scope="module")
@@ -157,7 +158,7 @@ def test_the_primarys_node_loses_power(pg, kube, harm):
         time.sleep(3)  # the survivors alone
         node.start()
         fault.over()
-    fault.expect(gap=30)
+    fault.expect(gap=4)
 
 
 @pytest.mark.parametrize("how", ["cut", "cut_in", "cut_out"])
@@ -169,6 +170,7 @@ def test_the_primarys_node_is_cut_off(pg, kube, harm, how):
         time.sleep(3)
         node.heal()
         fault.over()
+    fault.expect(gap=5)
 
 
 def test_the_primarys_node_is_drained(pg, kube, harm):

@@ -138,7 +138,8 @@ class ControlPlane:
     def _start_proxy(self):
         path = os.path.join(self.state, "outside-proxy.yaml")
         with open(path, "w") as file:
-            file.write(KUBE_PROXY.format(kubeconfig=self.pki.path("proxy.kubeconfig"), name="outside", pods=PODS))
+            # It borrows a node's name, since it would wait half a minute for a Node of its own to appear.
+            file.write(KUBE_PROXY.format(kubeconfig=self.pki.path("proxy.kubeconfig"), name="node1", pods=PODS))
         self._inside("outside-proxy", "kube-proxy", f"--config={path}")
 
 
