@@ -110,7 +110,7 @@ std::string page() {
         "of "
         "the simulator, which runs the\n"
         "real agent (`REWRITE=1 sim_test` after a change). A line with a rule is a decision of that member's "
-        "agent; [decisions.md](decisions.md)\n"
+        "agent; [rules.md](rules.md)\n"
         "lists all rules, and [ha.md](ha.md) explains them. `ttl` is 10 seconds here.\n";
     text +=
         tell({"A failover",

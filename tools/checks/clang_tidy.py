@@ -1,0 +1,98 @@
+"""usage: tools/check clang-tidy [--all | FILE…]
+
+Without arguments: the new files, and the modules where a mistake costs most. Files are read as the release build compiles them, a
+module as one file, and only findings in the chosen files count. What has passed with the same input before is not read again."""
+import collections
+import concurrent.futures
+import hashlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+
+from . import files
+
+BUILD = pathlib.Path("build/release")
+# What decides, and what starts and ends processes.
+ALWAYS = ("lib/base", "lib/process", "postgres/guard", "supervisor/plan", "agent/syncrep", "agent/ha")
+
+
+def compile_commands(build: pathlib.Path) -> dict[str, list[str]]:
+    """The compiler and its options for each source, without precompiled headers."""
+    commands = {}
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        words = shlex.split(re.sub(r"-Xclang -include(-pch)? -Xclang \S+", "", entry["command"]))
+        compiler = next(at for at, word in enumerate(words) if "clang++" in word)
+        commands[os.path.relpath(entry["file"])] = words[compiler:words.index("-o")]
+    return commands
+
+
+def unit_of(path: str, commands: Mapping[str, Sequence[str]]) -> tuple[str, Sequence[str]]:
+    """The source to read for a file, and its command. What no target of this build compiles takes the command of a neighbour."""
+    folder = os.path.dirname(path)
+    whole_module = str(BUILD / "unity" / f"{folder.removeprefix('src/')}.cc")
+    if path in commands:
+        return path, commands[path]
+    if whole_module in commands and _is_part_of(path, whole_module, commands[whole_module]):
+        return whole_module, commands[whole_module]
+    program = commands["src/cli/pgherd.cc"]
+    neighbour = next((command for source, command in commands.items() if os.path.dirname(source) == folder), program)
+    return path, [*neighbour, "-Isrc", "-xc++", "-Wno-pragma-once-outside-header", "-Wno-unused"]
+
+
+def _is_part_of(path: str, source: str, command: Sequence[str]) -> bool:
+    """A module's sources are; a header may be for other modules only."""
+    if path.endswith(".cc"):
+        return True
+    return _tail(path) in subprocess.run([*command, "-MM", source], stdout=subprocess.PIPE, text=True, check=False).stdout
+
+
+def _tail(path: str) -> str:
+    """How its path ends also below the include root of its module."""
+    return path.removeprefix("src")
+
+
+def findings(source: str, command: Sequence[str], chosen: Sequence[str]) -> str:
+    only = json.dumps([{"name": _tail(path)} for path in chosen])
+    text = subprocess.run([*command, "-E", source], capture_output=True, check=False).stdout
+    passed = BUILD / "tidy" / hashlib.sha256(pathlib.Path(".clang-tidy").read_bytes() + only.encode() + text).hexdigest()
+    if passed.exists():
+        return ""
+    done = subprocess.run(["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", f"--line-filter={only}", source, "--", *command[1:]],
+                          capture_output=True, text=True, check=False)
+    if done.returncode:
+        return f"{source}:\n{done.stdout}{done.stderr}"
+    passed.parent.mkdir(exist_ok=True)
+    passed.touch()
+    return ""
+
+
+def choose(words: Sequence[str]) -> list[str]:
+    if words and words != ["--all"]:
+        return [os.path.relpath(word) for word in words]
+    sources = [path for path in files.all_files() if path.endswith(".cc")]
+    if words:
+        old = [path for path in sources if path.startswith(("src/", "sim/")) and "/tests/" not in path]
+    else:
+        old = [path for path in sources if os.path.dirname(path).removeprefix("src/") in ALWAYS]
+    return sorted({*old, *filter(files.is_cpp, files.new_files())})
+
+
+def main(words: Sequence[str]) -> int:
+    commands = compile_commands(BUILD)
+    units: dict[tuple[str, tuple[str, ...]], list[str]] = collections.defaultdict(list)
+    for path in choose(words):
+        source, command = unit_of(path, commands)
+        units[source, tuple(command)].append(path)
+    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("DEV_JOBS") or len(os.sched_getaffinity(0)))) as pool:
+        found = [text for text in pool.map(lambda unit: findings(unit[0], unit[1], units[unit]), units) if text]
+    print(*found or [f"clang-tidy: no finding in {sum(map(len, units.values()))} files"], sep="\n")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
