@@ -1,0 +1,125 @@
+"""The lanes of `./dev test`, and the jobs of each. docs/internals/testing.md says what they test.
+
+Most tests wait, and compilers compute. So as soon as the program is built, several files of tests run side by side, and everything
+else is compiled with the processor time that they leave."""
+import dataclasses
+import os
+import pathlib
+from collections.abc import Mapping, Sequence
+
+from .jobs import Job
+
+CORES = int(os.environ.get("DEV_JOBS") or len(os.sched_getaffinity(0)))
+POOLS = {"static": CORES + 1, "fetch": 1, "compute": 1, "wait": int(os.environ.get("DEV_TEST_FILES") or CORES + 3)}
+LOGS = pathlib.Path("build/logs")
+RESULTS = LOGS / "results"
+PROGRAM = {"PGHERD": os.path.abspath("build/release/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
+IDLE = ("chrt", "--idle", "0")
+# These take longest, so they begin first.
+SLOW_FILES = ("real/test_faults.py", "real/test_backup.py", "real/test_pooler.py", "real/test_backup_faults.py")
+
+
+def _build(lane: str, preset: str, *targets: str) -> Job:
+    return Job(lane, f"build {targets[0].removeprefix('pgherd_')}", (*IDLE, "./dev", "build", preset, *targets), "compute", needs=[BUILD])
+
+
+def _compute(lane: str, name: str, *command: str, needs: Job) -> Job:
+    return Job(lane, name, command, "compute", needs=[needs])
+
+
+def _fetch(group: str) -> Job:
+    return Job("fetch", group, ("python3", "-m", "herdtest.fetch", group), "fetch", environment=PROGRAM)
+
+
+def _with_results(job: Job, **environment: str) -> Job:
+    """Its pytest or GoogleTest writes JUnit files for the report."""
+    folder = (RESULTS / job.file_name).absolute()
+    reports = {"PYTEST_ADDOPTS": f"--junitxml='{folder}/pytest.xml'", "GTEST_OUTPUT": f"xml:{folder}/"}
+    return dataclasses.replace(job, environment={**PROGRAM, **reports, **environment})
+
+
+def _ctest(preset: str, label: str) -> tuple[str, ...]:
+    return "ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(CORES), "-L", label
+
+
+def _pytest(lane: str, name: str, files: Sequence[pathlib.Path], *needs: Job, **environment: str) -> Job:
+    """A job that hangs is interrupted, and shows where."""
+    limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "20m")
+    pytest = ("python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", *map(str, files))
+    return _with_results(Job(lane, name, ("tools/isolated", *limit, *pytest), "wait",
+                             needs=[BUILD, *needs, PYPI, CHROMIUM, CHARM, IMAGE], after=[S3, NEWEST]), **environment)
+
+
+def _test_files() -> list[pathlib.Path]:
+    """All but those of Kubernetes: the slow ones, and then the largest."""
+    slow = [pathlib.Path("tests", name) for name in SLOW_FILES]
+    others = [path for path in pathlib.Path("tests").rglob("test_*.py") if path.parts[1] != "kube" and path not in slow]
+    return slow + sorted(others, key=lambda path: (-path.stat().st_size, path))
+
+
+def _each_file(lane: str, files: Sequence[pathlib.Path], *needs: Job, **environment: str) -> list[Job]:
+    return [_pytest(lane, str(path.relative_to("tests")), [path], *needs, **environment) for path in files]
+
+
+BUILD = Job("build", "pgherd", ("./dev", "build", "release", "pgherd", "dispatch"), "compute")
+CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), "fetch", needs=[BUILD])
+CHROMIUM = Job("fetch", "chromium", ("./dev", "install", "chromium"), "fetch")
+PYPI, S3, KUBERNETES, NEWEST = map(_fetch, ("pypi", "s3", "kube", "newest"))
+IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), "fetch")
+IMAGE = Job("build", "image", ("deploy/image/build",), "fetch", needs=[BUILD, IMAGE_BASE])
+SIMULATOR = _build("sim", "release", "pgherd-sim")
+FUZZERS = _build("fuzz", "fuzz", "pgherd_fuzz_targets")
+
+
+def _sweep(lane: str, seeds: int, members: int = 0) -> Job:
+    size = ("--members", str(members)) if members else ()
+    return _compute(lane, " ".join([f"{seeds} seeds", *size]), "build/release/sim/pgherd-sim", "--jobs", str(CORES), "--seeds", str(seeds),
+                    *size, needs=SIMULATOR)
+
+
+def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
+    built = _build(lane, preset, "pgherd_unit_tests")
+    return [_with_results(Job(lane, "tests", _ctest(preset, "unit"), "wait", needs=[built]), **environment)]
+
+
+def _kube() -> list[Job]:
+    """Two clusters of three nodes share the files. The store is tested against an API server without nodes."""
+    others = sorted(set(pathlib.Path("tests/kube").glob("test_*.py")) - {SURVIVAL})
+    store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
+    return [_pytest("kube", "survival", [SURVIVAL], KUBERNETES), _pytest("kube", "the other files", others, KUBERNETES),
+            _with_results(Job("kube", "store", store, "wait", needs=[_build("kube", "release", "pgherd_kube_tests"), KUBERNETES, PYPI]))]
+
+
+def _soaks() -> list[Job]:
+    files = [path for path in _test_files() if "mark.long" in path.read_text() or "soaks." in path.read_text()]
+    release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), "compute", environment=PROGRAM)
+    return _each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), release, PGHERD_LONG="1")
+
+
+STATIC = [Job("static", name, ("tools/check", name), "static") for name in ("format", "python", "rules", "paths", "image")]
+SURVIVAL = pathlib.Path("tests/kube/test_survival.py")
+FAULTS = pathlib.Path("tests/real/test_random_faults.py")
+REAL = [path for path in _test_files() if path != FAULTS]
+
+# Jobs begin in this order, as far as they can.
+SHORT: Mapping[str, Sequence[Job]] = {
+    "static": STATIC,
+    "kube": _kube(),
+    # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
+    "unit": _unit("unit", "release", MALLOC_PERTURB_="165"),
+    "faults": _each_file("faults", [FAULTS]),
+    "real": _each_file("real", REAL),
+    "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500), _sweep("sim", 30, members=7)],
+    "lint": [_build("lint", "release", "pgherd_header_checks", "pgherd_link_tests"),
+             _compute("lint", "clang-tidy", *IDLE, "tools/check", "clang-tidy", needs=BUILD)],
+    "fuzz": [_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)],
+}
+LONG: Mapping[str, Sequence[Job]] = {
+    "soak": _soaks(),
+    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
+    "asan": _unit("asan", "asan"),
+    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7)],
+    "strict": [_build("strict", "release", "pgherd_strict_header_checks"),
+               _compute("strict", "clang-tidy", *IDLE, "tools/check", "clang-tidy", "--all", needs=BUILD)],
+    "hunt": [_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)],
+}
