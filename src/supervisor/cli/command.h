@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/standard_output.h"
-#include "supervisor/cli/arguments.h"
+#include "supervisor/arguments/arguments.h"
 #include "supervisor/cli/text.h"
 #include "supervisor/client/client.h"
 

@@ -1,4 +1,4 @@
-#include "supervisor/cli/arguments.h"
+#include "supervisor/arguments/arguments.h"
 
 #include <algorithm>
 #include <deque>
