@@ -36,8 +36,8 @@ pgherd_wing(supervisor USES lib)
 pgherd_module(NAME supervisor/arguments PURE)
 pgherd_module(NAME supervisor/plan PURE DEPS lib/json THIRD_PARTY yaml crypt)
 pgherd_module(NAME supervisor/logs DEPS lib/ports lib/eventloop lib/http lib/process THIRD_PARTY json)
-pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/plan supervisor/logs
-  THIRD_PARTY openssl)
+pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/arguments
+  supervisor/plan supervisor/logs THIRD_PARTY openssl)
 pgherd_module(NAME supervisor/client DEPS lib/json lib/eventloop lib/http)
 pgherd_module(NAME supervisor/cli DEPS lib/json lib/eventloop supervisor/arguments supervisor/plan supervisor/client)
 

@@ -38,6 +38,16 @@ class Reader {
         return take();
     }
 
+    std::vector<std::string> list_of(const OptionSpec& option, const std::string& value) {
+        std::vector<std::string> list{value};
+        while (!done()) {
+            std::string word = take();
+            if (word == option.terminator) break;
+            list.push_back(std::move(word));
+        }
+        return list;
+    }
+
     static Status check(const OptionSpec& option, const std::string& value) {
         if (option.choices.empty()) return {};
         const std::vector<std::string> choices = split(option.choices, '|');
@@ -70,6 +80,11 @@ std::vector<std::string> Arguments::values(std::string_view name) const {
     return found == values_.end() ? std::vector<std::string>() : found->second;
 }
 
+std::vector<std::vector<std::string>> Arguments::lists(std::string_view name) const {
+    const auto found = lists_.find(name);
+    return found == lists_.end() ? std::vector<std::vector<std::string>>() : found->second;
+}
+
 Result<Arguments> Arguments::read(std::span<const OptionSpec> options, std::span<const std::string> given,
                                   bool leading_only) {
     Arguments arguments;
@@ -78,7 +93,7 @@ Result<Arguments> Arguments::read(std::span<const OptionSpec> options, std::span
         PGHERD_TRY(const OptionSpec* option, reader.find(name));
         auto& values = arguments.values_[std::string(option->name)];
         if (!option->takes_value) {
-            if (joined)
+            if (joined && !option->ignores_value)
                 return fail(ErrorCode::invalid,
                             fmt::format("bool flag `{}' cannot have an argument", option->name));
             return {};
@@ -87,6 +102,8 @@ Result<Arguments> Arguments::read(std::span<const OptionSpec> options, std::span
             PGHERD_TRY(joined, reader.value_of(*option));
         }
         PGHERD_CHECK(Reader::check(*option, *joined));
+        if (!option->terminator.empty())
+            arguments.lists_[std::string(option->name)].push_back(reader.list_of(*option, *joined));
         values.push_back(std::move(*joined));
         return {};
     };

@@ -21,7 +21,9 @@ struct OptionSpec {
     std::string_view letter;  // "-f", or empty
     bool takes_value = false;
     std::string_view help;
-    std::string_view choices = {};  // "alive|ready"
+    std::string_view choices = {};     // "alive|ready"
+    std::string_view terminator = {};  // ";": the words up to it, or all that are left, belong to the value
+    bool ignores_value = false;        // of a flag: "--hold=x" is "--hold" instead of an error
 };
 
 class Arguments {
@@ -29,6 +31,8 @@ class Arguments {
     bool has(std::string_view name) const { return values_.contains(name); }
     std::string value(std::string_view name, std::string_view otherwise = {}) const;  // the last one given
     std::vector<std::string> values(std::string_view name) const;
+    // Of an option with a terminator, for each time that it was given: its value, then the words after it.
+    std::vector<std::vector<std::string>> lists(std::string_view name) const;
     const std::vector<std::string>& words() const { return words_; }
 
     // `leading_only`: options end at the first word, because the rest is another command.
@@ -37,6 +41,7 @@ class Arguments {
 
   private:
     std::map<std::string, std::vector<std::string>, std::less<>> values_;
+    std::map<std::string, std::vector<std::vector<std::string>>, std::less<>> lists_;
     std::vector<std::string> words_;
 };
 

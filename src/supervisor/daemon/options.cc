@@ -1,14 +1,18 @@
 #include "supervisor/daemon/options.h"
 
 #include <cstdlib>
-#include <optional>
+#include <span>
 
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "supervisor/arguments/arguments.h"
 
 namespace pgherd::supervisor {
 namespace {
+
+using pebble_cli::Arguments;
+using pebble_cli::OptionSpec;
 
 constexpr std::uint64_t kMaxLogFiles = 1000;
 
@@ -26,37 +30,23 @@ void read_environment(Options& options) {
     options.copy_once = variable("PEBBLE_COPY_ONCE");
 }
 
-using Attached = std::optional<std::string>;  // the value in "--flag=value"
-
-class Words {
-  public:
-    explicit Words(const std::vector<std::string>& words) : words_(words) {}
-    bool more() const { return at_ < words_.size(); }
-    const std::string& next() { return words_[at_++]; }
-    // The value of `flag`, from "--flag=value" or the next word.
-    Result<std::string> value(const std::string& flag, const Attached& attached) {
-        if (attached) return *attached;
-        if (!more()) return fail(ErrorCode::invalid, fmt::format("expected argument for flag `{}'", flag));
-        return next();
-    }
-
-  private:
-    const std::vector<std::string>& words_;
-    std::size_t at_ = 1;
-};
-
-// "--args svc word… ;"
-Status read_arguments(Words& words, Options& options) {
-    if (!words.more()) return fail(ErrorCode::invalid, "expected argument for flag `--args'");
-    const std::string service = words.next();
-    std::vector<std::string> arguments;
-    while (words.more()) {
-        const std::string& word = words.next();
-        if (word == ";") break;
-        arguments.push_back(word);
-    }
-    options.arguments[service] = std::move(arguments);
-    return {};
+// The usage text in run.cc describes them. Release 0.1 takes "--hold=true", so start scripts may say that.
+std::vector<OptionSpec> known_options(bool enter) {
+    std::vector<OptionSpec> known{
+        {.name = "--help", .letter = "-h", .ignores_value = true},
+        {.name = "--verbose", .letter = "-v", .ignores_value = true},
+        {.name = "--create-dirs", .ignores_value = true},
+        {.name = "--hold", .ignores_value = true},
+        {.name = "--https", .ignores_value = true},  // known only to be refused with a reason
+        {.name = "--http", .takes_value = true},
+        {.name = "--identities", .takes_value = true},
+        {.name = "--log-dir", .takes_value = true},
+        {.name = "--log-size", .takes_value = true},
+        {.name = "--log-keep", .takes_value = true},
+        {.name = "--args", .takes_value = true, .terminator = ";"},
+    };
+    if (enter) known.push_back({.name = "--run", .ignores_value = true});
+    return known;
 }
 
 // "500k", "10M", "1G", or bytes.
@@ -76,75 +66,48 @@ Result<std::uint64_t> read_size(std::string_view text) {
     return *number << shift;
 }
 
-// Whether `word` was one of the log files' options.
-Result<bool> read_log_option(const std::string& word, const Attached& attached, Words& words,
-                             Options& options) {
-    if (word != "--log-dir" && word != "--log-size" && word != "--log-keep") return false;
-    PGHERD_TRY(const std::string value, words.value(word, attached));
-    if (word == "--log-dir") {
-        options.log_directory = value;
-    } else if (word == "--log-size") {
+Status read_log_options(const Arguments& arguments, Options& options) {
+    options.log_directory = arguments.value("--log-dir");
+    for (const std::string& value : arguments.values("--log-size")) {
         PGHERD_TRY(options.log_size, read_size(value));
-    } else {
+    }
+    for (const std::string& value : arguments.values("--log-keep")) {
         const auto number = parse_uint(value);
         if (!number || *number > kMaxLogFiles)
             return fail(ErrorCode::invalid,
                         fmt::format("invalid number of files for --log-keep: \"{}\"", value));
         options.log_keep = static_cast<unsigned>(*number);
     }
-    return true;
+    return {};
 }
 
 }  // namespace
 
-Result<Called> parse_options(const std::vector<std::string>& given) {
-    Called called;
-    Options& options = called.options;
+Result<Called> parse_options(const std::vector<std::string>& words) {
+    const bool enter = !words.empty() && words.front() == "enter";
+    const auto given = std::span(words).subspan(words.empty() ? 0 : 1);
+    PGHERD_TRY(const Arguments arguments, Arguments::read(known_options(enter), given, enter));
+    if (arguments.has("--https"))
+        return fail(ErrorCode::invalid,
+                    "cannot serve --https: this supervisor has no HTTPS listener; use the unix socket");
+    if (!enter && !arguments.words().empty())
+        return fail(ErrorCode::invalid,
+                    fmt::format("too many arguments for command: {}", arguments.words().front()));
+
+    Options options;
     read_environment(options);
-    options.enter = !given.empty() && given.front() == "enter";
-    Words words(given);
-    while (words.more()) {
-        std::string word = words.next();
-        if (options.enter && !word.starts_with('-')) {
-            options.inner.push_back(word);
-            while (words.more()) options.inner.push_back(words.next());
-            break;
-        }
-        Attached attached;
-        if (const std::size_t equals = word.find('=');
-            word.starts_with("--") && equals != std::string::npos) {
-            attached = word.substr(equals + 1);
-            word.resize(equals);
-        }
-        PGHERD_TRY(const bool of_logs, read_log_option(word, attached, words, options));
-        if (of_logs) continue;
-        if (word == "--help" || word == "-h")
-            called.help = true;
-        else if (word == "--create-dirs")
-            options.create_directories = true;
-        else if (word == "--hold")
-            options.hold = true;
-        else if (word == "--verbose" || word == "-v")
-            options.verbose = true;
-        else if (word == "--run" && options.enter)
-            options.enter_run = true;
-        else if (word == "--args")
-            PGHERD_CHECK(read_arguments(words, options));
-        else if (word == "--http") {
-            PGHERD_TRY(options.http, words.value(word, attached));
-        } else if (word == "--identities") {
-            PGHERD_TRY(options.identities, words.value(word, attached));
-        } else if (word == "--https") {
-            return fail(ErrorCode::invalid,
-                        "cannot serve --https: this supervisor has no HTTPS listener; use the unix socket");
-        } else {
-            return fail(ErrorCode::invalid,
-                        word.starts_with('-')
-                            ? fmt::format("unknown flag `{}'", word.substr(word.find_first_not_of('-')))
-                            : fmt::format("too many arguments for command: {}", word));
-        }
-    }
-    return called;
+    PGHERD_CHECK(read_log_options(arguments, options));
+    options.create_directories = arguments.has("--create-dirs");
+    options.hold = arguments.has("--hold");
+    if (arguments.has("--verbose")) options.verbose = true;
+    options.http = arguments.value("--http");
+    options.identities = arguments.value("--identities");
+    for (const std::vector<std::string>& list : arguments.lists("--args"))
+        options.arguments[list.front()].assign(list.begin() + 1, list.end());
+    options.enter = enter;
+    options.enter_run = arguments.has("--run");
+    options.inner = arguments.words();
+    return Called{.options = std::move(options), .help = arguments.has("--help")};
 }
 
 }  // namespace pgherd::supervisor

@@ -39,6 +39,18 @@ TEST(Arguments, EndAtTwoDashesOrWhereACommandBegins) {
     EXPECT_EQ(read({"-"})->words(), (Words{"-"}));
 }
 
+TEST(Arguments, WithATerminatorTakeEveryWordUpToIt) {
+    const OptionSpec options[] = {{.name = "--args", .takes_value = true, .terminator = ";"}, {.name = "-f"}};
+    const std::vector<std::string> given{"--args",   "a", "-f",     "--", ";", "word",
+                                         "--args=b", ";", "--args", "c",  "x"};
+    const auto arguments = Arguments::read(options, given, false);
+    ASSERT_TRUE(arguments);
+    EXPECT_EQ(arguments->lists("--args"),
+              (std::vector<std::vector<std::string>>{{"a", "-f", "--"}, {"b"}, {"c", "x"}}));
+    EXPECT_EQ(arguments->words(), std::vector<std::string>{"word"});
+    EXPECT_FALSE(arguments->has("-f"));
+}
+
 TEST(Arguments, ThatAreWrongAreNamed) {
     EXPECT_EQ(read({"--bogus"}).error().message, "unknown flag `bogus'");
     EXPECT_EQ(read({"-x"}).error().message, "unknown flag `x'");

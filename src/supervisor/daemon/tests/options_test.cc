@@ -42,6 +42,34 @@ TEST(Options, OfEnterEndWhereItsCommandBegins) {
     EXPECT_FALSE(called->options.hold);
 }
 
+TEST(Options, OfEnterEndAtTwoDashes) {
+    const auto called = parse_options({"enter", "--hold", "--", "exec", "--", "id"});
+    ASSERT_TRUE(called);
+    EXPECT_EQ(called->options.inner, (std::vector<std::string>{"exec", "--", "id"}));
+}
+
+TEST(Options, ThatAreFlagsIgnoreAValue) {
+    const auto called = parse_options({"enter", "--hold=true", "--create-dirs=1", "--verbose=yes", "--run="});
+    ASSERT_TRUE(called);
+    EXPECT_TRUE(called->options.hold);
+    EXPECT_TRUE(called->options.create_directories);
+    EXPECT_TRUE(called->options.verbose);
+    EXPECT_TRUE(called->options.enter_run);
+}
+
+TEST(Options, ThatAreWrongAreNamed) {
+    const auto message = [](const std::vector<std::string>& words) {
+        const auto called = parse_options(words);
+        return called ? "" : called.error().message;
+    };
+    EXPECT_EQ(message({"run", "--run"}), "unknown flag `run'");
+    EXPECT_EQ(message({"run", "--args"}), "expected argument for flag `--args'");
+    EXPECT_EQ(message({"run", "-"}), "too many arguments for command: -");
+    EXPECT_EQ(message({"run", "--log-keep=x", "--log-keep=1"}),
+              "invalid number of files for --log-keep: \"x\"");
+    EXPECT_TRUE(message({"run", "--https", ":1"}).starts_with("cannot serve --https"));
+}
+
 TEST(Options, ThatDoNotExistAreRefused) {
     EXPECT_FALSE(parse_options({"run", "--nope"}));
     EXPECT_FALSE(parse_options({"run", "word"}));
