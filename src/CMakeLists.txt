@@ -4,7 +4,7 @@
 pgherd_wing(lib)
 pgherd_module(NAME lib/base SYNCHRONOUS THIRD_PARTY fmt)
 pgherd_module(NAME lib/command_line PURE)
-pgherd_module(NAME lib/json PURE THIRD_PARTY json yaml)
+pgherd_module(NAME lib/json PURE THIRD_PARTY json HIDDEN yaml)
 pgherd_module(NAME lib/metrics PURE)
 pgherd_module(NAME lib/ports PURE)
 pgherd_module(NAME lib/eventloop DEPS lib/ports THIRD_PARTY asio)
@@ -34,7 +34,7 @@ pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster
 
 pgherd_wing(supervisor USES lib)
 pgherd_module(NAME supervisor/arguments PURE)
-pgherd_module(NAME supervisor/plan PURE DEPS lib/json THIRD_PARTY yaml crypt)
+pgherd_module(NAME supervisor/plan PURE DEPS lib/json THIRD_PARTY crypt)
 pgherd_module(NAME supervisor/logs DEPS lib/ports lib/eventloop lib/http lib/process THIRD_PARTY json)
 pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/arguments
   supervisor/plan supervisor/logs THIRD_PARTY openssl)

@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <sstream>
 #include <stdexcept>
 
 #include <fmt/format.h>
-#include <yaml-cpp/eventhandler.h>
-#include <yaml-cpp/yaml.h>
 
 #include "lib/base/text.h"
+#include "lib/json/yaml_tree.h"
 
 namespace pgherd {
 namespace {
@@ -19,58 +17,55 @@ constexpr int kMaxYamlDepth = 64;
 constexpr int kMaxNodes = 20'000;  // after the expansion of aliases
 
 struct Refused : std::runtime_error {
-    Refused(const YAML::Mark& where, const std::string& what) : std::runtime_error(what), mark(where) {}
-    YAML::Mark mark;
+    Refused(const YamlNode& where, const std::string& what) : std::runtime_error(what), line(where.line) {}
+    int line;
 };
 
 class Converter {
   public:
     explicit Converter(Places& places) : places_(places) {}
 
-    Json convert(const YAML::Node& node, const std::string& path, int depth = 0) {
-        if (depth > kMaxYamlDepth) throw Refused(node.Mark(), "nested too deeply");
-        if (++nodes_ > kMaxNodes) throw Refused(node.Mark(), "too large (do aliases multiply each other?)");
-        if (!path.empty()) places_.places.insert_or_assign(path, place(node.Mark()));
-        switch (node.Type()) {
-            case YAML::NodeType::Map: return mapping(node, path, depth);
-            case YAML::NodeType::Sequence: return list(node, path, depth);
-            case YAML::NodeType::Scalar: return scalar(node);
+    Json convert(const YamlNode& node, const std::string& path, int depth = 0) {
+        if (depth > kMaxYamlDepth) throw Refused(node, "nested too deeply");
+        if (++nodes_ > kMaxNodes) throw Refused(node, "too large (do aliases multiply each other?)");
+        if (!path.empty()) places_.places.insert_or_assign(path, place(node));
+        switch (node.kind) {
+            case YamlNode::Kind::mapping: return mapping(node, path, depth);
+            case YamlNode::Kind::list: return list(node, path, depth);
+            case YamlNode::Kind::scalar: return scalar(node);
             default: return nullptr;
         }
     }
 
   private:
-    std::string place(const YAML::Mark& mark) const {
-        return mark.is_null() ? places_.source : fmt::format("{}:{}", places_.source, mark.line + 1);
+    std::string place(const YamlNode& node) const { return fmt::format("{}:{}", places_.source, node.line); }
+
+    static Json scalar(const YamlNode& node) {
+        const bool plain = node.tag == "?" || node.tag.empty();
+        return plain ? plain_scalar(node.text) : Json(node.text);
     }
 
-    static Json scalar(const YAML::Node& node) {
-        const std::string& text = node.Scalar();
-        bool plain = node.Tag() == "?" || node.Tag().empty();
-        return plain ? plain_scalar(text) : Json(text);
-    }
-
-    Json list(const YAML::Node& node, const std::string& path, int depth) {
+    Json list(const YamlNode& node, const std::string& path, int depth) {
         boost::json::array array;
-        for (const auto& item : node)
-            array.push_back(convert(item, fmt::format("{}[{}]", path, array.size()), depth + 1));
+        for (const YamlNode* item : node.items)
+            array.push_back(convert(*item, fmt::format("{}[{}]", path, array.size()), depth + 1));
         return array;
     }
 
-    Json mapping(const YAML::Node& node, const std::string& path, int depth) {
+    Json mapping(const YamlNode& node, const std::string& path, int depth) {
         JsonObject object;
         JsonObject merged;
-        for (const auto& entry : node) {
-            if (!entry.first.IsScalar()) throw Refused(entry.first.Mark(), "a key must be a text");
-            const std::string& key = entry.first.Scalar();
-            if (key == "<<" && entry.first.Tag() != "!") {
-                merge(entry.second, path, depth, merged);
+        for (const auto& entry : node.pairs) {
+            if (!entry.key->is_scalar()) throw Refused(*entry.key, "a key must be a text");
+            const std::string& key = entry.key->text;
+            if (key == "<<" && entry.key->tag != "!") {
+                merge(*entry.value, path, depth, merged);
                 continue;
             }
             auto inner = path.empty() ? key : fmt::format("{}.{}", path, key);
-            object.insert_or_assign(key, convert(entry.second, inner, depth + 1));
+            object.insert_or_assign(key, convert(*entry.value, inner, depth + 1));
             places_.places.insert_or_assign(inner,
-                                            place(entry.first.Mark()));  // the key's line, not its value's
+                                            place(*entry.key));  // the key's line, not its value's
         }
         for (auto& [key, value] : merged)
             if (!object.contains(key)) object.emplace(key, value);
@@ -78,12 +73,12 @@ class Converter {
     }
 
     // "<<: *defaults" and "<<: [*a, *b]": of several, the first one that has a key counts.
-    void merge(const YAML::Node& node, const std::string& path, int depth, JsonObject& merged) {
-        if (node.IsSequence()) {
-            for (const auto& item : node) merge(item, path, depth + 1, merged);
+    void merge(const YamlNode& node, const std::string& path, int depth, JsonObject& merged) {
+        if (node.is_list()) {
+            for (const YamlNode* item : node.items) merge(*item, path, depth + 1, merged);
             return;
         }
-        if (!node.IsMap() || depth > kMaxYamlDepth) throw Refused(node.Mark(), "\"<<\" needs a mapping");
+        if (!node.is_mapping() || depth > kMaxYamlDepth) throw Refused(node, "\"<<\" needs a mapping");
         Json source = convert(node, path, depth + 1);
         for (auto& [key, value] : source.get_object())
             if (!merged.contains(key)) merged.emplace(key, value);
@@ -104,67 +99,32 @@ std::size_t tab_indented_line(std::string_view yaml) {
     return 0;
 }
 
-Error syntax_error(std::string_view yaml, const std::string& source, const YAML::Mark& mark,
-                   std::string_view what) {
-    if (auto line = tab_indented_line(yaml); line != 0)
-        return {ErrorCode::invalid,
-                fmt::format("{}:{}: cannot read YAML: indented with a tab; YAML wants blanks", source, line)};
-    if (mark.is_null()) return {ErrorCode::invalid, fmt::format("{}: cannot read YAML: {}", source, what)};
-    return {ErrorCode::invalid,
-            fmt::format("{}:{}:{}: cannot read YAML: {}", source, mark.line + 1, mark.column + 1, what)};
-}
-
-// After some mistakes yaml-cpp finds empty documents without end, and LoadAll would never return.
-class Ignored final : public YAML::EventHandler {
-  public:
-    void OnDocumentStart(const YAML::Mark&) override {}
-    void OnDocumentEnd() override {}
-    void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
-    void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
-    void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t, const std::string&) override {}
-    void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                         YAML::EmitterStyle::value) override {}
-    void OnSequenceEnd() override {}
-    void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                    YAML::EmitterStyle::value) override {}
-    void OnMapEnd() override {}
-};
-
-// The number of documents; 2 stands for all above one.
-int documents(const std::string& yaml) {
-    std::istringstream stream(yaml);
-    YAML::Parser parser(stream);
-    Ignored ignored;
-    int count = 0;
-    while (count < 2 && parser.HandleNextDocument(ignored)) ++count;
-    return count;
-}
-
-// yaml-cpp takes a quote that is never closed for complete when the file ends with a line end, and would
-// swallow what follows it. Without the line end it notices.
-Result<YAML::Node> load(std::string_view yaml, const std::string& source) {
-    try {
-        documents(std::string(yaml.substr(0, yaml.find_last_not_of(" \t\r\n") + 1)));
-    } catch (const YAML::Exception& error) {
-        if (error.msg == YAML::ErrorMsg::EOF_IN_SCALAR)
-            throw YAML::ParserException(error.mark, "a quote is never closed");
-    }
-    const std::string text(yaml);
-    switch (documents(text)) {
-        case 0: return YAML::Node();
-        case 1: return YAML::Load(text);
-        default:
-            return fail(ErrorCode::invalid,
-                        fmt::format("{}: cannot read YAML: more than one document", source));
-    }
-}
-
 // yaml-cpp's words, with a hint where wrong indentation is the usual reason.
 std::string explained(const std::string& what) {
     for (auto word : {"illegal map value", "end of map not found", "end of sequence not found",
                       "illegal block entry", "block sequence"})
         if (what.find(word) != std::string::npos) return what + " (is the indentation right?)";
     return what;
+}
+
+Error syntax_error(std::string_view yaml, const std::string& source, const YamlError& error) {
+    if (auto line = tab_indented_line(yaml); line != 0)
+        return {ErrorCode::invalid,
+                fmt::format("{}:{}: cannot read YAML: indented with a tab; YAML wants blanks", source, line)};
+    const std::string place =
+        error.line == 0 ? source : fmt::format("{}:{}:{}", source, error.line, error.column);
+    return {ErrorCode::invalid, fmt::format("{}: cannot read YAML: {}", place, explained(error.what))};
+}
+
+Result<YamlTree> load(std::string_view yaml, const std::string& source) {
+    constexpr std::size_t kOneTooMany = 2;
+    if (const auto error = unclosed_yaml_quote(yaml, kOneTooMany))
+        return std::unexpected(syntax_error(yaml, source, *error));
+    auto tree = read_yaml_tree(yaml, kOneTooMany);
+    if (!tree) return std::unexpected(syntax_error(yaml, source, tree.error()));
+    if (tree->documents.size() == kOneTooMany)
+        return fail(ErrorCode::invalid, fmt::format("{}: cannot read YAML: more than one document", source));
+    return std::move(*tree);
 }
 
 bool is_decimal(std::string_view text) {
@@ -212,18 +172,17 @@ Json plain_scalar(std::string_view text) {
 }
 
 Result<YamlDocument> read_yaml(std::string_view yaml, const std::string& source) {
+    PGHERD_TRY(const YamlTree tree, load(yaml, source));
     YamlDocument document{nullptr, {source, {}}};
+    if (tree.documents.empty()) return document;
     try {
-        PGHERD_TRY(const YAML::Node node, load(yaml, source));
-        document.json = Converter(document.places).convert(node, "");
+        document.json = Converter(document.places).convert(*tree.documents.front(), "");
         return document;
     } catch (const Refused& error) {
         return fail(ErrorCode::invalid,
-                    fmt::format("{}:{}: cannot read YAML: {}", source, error.mark.line + 1, error.what()));
-    } catch (const YAML::Exception& error) {
-        return std::unexpected(syntax_error(yaml, source, error.mark, explained(error.msg)));
+                    fmt::format("{}:{}: cannot read YAML: {}", source, error.line, error.what()));
     } catch (const std::exception& error) {
-        return std::unexpected(syntax_error(yaml, source, YAML::Mark::null_mark(), error.what()));
+        return std::unexpected(syntax_error(yaml, source, {.what = error.what()}));
     }
 }
 

@@ -4,9 +4,9 @@
 #include <charconv>
 
 #include <fmt/format.h>
-#include <yaml-cpp/yaml.h>
 
 #include "lib/base/text.h"
+#include "lib/json/yaml_tree.h"
 #include "supervisor/plan/go_yaml.h"
 #include "supervisor/plan/plan.h"
 #include "supervisor/plan/texts.h"
@@ -17,9 +17,7 @@ namespace {
 // What is wrong with a text, told together and by line.
 class Mistakes {
   public:
-    void add(const YAML::Node& where, std::string what) {
-        lines_.emplace_back(where.Mark().line + 1, std::move(what));
-    }
+    void add(const YamlNode& where, std::string what) { lines_.emplace_back(where.line, std::move(what)); }
     bool none() const { return lines_.empty(); }
     std::string text() {
         std::ranges::sort(lines_);
@@ -33,41 +31,41 @@ class Mistakes {
     std::vector<std::pair<int, std::string>> lines_;
 };
 
-bool is_quoted(const YAML::Node& node) {
-    return node.Tag() == "!" || node.Tag() == "!!str" || node.Tag() == "tag:yaml.org,2002:str";
+bool is_quoted(const YamlNode& node) {
+    return node.tag == "!" || node.tag == "!!str" || node.tag == "tag:yaml.org,2002:str";
 }
 
-std::string describe(const YAML::Node& node) {
+std::string describe(const YamlNode& node) {
     constexpr std::size_t kShown = 40;
-    if (node.IsMap()) return "a mapping";
-    if (node.IsSequence()) return "a list";
-    if (node.IsNull()) return "empty";
-    const std::string& text = node.Scalar();
+    if (node.is_mapping()) return "a mapping";
+    if (node.is_list()) return "a list";
+    if (node.is_null()) return "empty";
+    const std::string& text = node.text;
     return in_quotes(text.size() > kShown ? text.substr(0, kShown) + "..." : text);
 }
 
 // The pairs of a mapping, with those that a merge key ("<<") brings in.
 class Pairs {
   public:
-    Pairs(const YAML::Node& map, Mistakes& mistakes) : mistakes_(mistakes) {
-        std::vector<YAML::Node> merged;
-        for (const auto& pair : map) {
-            if (!pair.first.IsScalar()) {
-                mistakes.add(pair.first, fmt::format("a key must be a text, not {}", describe(pair.first)));
-            } else if (pair.first.Scalar() == "<<" && !is_quoted(pair.first)) {
-                merged.push_back(pair.second);
-            } else if (const auto* before = find(pair.first.Scalar())) {
-                mistakes.add(pair.first, fmt::format("{} stands in line {} already", in_quotes(before->name),
-                                                     before->key.Mark().line + 1));
+    Pairs(const YamlNode& map, Mistakes& mistakes) : mistakes_(mistakes) {
+        std::vector<const YamlNode*> merged;
+        for (const auto& pair : map.pairs) {
+            if (!pair.key->is_scalar()) {
+                mistakes.add(*pair.key, fmt::format("a key must be a text, not {}", describe(*pair.key)));
+            } else if (pair.key->text == "<<" && !is_quoted(*pair.key)) {
+                merged.push_back(pair.value);
+            } else if (const auto* before = find(pair.key->text)) {
+                mistakes.add(*pair.key, fmt::format("{} stands in line {} already", in_quotes(before->name),
+                                                    before->key->line));
             } else {
-                pairs_.push_back({pair.first, pair.second, pair.first.Scalar()});
+                pairs_.push_back({pair.key, pair.value, pair.key->text});
             }
         }
-        for (const YAML::Node& source : merged) merge(source);
+        for (const YamlNode* source : merged) merge(*source);
     }
     struct Pair {
-        YAML::Node key;
-        YAML::Node value;
+        const YamlNode* key;
+        const YamlNode* value;
         std::string name;
         bool used = false;
     };
@@ -78,16 +76,16 @@ class Pairs {
     std::vector<Pair>& all() { return pairs_; }
 
   private:
-    void merge(const YAML::Node& source) {
-        if (source.IsSequence()) {
-            for (const auto& item : source)
-                if (item.IsMap()) merge(item);
-        } else if (!source.IsMap()) {
+    void merge(const YamlNode& source) {
+        if (source.is_list()) {
+            for (const YamlNode* item : source.items)
+                if (item->is_mapping()) merge(*item);
+        } else if (!source.is_mapping()) {
             mistakes_.add(source, fmt::format("\"<<\" must name a mapping, not {}", describe(source)));
         } else {
-            for (const auto& pair : source)
-                if (pair.first.IsScalar() && !find(pair.first.Scalar()))
-                    pairs_.push_back({pair.first, pair.second, pair.first.Scalar()});
+            for (const auto& pair : source.pairs)
+                if (pair.key->is_scalar() && !find(pair.key->text))
+                    pairs_.push_back({pair.key, pair.value, pair.key->text});
         }
     }
     std::vector<Pair> pairs_;
@@ -98,40 +96,38 @@ class Pairs {
 class Object {
   public:
     // `subject` names the object in messages: `service "a"`.
-    Object(const YAML::Node& map, std::string subject, Mistakes& mistakes)
-        : pairs_(map.IsMap() ? map : YAML::Node(YAML::NodeType::Map), mistakes),
-          subject_(std::move(subject)),
-          mistakes_(mistakes) {
-        if (!map.IsMap()) wrong(map, subject_, "a mapping");
+    Object(const YamlNode& map, std::string subject, Mistakes& mistakes)
+        : pairs_(map, mistakes), subject_(std::move(subject)), mistakes_(mistakes) {
+        if (!map.is_mapping()) wrong(map, subject_, "a mapping");
     }
     ~Object() {
         for (const auto& pair : pairs_.all())
             if (!pair.used)
-                mistakes_.add(pair.key,
+                mistakes_.add(*pair.key,
                               fmt::format("{} has an unknown field {}", subject_, in_quotes(pair.name)));
     }
     Object(const Object&) = delete;
     Object& operator=(const Object&) = delete;
 
     // The value of `key`, nothing when absent or null.
-    std::optional<YAML::Node> value(std::string_view key) {
+    const YamlNode* value(std::string_view key) {
         auto* pair = pairs_.find(key);
-        if (!pair) return std::nullopt;
+        if (!pair) return nullptr;
         pair->used = true;
-        if (pair->value.IsNull()) return std::nullopt;
+        if (pair->value->is_null()) return nullptr;
         return pair->value;
     }
     void read(std::string_view key, std::string& target) {
-        const auto node = value(key);
-        if (node && node->IsScalar())
-            target = node->Scalar();
+        const YamlNode* node = value(key);
+        if (node && node->is_scalar())
+            target = node->text;
         else if (node)
             wrong(*node, key, "a text");
     }
     bool read_int(std::string_view key, int& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return false;
-        const auto number = parse_int(node->Scalar());
+        const auto number = parse_int(node->text);
         if (is_quoted(*node) || !number || *number < INT32_MIN || *number > INT32_MAX) {
             wrong(*node, key, "a whole number");
             return false;
@@ -143,18 +139,18 @@ class Object {
         if (int number = 0; read_int(key, number)) target = number;
     }
     void read(std::string_view key, std::optional<Duration>& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
-        const auto duration = parse_duration_text(node->Scalar());
-        if (duration && node->Scalar() != "0")
+        const auto duration = parse_duration_text(node->text);
+        if (duration && node->text != "0")
             target = *duration;
         else
             wrong(*node, key, "a duration such as \"1m30s\"");
     }
     void read(std::string_view key, std::optional<double>& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
-        const std::string& text = node->Scalar();
+        const std::string& text = node->text;
         double number = 0;
         const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
         if (error != std::errc() || end != text.data() + text.size())
@@ -163,25 +159,25 @@ class Object {
             target = number;
     }
     void read(std::string_view key, std::vector<std::string>& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
-        if (!node->IsSequence()) return wrong(*node, key, "a list");
-        for (const auto& item : *node)
-            if (item.IsScalar() || item.IsNull())
-                target.push_back(item.IsNull() ? "" : item.Scalar());
+        if (!node->is_list()) return wrong(*node, key, "a list");
+        for (const YamlNode* item : node->items)
+            if (item->is_scalar() || item->is_null())
+                target.push_back(item->text);
             else
-                wrong(item, fmt::format("an item of {}", key), "a text");
+                wrong(*item, fmt::format("an item of {}", key), "a text");
     }
     void read(std::string_view key, StringMap& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
-        if (!node->IsMap()) return wrong(*node, key, "a mapping");
+        if (!node->is_mapping()) return wrong(*node, key, "a mapping");
         Pairs pairs(*node, mistakes_);
         for (const auto& pair : pairs.all())
-            if (pair.value.IsScalar() || pair.value.IsNull())
-                target[pair.name] = pair.value.IsNull() ? "" : pair.value.Scalar();
+            if (pair.value->is_scalar() || pair.value->is_null())
+                target[pair.name] = pair.value->text;
             else
-                wrong(pair.value, fmt::format("{} in {}", in_quotes(pair.name), key), "a text");
+                wrong(*pair.value, fmt::format("{} in {}", in_quotes(pair.name), key), "a text");
     }
     void read(UserGroup& owner) {
         read("user-id", owner.user_id);
@@ -193,7 +189,7 @@ class Object {
     // The value of `key` is an object itself.
     template <class T>
     void read_object(std::string_view key, std::optional<T>& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
         Object object(*node, fmt::format("\"{}\" of {}", key, subject_), mistakes_);
         read_fields(object, target.emplace());
@@ -201,22 +197,22 @@ class Object {
     // The value of `key` is a section: objects by their names.
     template <class Map>
     void read_section(std::string_view key, std::string_view what, Map& target) {
-        const auto node = value(key);
+        const YamlNode* node = value(key);
         if (!node) return;
-        if (!node->IsMap()) return wrong(*node, key, "a mapping");
+        if (!node->is_mapping()) return wrong(*node, key, "a mapping");
         Pairs pairs(*node, mistakes_);
         for (const auto& pair : pairs.all()) {
-            if (pair.value.IsNull()) {  // an empty value has no line of its own
-                mistakes_.add(pair.key, fmt::format("{} {} is empty", what, in_quotes(pair.name)));
+            if (pair.value->is_null()) {  // an empty value has no line of its own
+                mistakes_.add(*pair.key, fmt::format("{} {} is empty", what, in_quotes(pair.name)));
                 continue;
             }
-            Object object(pair.value, fmt::format("{} {}", what, in_quotes(pair.name)), mistakes_);
+            Object object(*pair.value, fmt::format("{} {}", what, in_quotes(pair.name)), mistakes_);
             read_fields(object, target[pair.name]);
         }
     }
 
   private:
-    void wrong(const YAML::Node& node, std::string_view what, std::string_view wanted) {
+    void wrong(const YamlNode& node, std::string_view what, std::string_view wanted) {
         mistakes_.add(node, fmt::format("{} must be {}, not {}", what, wanted, describe(node)));
     }
 
@@ -289,8 +285,8 @@ void read_fields(Object& object, Workload& workload) {
     object.read(workload.owner);
 }
 
-void read_layer(const YAML::Node& root, Layer& layer, Mistakes& mistakes) {
-    if (root.IsNull()) return;
+void read_layer(const YamlNode& root, Layer& layer, Mistakes& mistakes) {
+    if (root.is_null()) return;
     Object object(root, "the layer", mistakes);
     object.read("summary", layer.summary);
     object.read("description", layer.description);
@@ -298,7 +294,7 @@ void read_layer(const YAML::Node& root, Layer& layer, Mistakes& mistakes) {
     object.read_section("checks", "check", layer.sections.checks);
     object.read_section("log-targets", "log target", layer.sections.log_targets);
     object.read_section("workloads", "workload", layer.sections.workloads);
-    if (const auto pairing = object.value("pairing"))
+    if (const YamlNode* pairing = object.value("pairing"))
         Object(*pairing, "pairing", mistakes).read("mode", layer.sections.pairing_mode);
 }
 
@@ -311,15 +307,12 @@ Result<Layer> parse_layer(int order, std::string_view label, std::string_view ya
     const auto refuse = [&](std::string_view why) {
         return invalid(fmt::format("cannot parse layer {}:{}", in_quotes(label), why));
     };
-    try {
-        Mistakes mistakes;
-        read_layer(YAML::Load(std::string(yaml)), layer, mistakes);
-        if (!mistakes.none()) return refuse(mistakes.text());
-    } catch (const YAML::Exception& error) {
-        return refuse(fmt::format(" line {}: {}", error.mark.line + 1, error.msg));
-    } catch (const std::exception& error) {
-        return refuse(fmt::format(" {}", error.what()));
-    }
+    // Like Pebble, this reads the first document and does not look at the rest.
+    const auto tree = read_yaml_tree(yaml, 1);
+    if (!tree) return refuse(fmt::format(" line {}: {}", tree.error().line, tree.error().what));
+    Mistakes mistakes;
+    if (!tree->documents.empty()) read_layer(*tree->documents.front(), layer, mistakes);
+    if (!mistakes.none()) return refuse(mistakes.text());
     PGHERD_CHECK(validate_layer(layer));
     return layer;
 }

@@ -1,0 +1,58 @@
+// YAML as it was written, for readers that need more than JSON keeps: scalars as their text, the line of
+// every node, and every pair of a mapping, also one whose key is repeated or is the merge key ("<<").
+//
+// An alias is the very node of its anchor, so a tree is no larger than its text. A node may therefore be met
+// many times, even inside itself: a reader that descends to any depth needs a bound of its own.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace pgherd {
+
+struct YamlNode {
+    enum class Kind : std::uint8_t { null, scalar, list, mapping };
+    struct Pair {
+        const YamlNode* key = nullptr;
+        const YamlNode* value = nullptr;
+    };
+
+    Kind kind = Kind::null;
+    int line = 0;     // from 1
+    std::string tag;  // of a scalar: "?" when it is plain, "!" when it is quoted or a block, or the one given
+    std::string text;                    // of a scalar
+    std::vector<const YamlNode*> items;  // of a list
+    std::vector<Pair> pairs;             // of a mapping
+
+    bool is_null() const { return kind == Kind::null; }
+    bool is_scalar() const { return kind == Kind::scalar; }
+    bool is_list() const { return kind == Kind::list; }
+    bool is_mapping() const { return kind == Kind::mapping; }
+};
+
+struct YamlTree {
+    std::vector<std::unique_ptr<YamlNode>> nodes;  // owns what all the pointers point to
+    std::vector<const YamlNode*> documents;        // their roots; none in a text that has only comments
+};
+
+struct YamlError {
+    int line = 0;  // from 1; 0 when the place is not known
+    int column = 0;
+    std::string what;
+};
+
+// Stops after `most_documents`. There is always a bound, because after some mistakes yaml-cpp finds empty
+// documents without end.
+std::expected<YamlTree, YamlError> read_yaml_tree(std::string_view yaml, std::size_t most_documents);
+
+// When the text ends with a line end, read_yaml_tree takes a quote that is never closed for complete, with
+// all that follows it. This finds such a quote.
+std::optional<YamlError> unclosed_yaml_quote(std::string_view yaml, std::size_t most_documents);
+
+}  // namespace pgherd
