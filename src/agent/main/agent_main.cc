@@ -19,14 +19,14 @@ namespace pgherd::app {
 namespace {
 
 constexpr const char* kFooter =
-    "The file has the form of patroni.yml, and PATRONI_* variables overrule it. Its section etcd3, "
+    "The file has the format of patroni.yml, and PATRONI_* variables override it. Its section etcd3, "
     "kubernetes "
-    "or sqlite says where\nthe members meet.\n"
+    "or sqlite says where\nthe cluster's state is stored.\n"
     "\nexamples:\n"
     "  pgherd agent /etc/pgherd/member.yml\n"
     "  pgherd agent --validate-config /etc/pgherd/member.yml\n"
-    "\nsignals: SIGTERM stops PostgreSQL and ends, SIGHUP reads the file again.\n"
-    "exit codes: 0 ended in order, 1 the configuration or the store forbids to run, 2 wrong usage.";
+    "\nsignals: SIGTERM stops PostgreSQL and the agent, SIGHUP reloads the file.\n"
+    "exit codes: 0 clean shutdown, 1 the configuration or the store prevents it from running, 2 wrong usage.";
 
 guard::WatchdogMode watchdog_mode(WatchdogConfig::Mode mode) {
     switch (mode) {

@@ -77,7 +77,7 @@ void VerbLine::watch(double& seconds) {
         return {};
     };
     parser_->option("-w,--watch", "SECONDS", every,
-                    "Repeat every so many seconds; a list on a terminal: whenever something changes");
+                    "Repeat at this interval; a list on a terminal is refreshed on every change");
     const auto often = [&seconds](const std::string&) -> Status {
         seconds = kWatchEvery;
         return {};
@@ -93,12 +93,13 @@ void VerbLine::examples(const std::string& lines) {
 }
 
 CommandLine::CommandLine()
-    : parser_("pgherd ctl", "Shows a cluster and operates it. The verbs are patronictl's.", kFooter) {
+    : parser_("pgherd ctl", "Inspects and manages a cluster. The commands include those of patronictl.",
+              kFooter) {
     // An empty one is a variable that is not set, and must not find the default cluster.
     parser_.option("--dir", "DIR", location_.dir, "Directory of `pgherd up`").may_be_empty = false;
     parser_
         .option("-c,--config,--config-file", "FILE", location_.config,
-                "An agent's or patronictl's configuration; of an agent also a directory")
+                "The configuration of an agent (a file or a directory) or of patronictl")
         .may_be_empty = false;
     parser_
         .option("--store,--dcs-url,--dcs", "URL", location_.store,
@@ -121,13 +122,13 @@ VerbLine CommandLine::verb(const std::string& name, const std::string& about) {
 VerbLine CommandLine::member_verb(const std::string& name, const std::string& about,
                                   std::vector<std::string>& members) {
     ArgumentParser& parser = parser_.subcommand(name, about);
-    parser.word("MEMBER", members, "Names of members; the name of the cluster may stand first");
+    parser.word("MEMBER", members, "Names of members; the first may be the name of the cluster");
     return {parser, verbs_[&parser]};
 }
 
 VerbLine CommandLine::document_verb(const std::string& name, const std::string& about, std::string& file) {
     ArgumentParser& parser = parser_.subcommand(name, about);
-    parser.word("DOCUMENT", file, "cluster.yml; - is standard input").required = true;
+    parser.word("DOCUMENT", file, "The cluster spec; - is standard input").required = true;
     return {parser, verbs_[&parser]};
 }
 

@@ -66,9 +66,9 @@ Status apply(Context& context, const ApplyOptions& options) {
 
 void add_apply(CommandLine& line) {
     auto options = std::make_shared<ApplyOptions>();
-    VerbLine verb = line.document_verb("apply", "Change the cluster to what a document says", options->file);
+    VerbLine verb = line.document_verb("apply", "Apply a cluster spec", options->file);
     verb.flag("--dry-run", options->dry_run, "Only show what would change");
-    verb.flag("--force", options->force, "Do it without a question");
+    verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl apply shop.yml             shows what changes, and asks\n"
         "  pgherd ctl apply shop.yml --dry-run   only shows it\n");

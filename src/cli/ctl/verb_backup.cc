@@ -111,8 +111,10 @@ Status restore(Context& context, const RestoreOptions& options) {
 
 void add_backup(CommandLine& line) {
     auto type = std::make_shared<std::string>();
-    VerbLine verb = line.verb("backup", "Make a backup now, and return when it is complete");
-    verb.text("--type", *type, "full, diff (what the last full one lacks) or incr (what all lack)", "TYPE");
+    VerbLine verb = line.verb("backup", "Take a backup now, and wait until it is complete");
+    verb.text("--type", *type,
+              "full, diff (changes since the last full backup) or incr (changes since the last backup)",
+              "TYPE");
     verb.examples("  pgherd ctl backup --type full\n");
     verb.runs([type](Context& context) { return backup(context, *type); });
 }
@@ -126,17 +128,17 @@ void add_backups(CommandLine& line) {
 }
 
 void add_verify(CommandLine& line) {
-    VerbLine verb =
-        line.verb("verify", "Prove the newest backup: restore it beside a standby, and read it all");
+    VerbLine verb = line.verb("verify", "Verify the newest backup with a test restore next to a standby");
     verb.runs([](Context& context) { return verify(context); });
 }
 
 void add_restore(CommandLine& line) {
     auto options = std::make_shared<RestoreOptions>();
-    VerbLine verb = line.verb("restore", "Bring the whole cluster back to an earlier moment");
+    VerbLine verb = line.verb("restore", "Restore the whole cluster to a point in time");
     verb.text("--to", options->to,
-              "latest, a time with its zone, an LSN, a transaction, or a restore point's name", "MOMENT");
-    verb.flag("--force", options->force, "Do it without a question");
+              "latest, a time with its time zone, an LSN, a transaction ID, or a restore point's name",
+              "MOMENT");
+    verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl restore --to '2026-12-17 21:30:00+01:00'\n"
         "  pgherd ctl restore --to before_migration   after select "

@@ -134,11 +134,11 @@ void add_edit_config(CommandLine& line) {
     verb.texts("-s,--set", options->settings, "Set a key; null removes it; may be repeated", "KEY=VALUE");
     verb.texts("-p,--pg", options->parameters, "Set a key below postgresql.parameters", "KEY=VALUE");
     verb.text("--apply", options->apply, "Merge a YAML file into it; - is standard input", "FILE");
-    verb.text("--replace", options->replace, "Put a YAML file in its place; - is standard input", "FILE");
-    verb.flag("--force", options->force, "Do it without a question");
+    verb.text("--replace", options->replace, "Replace it with a YAML file; - is standard input", "FILE");
+    verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl edit-config                     opens the configuration in $EDITOR\n"
-        "  pgherd ctl edit-config -s ttl=10 --force   changes one key without a question\n"
+        "  pgherd ctl edit-config -s ttl=10 --force   changes one key without confirmation\n"
         "  pgherd ctl edit-config -p work_mem=16MB    changes a parameter of PostgreSQL\n");
     verb.runs([options](Context& context) { return edit_config(context, *options); });
 }

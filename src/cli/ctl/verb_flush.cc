@@ -78,13 +78,13 @@ void add_flush(CommandLine& line) {
     auto choice = std::make_shared<MemberChoice>();
     VerbLine verb = line.member_verb(
         "flush",
-        "Take back scheduled restarts or the scheduled switchover: `flush [MEMBER...] restart|switchover`",
+        "Cancel scheduled restarts or the scheduled switchover: `flush [MEMBER...] restart|switchover`",
         choice->names);
     verb.role(choice->role);
-    verb.flag("--force", choice->force, "Do it without a question");
+    verb.flag("--force", choice->force, "Do not ask for confirmation");
     verb.examples(
-        "  pgherd ctl flush member-2 restart   takes back one scheduled restart\n"
-        "  pgherd ctl flush switchover         takes back the scheduled switchover\n");
+        "  pgherd ctl flush member-2 restart   cancels one scheduled restart\n"
+        "  pgherd ctl flush switchover         cancels the scheduled switchover\n");
     verb.runs([choice](Context& context) { return flush(context, *choice); });
 }
 

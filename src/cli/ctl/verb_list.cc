@@ -63,7 +63,7 @@ void add_list(CommandLine& line) {
 void add_topology(CommandLine& line) {
     auto options = std::make_shared<Options>();
     options->list.format = Format::topology;
-    VerbLine verb = line.verb("topology", "Show the members as a tree of who replicates from whom");
+    VerbLine verb = line.verb("topology", "Show the members as a replication tree");
     verb.watch(options->watch);
     verb.examples("  pgherd ctl topology\n");
     verb.runs([options](Context& context) { return list(context, *options); });

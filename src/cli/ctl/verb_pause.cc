@@ -53,7 +53,7 @@ Status toggle(Context& context, bool pause, bool wait) {
 void add(CommandLine& line, const std::string& name, const std::string& about, bool pause) {
     auto wait = std::make_shared<bool>(false);
     VerbLine verb = line.verb(name, about);
-    verb.flag("--wait", *wait, "Return when every member knows of it");
+    verb.flag("--wait", *wait, "Wait until every member has seen the change");
     verb.examples(fmt::format("  pgherd ctl {} --wait\n", name));
     verb.runs([wait, pause](Context& context) { return toggle(context, pause, *wait); });
 }
@@ -61,10 +61,11 @@ void add(CommandLine& line, const std::string& name, const std::string& about, b
 }  // namespace
 
 void add_pause(CommandLine& line) {
-    add(line, "pause", "Leave PostgreSQL alone: nobody takes over, nothing is started, until `resume`", true);
+    add(line, "pause",
+        "Enter maintenance mode: no automatic failover and no starts of PostgreSQL until `resume`", true);
 }
 void add_resume(CommandLine& line) {
-    add(line, "resume", "Manage the cluster again", false);
+    add(line, "resume", "Leave maintenance mode", false);
 }
 
 }  // namespace pgherd::ctl

@@ -102,7 +102,7 @@ Status query(Context& context, const QueryOptions& options) {
 
 void add_query(CommandLine& line) {
     auto options = std::make_shared<QueryOptions>();
-    VerbLine verb = line.verb("query", "Run SQL on a member; on the leader, if not said otherwise");
+    VerbLine verb = line.verb("query", "Run SQL on a member (default: the leader)");
     verb.text("-c,--command", options->command, "What to run", "SQL");
     verb.text("-f,--file", options->file, "Run what is in this file", "FILE");
     verb.text("-d,--dbname", options->database, "Database", "NAME");

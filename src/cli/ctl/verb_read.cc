@@ -61,8 +61,7 @@ void add_history(CommandLine& line) {
 
 void add_dsn(CommandLine& line) {
     auto options = std::make_shared<DsnOptions>();
-    VerbLine verb =
-        line.verb("dsn", "Print where a member can be connected to; the leader, if not said otherwise");
+    VerbLine verb = line.verb("dsn", "Print the host and port of a member (default: the leader)");
     verb.role(options->role);
     verb.text("-m,--member", options->member, "This member", "MEMBER");
     verb.examples(

@@ -121,12 +121,13 @@ Status reinit(Context& context, const ReinitOptions& options) {
 void add_reinit(CommandLine& line) {
     auto options = std::make_shared<ReinitOptions>();
     VerbLine verb =
-        line.member_verb("reinit", "Make standbys anew, as a copy of another member", options->members.names);
-    verb.flag("--from-leader", options->from_leader, "Copy from the leader");
-    verb.flag("--wait", options->wait, "Return when the copy is there");
+        line.member_verb("reinit", "Reinitialize standbys: replace their data with a clone of another member",
+                         options->members.names);
+    verb.flag("--from-leader", options->from_leader, "Clone from the leader");
+    verb.flag("--wait", options->wait, "Wait until the clone is complete");
     verb.flag("--force", options->members.force,
-              "Do it without a question, and cancel a copy that is under way");
-    verb.examples("  pgherd ctl reinit member-2 --wait   returns when the new copy is there\n");
+              "Do not ask for confirmation, and cancel a clone that is in progress");
+    verb.examples("  pgherd ctl reinit member-2 --wait   waits until the clone is complete\n");
     verb.runs([options](Context& context) { return reinit(context, *options); });
 }
 

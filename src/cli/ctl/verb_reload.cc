@@ -42,9 +42,9 @@ Status reload(Context& context, const MemberChoice& choice) {
 
 void add_reload(CommandLine& line) {
     auto choice = std::make_shared<MemberChoice>();
-    VerbLine verb = line.member_verb("reload", "Have members read their configuration again", choice->names);
+    VerbLine verb = line.member_verb("reload", "Reload the configuration of members", choice->names);
     verb.role(choice->role);
-    verb.flag("--force", choice->force, "Do it without a question");
+    verb.flag("--force", choice->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl reload --force    all members\n"
         "  pgherd ctl reload member-2   one member\n");

@@ -41,7 +41,7 @@ Status remove(Context& context, Format format) {
 
 void add_remove(CommandLine& line) {
     auto format = std::make_shared<Format>(Format::pretty);
-    VerbLine verb = line.verb("remove", "Remove everything that the store knows of a cluster");
+    VerbLine verb = line.verb("remove", "Remove a cluster's records from the store");
     verb.format("-f,--format", *format);
     verb.examples("  pgherd ctl -c /etc/patroni.yml remove   asks for the name of the cluster first\n");
     verb.runs([format](Context& context) { return remove(context, *format); });

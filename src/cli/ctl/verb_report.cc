@@ -86,10 +86,9 @@ void add_report(CommandLine& line) {
     VerbLine verb = line.verb(
         "report",
         "Write settings, states, decisions and logs of all members into one file, for a bug report");
-    verb.text("-o,--output", options->file, "The file; pgherd-CLUSTER-TIME.txt if not said otherwise",
-              "FILE");
-    verb.texts("--log", options->logs, "Also the end of this file, such as PostgreSQL's log; may be repeated",
-               "FILE");
+    verb.text("-o,--output", options->file, "The file to write (default: pgherd-CLUSTER-TIME.txt)", "FILE");
+    verb.texts("--log", options->logs,
+               "Include the end of this file, such as PostgreSQL's log; may be repeated", "FILE");
     verb.examples(
         "  pgherd ctl report\n"
         "  pgherd ctl report -o bug.txt --log /var/log/postgresql/postgresql-15-main.log\n");

@@ -155,15 +155,15 @@ void add_restart(CommandLine& line) {
                                      options->members.names);
     verb.role(options->members.role);
     verb.flag("--any", options->any, "Only one of them");
-    verb.text("--scheduled", options->scheduled, "When: a time with its zone, or now", "TIME");
+    verb.text("--scheduled", options->scheduled, "When: a time with its time zone, or now", "TIME");
     verb.text("--pg-version", options->version, "Only where PostgreSQL is older than this", "VERSION");
     verb.flag("--pending", options->pending, "Only where a restart is pending");
-    verb.text("--timeout", options->timeout, "A leader that takes longer loses its place", "TIME");
-    verb.flag("--force", options->members.force, "Do it without a question");
+    verb.text("--timeout", options->timeout, "Fail over if the leader's restart takes longer", "TIME");
+    verb.flag("--force", options->members.force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl restart member-2                                            one member, at once\n"
-        "  pgherd ctl restart --pending --force                                   where a changed setting "
-        "waits for it, without a question\n"
+        "  pgherd ctl restart --pending --force                                   members with a pending "
+        "restart, without confirmation\n"
         "  pgherd ctl restart --role replica --scheduled 2026-01-31T04:00+01:00   all standbys, at night\n");
     verb.runs([options](Context& context) { return restart(context, *options); });
 }

@@ -98,21 +98,20 @@ Status promote(Context& context, bool force) {
 void add_demote_cluster(CommandLine& line) {
     auto remote = std::make_shared<RemotePrimary>();
     VerbLine verb = line.verb("demote-cluster", "Make the whole cluster a standby of another one");
-    verb.text("--host", remote->host, "Its primary, or several hosts with commas between", "HOST");
+    verb.text("--host", remote->host, "The remote primary, or several hosts separated by commas", "HOST");
     verb.text("--port", remote->port, "The primary's port", "PORT");
-    verb.text("--restore-command", remote->restore_command, "Where its archived WAL is fetched from",
+    verb.text("--restore-command", remote->restore_command, "The command that fetches its archived WAL",
               "COMMAND");
     verb.text("--primary-slot-name", remote->slot, "The replication slot on that primary", "SLOT");
-    verb.flag("--force", remote->force, "Do it without a question");
+    verb.flag("--force", remote->force, "Do not ask for confirmation");
     verb.examples("  pgherd ctl demote-cluster --host 10.1.0.5 --port 5432\n");
     verb.runs([remote](Context& context) { return demote(context, *remote); });
 }
 
 void add_promote_cluster(CommandLine& line) {
     auto force = std::make_shared<bool>(false);
-    VerbLine verb = line.verb("promote-cluster",
-                              "End what `demote-cluster` began: the cluster takes writes itself again");
-    verb.flag("--force", *force, "Do it without a question");
+    VerbLine verb = line.verb("promote-cluster", "Promote a standby cluster, so that it accepts writes");
+    verb.flag("--force", *force, "Do not ask for confirmation");
     verb.examples("  pgherd ctl promote-cluster --force\n");
     verb.runs([force](Context& context) { return promote(context, *force); });
 }

@@ -91,11 +91,10 @@ void add_status(CommandLine& line) {
         Format format = Format::pretty;
     };
     auto options = std::make_shared<Options>();
-    VerbLine verb =
-        line.member_verb("status",
-                         "Show how databases, users, the pooler, certificates and disks do; fails "
-                         "unless all is well",
-                         options->names);
+    VerbLine verb = line.member_verb(
+        "status",
+        "Show the health of databases, users, the pooler, certificates and disks; fails if any has a problem",
+        options->names);
     verb.format("-f,--format", options->format);
     verb.examples(
         "  pgherd ctl status                 the whole cluster; members are named where they differ\n"

@@ -182,7 +182,7 @@ Status change_leader(Context& context, SwitchoverOptions options) {
 
 void add(VerbLine verb, const std::shared_ptr<SwitchoverOptions>& options) {
     verb.text("--candidate", options->candidate, "The member that becomes the leader", "MEMBER");
-    verb.flag("--force", options->force, "Do it without a question");
+    verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.runs([options](Context& context) { return change_leader(context, *options); });
 }
 
@@ -193,10 +193,10 @@ void add_switchover(CommandLine& line) {
     VerbLine verb =
         line.verb("switchover", "Make another member the leader, without loss, now or at a given time");
     verb.text("--leader,--primary", options->leader, "The current leader, as a safeguard", "MEMBER");
-    verb.text("--scheduled", options->scheduled, "When: a time with its zone, or now", "TIME");
+    verb.text("--scheduled", options->scheduled, "When: a time with its time zone, or now", "TIME");
     verb.examples(
-        "  pgherd ctl switchover                                                           asks who shall "
-        "lead, and when\n"
+        "  pgherd ctl switchover                                                           asks for the "
+        "candidate and the time\n"
         "  pgherd ctl switchover --force                                                   to the best "
         "standby, at once\n"
         "  pgherd ctl switchover --candidate member-2 --scheduled 2026-01-31T04:00+01:00   at night\n");

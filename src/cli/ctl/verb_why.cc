@@ -102,10 +102,10 @@ Status why(Context& context, const WhyOptions& options) {
 
 void add_why(CommandLine& line) {
     auto options = std::make_shared<WhyOptions>();
-    VerbLine verb = line.verb("why", "Tell why the primary changed, and how long each step took");
+    VerbLine verb = line.verb("why", "Explain why the primary changed, and how long each step took");
     verb.text("--since", options->since,
-              "Changes since this time, or in the last …: 2h (without it the last ten)", "TIME");
-    verb.flag("--notes", options->notes, "Also what each member noted and decided meanwhile");
+              "Changes since this time, or within a duration such as 2h (default: the last ten)", "TIME");
+    verb.flag("--notes", options->notes, "Also show each member's observations and decisions");
     verb.format("-f,--format", options->format);
     verb.examples(
         "  pgherd ctl why                            the last ten changes\n"

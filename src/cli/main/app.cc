@@ -61,17 +61,18 @@ constexpr std::array kCommands{
             [](const std::vector<std::string>& args) { return local::up_main(args, refused_parameters); }},
     Command{"down", "stop a cluster that `up` has started",
             [](const std::vector<std::string>& args) { return local::down_main(args); }},
-    Command{"check", "check the document of a cluster, without doing anything", check_main},
-    Command{"render", "print the manifests or units that run a document's cluster elsewhere", render_main},
-    Command{"ctl", "look at a cluster and steer it: list, switchover, restart, … (patronictl's commands)",
+    Command{"check", "validate a cluster spec", check_main},
+    Command{"render", "print Kubernetes manifests or systemd units for a cluster spec", render_main},
+    Command{"ctl", "inspect and manage a cluster: list, switchover, restart, … (patronictl's commands)",
             [](const std::vector<std::string>& args) { return ctl_main(args); }},
     Command{"agent", "run one member of a cluster from its configuration file", agent_main},
-    Command{"steward", "look after everything but who leads, beside an agent", steward::steward_main},
-    Command{"supervisor", "run services in a container and steer them, as Pebble does",
+    Command{"steward", "manage a member's databases, users, pooler, certificates and backups",
+            steward::steward_main},
+    Command{"supervisor", "run and control services in a container, as Pebble does",
             [](const std::vector<std::string>& args) { return pebble("pgherd supervisor", args); }},
     Command{"container", "run one member in a container, from its environment",
             [](const std::vector<std::string>& args) { return container::container_main(args, kVersion); }},
-    Command{"writes", "write all the time and report what was acknowledged and what was lost",
+    Command{"writes", "write continuously and report what was acknowledged and what was lost",
             [](const std::vector<std::string>& args) { return writes_main(args); }},
     Command{"exporter", "serve PgBouncer's statistics to Prometheus", exporter::exporter_main},
     Command{"version", "print the version", print_version},
@@ -107,8 +108,8 @@ int print_help(const std::vector<std::string>& args) {
     fmt::print(
         "\nexamples:\n"
         "  pgherd up                          three members on this machine\n"
-        "  pgherd ctl list                    who leads, who follows, how far behind\n"
-        "  pgherd ctl switchover --force      hand over to a standby\n"
+        "  pgherd ctl list                    the members, their roles and their lag\n"
+        "  pgherd ctl switchover --force      switch over to a standby\n"
         "  pgherd agent /etc/pgherd/a.yml     one member, as Patroni would run it\n\n"
         "`pgherd COMMAND --help` tells more.\n");
     return 0;

@@ -12,10 +12,9 @@ namespace {
 
 constexpr const char* kCheckExamples =
     "examples:\n"
-    "  pgherd check shop.yml                         good, or for each mistake the line, the key and what "
-    "would be right\n"
+    "  pgherd check shop.yml                         reports each error with its line and key\n"
     "  pgherd check --schema >cluster.schema.json    for editors that complete and check YAML\n"
-    "\nexit codes: 0 the document is good, 2 it has a mistake or cannot be read, or wrong usage.";
+    "\nexit codes: 0 the spec is valid, 2 it is invalid or unreadable, or wrong usage.";
 
 Status check(const std::string& path) {
     PGHERD_TRY(const std::string text, read_file(path));
@@ -34,10 +33,9 @@ Status check(const std::string& path) {
 int check_main(const std::vector<std::string>& args) {
     std::string path;
     bool schema = false;
-    ArgumentParser parser("pgherd check", "Checks the document of a cluster, without doing anything.",
-                          kCheckExamples);
-    parser.word("DOCUMENT", path, "cluster.yml");
-    parser.flag("--schema", schema, "print the JSON schema of such documents");
+    ArgumentParser parser("pgherd check", "Validates a cluster spec. It changes nothing.", kCheckExamples);
+    parser.word("DOCUMENT", path, "the cluster spec");
+    parser.flag("--schema", schema, "print the JSON schema of cluster specs");
     if (const auto code = parser.read(args)) return *code;
     if (schema) {
         fmt::print("{}", cluster_document_schema());

@@ -19,15 +19,15 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kRenderExamples =
-    "Kubernetes gets one text of manifests. Each machine gets a unit of systemd, the agent's configuration "
+    "Kubernetes gets one YAML stream. Each machine gets a systemd unit, the agent's configuration "
     "and the\n"
     "supervisor's layer; without --into they are printed one after the other.\n"
     "\nexamples:\n"
     "  pgherd render shop.yml --for kubernetes | kubectl apply -f -\n"
     "  pgherd render shop.yml --for systemd --etcd 10.0.0.1:2379 --into machines \\\n"
     "      --machine db1=10.0.0.11 --machine db2=10.0.0.12 --machine db3=10.0.0.13\n"
-    "  rsync -r machines/db1/ root@db1:/      what lies in machines/db1 belongs there, from / on\n"
-    "\nexit codes: 0 done, 1 a file cannot be written, 2 wrong usage or a mistake in the document.";
+    "  rsync -r machines/db1/ root@db1:/      machines/db1 mirrors that machine's root directory\n"
+    "\nexit codes: 0 done, 1 a file cannot be written, 2 wrong usage or an invalid spec.";
 
 enum class Habitat { none, kubernetes, systemd };
 const std::map<std::string, Habitat> kHabitats{{"kubernetes", Habitat::kubernetes},
@@ -169,19 +169,21 @@ Status render(const RenderOptions& options) {
 int render_main(const std::vector<std::string>& args) {
     RenderOptions options;
     ArgumentParser parser("pgherd render",
-                          "Prints what runs the cluster of a document on Kubernetes, or on several machines.",
+                          "Prints the Kubernetes manifests or the systemd units for a cluster spec.",
                           kRenderExamples);
-    parser.word("DOCUMENT", options.document, "cluster.yml").otherwise = "a cluster as most people want it";
+    parser.word("DOCUMENT", options.document, "the cluster spec").otherwise = "a spec with all defaults";
     parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
         true;
     parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
         options.kubernetes.image;
-    parser.option("--storage", "SIZE", options.kubernetes.storage, "kubernetes: of each member's volume")
+    parser
+        .option("--storage", "SIZE", options.kubernetes.storage,
+                "kubernetes: the size of each member's volume")
         .otherwise = options.kubernetes.storage;
     const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
     parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat it for each");
     const auto etcd = [&](const std::string& text) { return read_etcd(text, options.etcd.endpoints); };
-    parser.option("--etcd", "HOST:PORT", etcd, "systemd: where the members meet; may be repeated");
+    parser.option("--etcd", "HOST:PORT", etcd, "systemd: an etcd server; may be repeated");
     parser.option("--into", "DIR", options.into,
                   "systemd: write a folder for each machine, with new passwords and certificates");
     if (const auto code = parser.read(args)) return *code;

@@ -49,20 +49,19 @@ std::expected<UpOptions, int> read_up_options(std::span<const std::string> args)
     ArgumentParser parser(
         "pgherd up",
         "Starts a PostgreSQL cluster on this machine and shows it until Ctrl-C stops it. The data stays, and "
-        "the next\n`pgherd up` goes on with it.",
+        "the next\n`pgherd up` reuses it.",
         "Examples:\n"
         "  pgherd up                            three members, until Ctrl-C\n"
-        "  pgherd up shop.yml                   the cluster that a document describes\n"
+        "  pgherd up shop.yml                   the cluster that a spec describes\n"
         "  pgherd up --detach --dir /srv/herd   in the background, in a directory of your choice\n"
         "  pgherd up --members 5                five members; a cluster that has three gets two more\n\n"
-        "Exit codes: 0 stopped in order, or (--detach) healthy; 1 it could not be started; 2 wrong usage.");
+        "Exit codes: 0 clean shutdown, or (--detach) healthy; 1 it could not be started; 2 wrong usage.");
     const auto members = [&](const std::string& text) { return read_members(text, options.members); };
     const auto ports = [&](const std::string& text) { return read_ports(text, options.ports); };
     const auto rest_ports = [&](const std::string& text) { return read_ports(text, options.rest_ports); };
-    auto& document =
-        parser.word("DOCUMENT", options.document,
-                    "cluster.yml: members, databases, users, parameters, …; a cluster that exists is "
-                    "changed to it");
+    auto& document = parser.word(
+        "DOCUMENT", options.document,
+        "the cluster spec: members, databases, users, parameters, …; it is applied to an existing cluster");
     document.may_be_empty = false;
     parser.option("--members", "N", members, "number of members, 1 to 9").otherwise = "3";
     add_dir(parser, options.dir);

@@ -33,7 +33,7 @@ constexpr Duration kPatience = 5s;  // for all questions of a scrape
 constexpr std::uint16_t kPort = 9127;
 constexpr const char* kConnectionVariable = "PGBOUNCER_EXPORTER_CONNECTION_STRING";
 constexpr const char* kFooter =
-    "What the connection string leaves open is port=6432 user=pgbouncer dbname=pgbouncer, on the socket: as "
+    "The connection string defaults to port=6432 user=pgbouncer dbname=pgbouncer, on the socket: as "
     "the user that\n"
     "PgBouncer runs as, no password is needed there. Others must be in PgBouncer's stats_users or "
     "admin_users.\n"
@@ -41,7 +41,7 @@ constexpr const char* kFooter =
     "  pgherd exporter\n"
     "  PGBOUNCER_EXPORTER_CONNECTION_STRING='host=127.0.0.1 user=stats password=secret' pgherd exporter\n"
     "  pgherd exporter --web.listen-address 127.0.0.1:9127\n"
-    "\nexit codes: 0 ended by a signal, 1 the address cannot be listened on, 2 wrong usage.";
+    "\nexit codes: 0 stopped by a signal, 1 the address cannot be listened on, 2 wrong usage.";
 
 // Every scrape opens a new connection to PgBouncer, so that a restart of PgBouncer needs no care. Scrapes at
 // the same time share one.
@@ -148,7 +148,7 @@ int exporter_main(const std::vector<std::string>& args) {
                           kFooter);
     parser
         .option("--pgBouncer.connectionString", "TEXT", connection,
-                "how to reach PgBouncer, as libpq takes it; a password belongs into the variable")
+                "how to reach PgBouncer, as libpq takes it; put a password in the variable instead")
         .otherwise = fmt::format("${}", kConnectionVariable);
     parser.option("--web.listen-address", "ADDRESS", listen, "where to serve").otherwise = listen;
     std::string web_config;

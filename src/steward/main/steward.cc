@@ -25,7 +25,7 @@ constexpr const char* kFooter =
     "The file is the agent's own. Its section `steward` says where the pooler and the exporters listen.\n"
     "\nexamples:\n"
     "  pgherd steward /etc/pgherd/member.yml\n"
-    "\nexit codes: 0 ended by a signal, 1 the configuration forbids to run, 2 wrong usage.";
+    "\nexit codes: 0 stopped by a signal, 1 the configuration prevents it from running, 2 wrong usage.";
 
 class Steward {
   public:
@@ -150,11 +150,10 @@ class Steward {
 
 int steward_main(const std::vector<std::string>& args) {
     std::string path;
-    ArgumentParser parser(
-        "pgherd steward",
-        "Looks after databases and users, certificates, the pooler and the disk of one member, beside "
-        "its agent.",
-        kFooter);
+    ArgumentParser parser("pgherd steward",
+                          "Manages the databases, users, certificates, pooler, backups and disk space of one "
+                          "member, next to its agent.",
+                          kFooter);
     parser.word("CONFIG", path, "the agent's configuration file, or a directory of *.yml files").otherwise =
         "the variable PATRONI_CONFIGURATION";
     if (const auto code = parser.read(args)) return *code;
