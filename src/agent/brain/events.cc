@@ -1,10 +1,13 @@
 #include "agent/brain/events.h"
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <set>
 
+#include "agent/brain/event_types.h"
 #include "agent/brain/rest_bodies.h"
+#include "lib/base/assert.h"
 #include "lib/json/json.h"
 
 namespace pgherd::agent {
@@ -102,6 +105,7 @@ void Events::order(JsonObject order) {
 }
 
 void Events::add(std::string_view type, Json data, EventRing::Keep keep) {
+    PGHERD_ASSERT(std::ranges::find(kEventTypes, type) != kEventTypes.end(), type);
     ring_.add(type, to_text(JsonObject{{"time", time_}, {type, std::move(data)}}), keep);
 }
 

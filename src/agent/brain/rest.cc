@@ -9,6 +9,7 @@
 #include "agent/brain/rest_commands.h"
 #include "agent/brain/rest_health.h"
 #include "agent/brain/rest_metrics.h"
+#include "agent/brain/rest_routes.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/json/json.h"
@@ -117,6 +118,14 @@ HttpResponse read(const AgentState& state, const HttpRequest& request) {
 }
 
 }  // namespace
+
+std::vector<Route> rest_routes() {
+    std::vector<Route> routes = health_routes();
+    for (const ReadEndpoint& endpoint : kReads) routes.push_back({"GET", endpoint.path});
+    for (const WriteEndpoint& endpoint : kWrites)
+        routes.push_back({endpoint.method, endpoint.path, endpoint.caller});
+    return routes;
+}
 
 void RestApi::handle(HttpRequest request, Reply reply) {
     const auto& extra = state_.config.restapi.http_extra_headers;

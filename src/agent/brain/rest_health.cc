@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agent/brain/rest_bodies.h"
+#include "agent/brain/rest_routes.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -140,6 +141,12 @@ bool tags_match(const Tags& tags, const HttpRequest& request) {
 }
 
 }  // namespace
+
+std::vector<Route> health_routes() {
+    std::vector<Route> routes;
+    for (const Check& check : kChecks) routes.push_back({"GET", check.path});
+    return routes;
+}
 
 std::optional<int> health_status(const AgentState& state, const HttpRequest& request) {
     auto check = std::ranges::find(kChecks, request.path, &Check::path);

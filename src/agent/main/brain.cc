@@ -15,6 +15,7 @@
 #include "agent/main/agent_main.h"
 #include "agent/main/notes_file.h"
 #include "agent/main/recent_log.h"
+#include "agent/main/routes.h"
 #include "agent/main/storyteller.h"
 #include "agent/ui/page.h"
 #include "cluster/client/peer_client.h"
@@ -25,6 +26,7 @@
 #include "cluster/store_etcd/store_etcd.h"
 #include "cluster/store_kube/store_kube.h"
 #include "cluster/store_sqlite/store_sqlite.h"
+#include "lib/base/assert.h"
 #include "lib/base/files.h"
 #include "lib/base/start_code.h"
 #include "lib/eventloop/log.h"
@@ -73,6 +75,12 @@ Result<std::unique_ptr<Store>> open_store(EventLoop& loop, const AgentConfig& co
 void take_kept_dynamic_config(AgentConfig& config) {
     if (auto kept = postgres::kept_dynamic_config(config.postgres.data_dir))
         config.bootstrap.dcs = std::move(*kept);
+}
+
+const OwnRoute* own_route(const HttpRequest& request) {
+    for (const OwnRoute& own : kOwnRoutes)
+        if (own.route.method == request.method && own.route.path == request.path) return &own;
+    return nullptr;
 }
 
 class Brain {
@@ -193,26 +201,28 @@ ServerExchangeHandler Brain::rest_api() {
     ask_agent_ = [this](HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
         const bool reads = request.method == "GET";
         if (auto file = page::file(request.path); reads && file) return reply(std::move(*file));
-        if (reads && request.path == "/why")
+        const OwnRoute* own = own_route(request);
+        if (!own) return agent_->handle(std::move(request), std::move(reply));
+        if (own->route.caller)
+            if (auto refusal = agent::refuse_access(agent_->state(), request, *own->route.caller))
+                return reply(std::move(*refusal));
+        if (own->answer == OwnAnswer::why)
             return storyteller_.answer(agent_->state(), std::move(request), std::move(reply));
-        if (reads && request.path == "/decisions")
+        if (own->answer == OwnAnswer::decisions)
             return reply({200, journal_.since(), "application/x-ndjson", {}});
-        if (reads && request.path == "/log") {
-            auto refusal = agent::refuse_access(agent_->state(), request, agent::Caller::anyone);
-            return reply(refusal ? std::move(*refusal) : HttpResponse{200, log_.text(), "text/plain", {}});
-        }
-        agent_->handle(std::move(request), std::move(reply));
+        PGHERD_ASSERT(own->answer == OwnAnswer::log, request.path);
+        reply({200, log_.text(), "text/plain", {}});
     };
     return [this](std::shared_ptr<ServerExchange> exchange) {
         const HttpRequest& request = exchange->request();
         const auto& extra = agent_->state().config.restapi.http_extra_headers;
-        if (request.method == "GET" && request.path == "/events") {
+        const OwnRoute* own = own_route(request);
+        if (own && own->answer == OwnAnswer::events) {
             EventStream& stream =
                 agent::may_see_hashes(agent_->state(), request) ? event_stream_ : public_event_stream_;
             return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}});
         }
-        if (request.method == "GET" && request.path == "/heartbeat")
-            return heartbeat_.serve(std::move(exchange));
+        if (own && own->answer == OwnAnswer::heartbeat) return heartbeat_.serve(std::move(exchange));
         return serve_values(std::move(exchange), ask_agent_, HttpServerOptions().max_body);
     };
 }

@@ -46,4 +46,10 @@ std::optional<HttpResponse> file(std::string_view path) {
                          {"X-Content-Type-Options", "nosniff"}}};
 }
 
+std::vector<std::string_view> paths() {
+    std::vector<std::string_view> all;
+    for (const File& each : kFiles) all.push_back(each.path);
+    return all;
+}
+
 }  // namespace pgherd::page

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "lib/ports/http.h"
 
@@ -10,5 +11,7 @@ namespace pgherd::page {
 
 // The answer to `GET /ui` and what belongs to it; nothing for any other path.
 std::optional<HttpResponse> file(std::string_view path);
+// The paths that have an answer.
+std::vector<std::string_view> paths();
 
 }  // namespace pgherd::page
