@@ -1,6 +1,6 @@
 // A real kube-apiserver on a real etcd for the tests, without nodes: pods can be created as bare objects.
 //
-// The programs are those of `tests/kube` (one binary under several names); PGHERD_KUBE_BIN says where they
+// The programs are those of `tests/kube`; `tests/kube/with-programs` sets PGHERD_KUBE_BIN to where they
 // are. Access by a client certificate of a CA made here, or by service account tokens made by the API server.
 #pragma once
 
