@@ -5,10 +5,10 @@
 
 #include "cli/main/app.h"
 #include "lib/base/files.h"
+#include "lib/base/random_password.h"
 #include "lib/base/standard_output.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/x509/tending.h"
-#include "platform/container/first_secret.h"
 #include "platform/kubernetes/render_kubernetes.h"
 #include "platform/systemd/render_machine.h"
 #include "postgres/scram/document_passwords.h"
@@ -104,7 +104,8 @@ Status write_secrets(const RenderOptions& options) {
     for (const char* name : kMachineSecrets) {
         const std::string path = fmt::format("{}/{}", kMachineSecretsDir, name);
         const fs::path first = into / options.machines.front().name.text() / fs::path(path).relative_path();
-        const std::string secret = read_file(first).value_or(container::random_password() + "\n");
+        PGHERD_TRY(const std::string fresh, random_password());
+        const std::string secret = read_file(first).value_or(fresh + "\n");
         for (const Machine& machine : options.machines)
             PGHERD_CHECK(write_below(into / machine.name.text(), path, secret, 0600));
     }

@@ -14,6 +14,7 @@
 #include "cluster/patroni/agent_config.h"
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
+#include "lib/base/random_password.h"
 #include "lib/command_line/argument_parser.h"
 #include "platform/container/certificates.h"
 #include "platform/container/first_database.h"
@@ -112,7 +113,8 @@ class Passwords {
         const fs::path file = fs::path(settings_.member.data_dir).parent_path() / (std::string(".") + name);
         password.file = file.string();
         if (::access(file.c_str(), F_OK) == 0) return {};
-        return write_file_atomically(file, random_password() + "\n");
+        PGHERD_TRY(const std::string secret, random_password());
+        return write_file_atomically(file, secret + "\n");
     }
 
     const Settings& settings_;

@@ -15,11 +15,11 @@
 #include "cluster/spec/care.h"
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
+#include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/async.h"
 #include "lib/eventloop/loop.h"
 #include "lib/eventloop/spawn.h"
-#include "lib/eventloop/system_random.h"
 #include "lib/json/fields.h"
 #include "lib/x509/tending.h"
 
@@ -32,7 +32,6 @@ namespace fs = std::filesystem;
 
 constexpr const char* kCertificate = "ca.crt";
 constexpr const char* kKey = "ca.key";
-constexpr std::size_t kPasswordLength = 32;
 constexpr Duration kPatience = 30s;  // the API server may only just be coming up
 
 // An authority as its two files, in a directory that lasts as long as this.
@@ -73,8 +72,9 @@ class ScratchAuthority {
 Result<JsonObject> first_secret(const std::string& name) {
     PGHERD_TRY(JsonObject values, ScratchAuthority().tend(name, {}));
     for (const char* key :
-         {"superuser-password", "replication-password", "rewind-password", "restapi-password"})
-        values[key] = random_password();
+         {"superuser-password", "replication-password", "rewind-password", "restapi-password"}) {
+        PGHERD_TRY(values[key], random_password());
+    }
     return JsonObject{{"apiVersion", "v1"},
                       {"kind", "Secret"},
                       {"metadata", JsonObject{{"name", name}}},
@@ -124,14 +124,6 @@ boost::asio::awaitable<void> run(kube::Api& api, std::string name, Instant deadl
 }
 
 }  // namespace
-
-std::string random_password() {
-    constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    SystemRandom random;
-    std::string text;
-    while (text.size() < kPasswordLength) text += kLetters[random.below(kLetters.size())];
-    return text;
-}
 
 Result<SecretOutcome> make_first_secret(const std::string& name, const KubernetesConfig& config) {
     EventLoop loop;

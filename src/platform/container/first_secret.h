@@ -15,7 +15,4 @@ enum class SecretOutcome { made, renewed, kept };
 // that is due. Errors: the API cannot be reached or refuses.
 Result<SecretOutcome> make_first_secret(const std::string& name, const KubernetesConfig& config);
 
-// Letters and digits.
-std::string random_password();
-
 }  // namespace pgherd::container

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/files.h"
+#include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 #include "lib/json/section.h"
@@ -29,19 +30,11 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr const char* kStewardSuffix = "-steward";  // of the service's name
-constexpr std::size_t kPasswordLength = 32;
 constexpr std::array kPasswords{"superuser", "replication", "rest"};
 
 Error cannot(std::string_view what, const fs::path& path) {
     return {
         ErrorCode::failed, fmt::format("cannot {} {}: {}", what, path.string(), std::strerror(errno)), {}};
-}
-
-std::string random_password(Random& random) {
-    constexpr std::string_view letters = "abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
-    std::string password;
-    while (password.size() < kPasswordLength) password += letters[random.below(letters.size())];
-    return password;
 }
 
 fs::path password_file(const fs::path& dir, const std::string& name) {
@@ -196,7 +189,7 @@ Result<Description> Directory::description() const {
     return parse_description(text, marker().string());
 }
 
-Status Directory::create(const Description& description, const User& user, Random& random) const {
+Status Directory::create(const Description& description, const User& user) const {
     PGHERD_CHECK(make_parents(path_, user));
     // Nobody would give a cluster this name, so an old one may be removed.
     fs::path draft = path_.string() + ".pgherd-draft";
@@ -204,8 +197,10 @@ Status Directory::create(const Description& description, const User& user, Rando
     if (::mkdir(draft.c_str(), 0700) != 0) return std::unexpected(cannot("create", draft));
     auto fill = [&]() -> Status {
         PGHERD_CHECK(write_file_atomically(draft / "cluster.json", write_description(description)));
-        for (const char* name : kPasswords)
-            PGHERD_CHECK(write_file_atomically(password_file(draft, name), random_password(random) + "\n"));
+        for (const char* name : kPasswords) {
+            PGHERD_TRY(const std::string secret, random_password());
+            PGHERD_CHECK(write_file_atomically(password_file(draft, name), secret + "\n"));
+        }
         PGHERD_CHECK(give_to(user, draft));
         if (::rename(draft.c_str(), path_.c_str()) != 0) return std::unexpected(cannot("create", path_));
         return {};

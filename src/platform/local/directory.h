@@ -25,7 +25,6 @@
 
 #include "lib/base/result.h"
 #include "lib/json/json.h"
-#include "lib/ports/random.h"
 #include "platform/local/user.h"
 
 namespace pgherd::local {
@@ -96,7 +95,7 @@ class Directory {
 
     // Makes an absent or empty directory a pgherd directory of the user, in one step: half of one is never
     // left behind.
-    Status create(const Description& description, const User& user, Random& random) const;
+    Status create(const Description& description, const User& user) const;
     // Writes everything that follows from the description: agents' files, the passfile, missing folders. Runs
     // as the user.
     Status render(const Description& description, const std::string& postgres_bin,

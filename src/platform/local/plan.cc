@@ -10,7 +10,6 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/eventloop/system_random.h"
 #include "platform/local/configuration.h"
 #include "platform/local/leftovers.h"
 #include "platform/local/tcp_ports.h"
@@ -250,10 +249,7 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
 }
 
 Result<std::string> carry_out(Plan& plan) {
-    if (plan.fresh) {
-        SystemRandom random;
-        PGHERD_CHECK(plan.directory.create(plan.description, plan.user, random));
-    }
+    if (plan.fresh) PGHERD_CHECK(plan.directory.create(plan.description, plan.user));
     PGHERD_CHECK(become(plan.user));
     if (plan.fresh) {
         User myself;

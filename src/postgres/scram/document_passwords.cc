@@ -7,6 +7,7 @@
 #include <openssl/rand.h>
 
 #include "lib/base/files.h"
+#include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "postgres/scram/scram.h"
 
@@ -14,22 +15,12 @@ namespace pgherd {
 namespace {
 
 constexpr std::size_t kSaltLength = 16;
-constexpr std::size_t kPasswordLength = 32;
 
 Result<std::string> random_bytes(std::size_t count) {
     std::string bytes(count, '\0');
     if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) != 1)
         return fail("OpenSSL gives no random numbers");
     return bytes;
-}
-
-// 64 letters, so that each byte chooses one evenly. None has to be quoted anywhere.
-Result<std::string> random_password() {
-    static constexpr std::string_view letters =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
-    PGHERD_TRY(std::string password, random_bytes(kPasswordLength));
-    for (char& c : password) c = letters[static_cast<unsigned char>(c) % letters.size()];
-    return password;
 }
 
 Result<std::string> first_line(const std::string& path) {

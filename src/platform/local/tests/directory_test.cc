@@ -15,7 +15,6 @@
 
 #include "cluster/patroni/agent_config.h"
 #include "lib/base/files.h"
-#include "lib/eventloop/system_random.h"
 #include "platform/local/local.h"
 #include "platform/local/lock.h"
 #include "platform/local/plan.h"
@@ -102,9 +101,8 @@ TEST(LocalDirectory, KindsAreToldApart) {
 
 TEST(LocalDirectory, IsMadeWholeAndPrivate) {
     Temporary temporary;
-    SystemRandom random;
     Directory directory(temporary / "a" / "herd");
-    auto created = directory.create(two(), User{}, random);
+    auto created = directory.create(two(), User{});
     ASSERT_TRUE(created) << created.error().message;
     EXPECT_EQ(directory.kind(), Directory::Kind::ours);
     EXPECT_EQ(mode_of(directory.path()), 0700u);
@@ -116,12 +114,11 @@ TEST(LocalDirectory, IsMadeWholeAndPrivate) {
 
 TEST(LocalDirectory, IsMadeBesideOthersWithoutTouchingThem) {
     Temporary temporary;
-    SystemRandom random;
     Directory neighbour(temporary / "herd.new");
-    ASSERT_TRUE(neighbour.create(two(), User{}, random));
+    ASSERT_TRUE(neighbour.create(two(), User{}));
     std::ofstream(neighbour.path() / "store.db") << "data";
     Directory directory(temporary / "herd");
-    auto created = directory.create(two(), User{}, random);
+    auto created = directory.create(two(), User{});
     EXPECT_TRUE(created) << created.error().message;
     EXPECT_EQ(*read_file(neighbour.path() / "store.db"), "data");
     EXPECT_EQ(neighbour.kind(), Directory::Kind::ours);
@@ -129,11 +126,11 @@ TEST(LocalDirectory, IsMadeBesideOthersWithoutTouchingThem) {
     // Remains of an attempt that was interrupted are no obstacle; what nobody knows stays.
     fs::create_directory(temporary / "second.pgherd-draft");
     std::ofstream(temporary / "second.pgherd-draft" / "cluster.json.pgherd-new") << "{";
-    EXPECT_TRUE(Directory(temporary / "second").create(two(), User{}, random));
+    EXPECT_TRUE(Directory(temporary / "second").create(two(), User{}));
     EXPECT_FALSE(fs::exists(temporary / "second.pgherd-draft"));
     fs::create_directory(temporary / "third.pgherd-draft");
     std::ofstream(temporary / "third.pgherd-draft" / "precious") << "data";
-    EXPECT_FALSE(Directory(temporary / "third").create(two(), User{}, random));
+    EXPECT_FALSE(Directory(temporary / "third").create(two(), User{}));
     EXPECT_EQ(*read_file(temporary / "third.pgherd-draft" / "precious"), "data");
 }
 
@@ -153,17 +150,15 @@ TEST(LocalDirectory, IsPurgedOnlyWhenItIsOurs) {
     EXPECT_EQ(down_main(args), 1);
     EXPECT_EQ(*read_file(temporary / "project" / "precious"), "data");
 
-    SystemRandom random;
-    ASSERT_TRUE(Directory(temporary / "herd").create(two(), User{}, random));
+    ASSERT_TRUE(Directory(temporary / "herd").create(two(), User{}));
     EXPECT_EQ(down_main(std::vector<std::string>{"--purge", "--dir", (temporary / "herd").string()}), 0);
     EXPECT_FALSE(fs::exists(temporary / "herd"));
 }
 
 TEST(LocalDirectory, RenderedAgentFilesAreUnderstoodByTheAgent) {
     Temporary temporary;
-    SystemRandom random;
     Directory directory(temporary / "herd");
-    ASSERT_TRUE(directory.create(two(), User{}, random));
+    ASSERT_TRUE(directory.create(two(), User{}));
     for (int again = 0; again < 2; ++again) {
         auto rendered =
             directory.render(two(), "/usr/lib/postgresql/15/bin", {.passwords = {{"a:b", "secret"}}});
