@@ -64,7 +64,7 @@ pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics l
   crypt)
 
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
-pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni supervisor/plan)
+pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)

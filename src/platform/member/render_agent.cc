@@ -1,14 +1,15 @@
 // The agent's file in the order in which a person would look for things: who, where the state lives, how
 // others reach it, Postgres, and what the very first member does.
-#include <fmt/format.h>
-
 #include "cluster/patroni/agent_config.h"
+#include "cluster/spec/default_hba.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "platform/member/render.h"
 
 namespace pgherd {
 namespace {
+
+constexpr const char* kReplicationUser = "replicator";
 
 void put(JsonObject& object, const char* key, const std::string& text) {
     if (!text.empty()) object[key] = text;
@@ -52,7 +53,7 @@ JsonObject login(const std::string& name, const Password& password) {
 JsonObject authentication(const ClusterSpec& cluster, const MemberSpec& member) {
     JsonObject users;
     users["superuser"] = login(cluster.superuser, cluster.superuser_password);
-    users["replication"] = login("replicator", cluster.replication_password);
+    users["replication"] = login(kReplicationUser, cluster.replication_password);
     if (!cluster.rewind_password.empty()) users["rewind"] = login("rewind", cluster.rewind_password);
     // How this member connects to others: to copy, to follow and to rewind.
     if (!member.tls.cert_file.empty())
@@ -73,15 +74,11 @@ JsonObject parameters(const MemberSpec& member) {
     return object;
 }
 
-// As pgherd's own lines (postgres/server/rendering.cc), but for the last one.
 boost::json::array hba_lines(const ClusterSpec& cluster) {
-    boost::json::array lines;
-    lines.emplace_back(fmt::format("local all {} peer map=pgherd", quote_identifier(cluster.superuser)));
-    lines.emplace_back("local replication replicator scram-sha-256");
-    lines.emplace_back("host replication replicator all scram-sha-256");
-    lines.emplace_back("local all all scram-sha-256");
-    lines.emplace_back(fmt::format("host all all all {}", cluster.client_authentication));
-    return lines;
+    const auto lines = default_hba({.superuser = quote_identifier(cluster.superuser),
+                                    .replication_user = kReplicationUser,
+                                    .client_method = cluster.client_authentication});
+    return boost::json::array(lines.begin(), lines.end());
 }
 
 std::string listen_address(const MemberSpec& member, std::uint16_t port) {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/access.h"
+#include "cluster/spec/default_hba.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "postgres/server/archive.h"
@@ -273,31 +274,32 @@ bool is_written_here(std::string_view text) {
     return text.starts_with(kHeader);
 }
 
-std::string hba_conf(const RenderInput& input) {
-    std::string text(kHeader);
-    // The passwords in a restored copy may be others than ours, until it has become a cluster.
-    if (input.restored)
-        return text + fmt::format("local all {} peer map=pgherd\n",
-                                  quote_identifier(input.agent.postgres.superuser.username));
-    text += fmt::format("local all {} peer map=pgherd\n", kMonitorRole);
-    std::string access;
-    for (const std::string& line : input.settings.access) access += line + "\n";
-    if (!input.settings.hba.empty()) return text + access + join(input.settings.hba, "\n") + "\n";
+namespace {
+
+std::vector<std::string> hba_lines(const RenderInput& input) {
     const PostgresConfig& postgres = input.agent.postgres;
+    const UserSettings& settings = input.settings;
     const std::string superuser = quote_identifier(postgres.superuser.username);
-    const std::string replication = quote_identifier(postgres.replication.username);
+    // The passwords in a restored copy may be others than ours, until it has become a cluster.
+    if (input.restored) return {peer_hba_line(superuser)};
+    std::vector<std::string> lines{peer_hba_line(kMonitorRole)};
+    const auto add = [&](const std::vector<std::string>& more) {
+        lines.insert(lines.end(), more.begin(), more.end());
+    };
+    if (!settings.hba.empty()) {
+        add(settings.access);
+        add(settings.hba);
+        return lines;
+    }
     // If there is no password, or if it may change at any moment, the agent logs in by the name of its system
     // user.
     const bool as_user = postgres.superuser.password.empty() || !postgres.superuser.password_file.empty();
-    text += fmt::format("local all {} {}\n", superuser, as_user ? "peer map=pgherd" : "scram-sha-256");
-    text += fmt::format("local replication {} scram-sha-256\n", replication);
-    text += fmt::format("host replication {} all scram-sha-256\n", replication);
-    text += access;
-    text += "local all all scram-sha-256\nhost all all all scram-sha-256\n";
-    return text;
+    add(default_hba({.superuser = superuser,
+                     .replication_user = quote_identifier(postgres.replication.username),
+                     .superuser_by_peer = as_user,
+                     .access = settings.access}));
+    return lines;
 }
-
-namespace {
 
 // By these the agent and the exporters log in as the user that they run as.
 std::string own_ident_lines(const RenderInput& input) {
@@ -309,6 +311,10 @@ std::string own_ident_lines(const RenderInput& input) {
 }
 
 }  // namespace
+
+std::string hba_conf(const RenderInput& input) {
+    return fmt::format("{}{}\n", kHeader, join(hba_lines(input), "\n"));
+}
 
 std::string ident_conf(const RenderInput& input) {
     std::string text = std::string(kHeader) + own_ident_lines(input);
