@@ -138,7 +138,7 @@ Status write_certificates(const ClusterDocument& document, const RenderOptions& 
 Status render_machines(const ClusterDocument& document, const RenderOptions& options) {
     PGHERD_CHECK(check_machines(document, options));
     for (const Machine& machine : options.machines)
-        for (const MachineFile& file : render_machine(document, machine, options.etcd))
+        for (const MemberFile& file : render_machine(document, machine, options.etcd))
             if (options.into.empty())
                 fmt::print("# {}, {}\n{}\n", machine.name.text(), file.path, file.text);
             else

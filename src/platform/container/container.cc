@@ -22,17 +22,14 @@
 #include "platform/container/named_files.h"
 #include "platform/container/rollout_run.h"
 #include "platform/container/settings.h"
-#include "platform/member/render.h"
-#include "platform/member/render_layer.h"
+#include "platform/member/files.h"
 #include "supervisor/daemon/run.h"
-#include "supervisor/plan/layer_yaml.h"
 
 namespace pgherd::container {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* kService = "postgresql";
 constexpr const char* kFooter =
     "Without a subcommand: writes the member's files and runs them under the supervisor, as PID 1 of a "
     "container.\n"
@@ -155,8 +152,15 @@ Status write_files(Settings& settings) {
                       "--superuser=" + settings.cluster.superuser, "--database=" + settings.database,
                       "--scripts", settings.scripts_dir, "--data-dir", settings.member.data_dir});
     PGHERD_CHECK(make_empty_directory(agent));
-    PGHERD_CHECK(
-        write_file_atomically(agent / "10-member.yml", render_agent_yaml(settings.cluster, settings.member)));
+    PGHERD_CHECK(make_empty_directory(layers));
+    const InstalledMember member{.spec = settings.member,
+                                 .agent_file = (agent / "10-member.yml").string(),
+                                 .agent_dir = agent.string(),
+                                 .working_dir = run.string()};
+    const Installation installation{
+        .program = program.string(), .layers_dir = layers.string(), .members = {member}};
+    for (const MemberFile& file : member_files(settings.cluster, installation))
+        PGHERD_CHECK(write_file_atomically(file.path, file.text));
     for (fs::directory_iterator entry(settings.own_config, error), end; !error && entry != end;
          entry.increment(error)) {
         const fs::path& file = entry->path();
@@ -164,13 +168,6 @@ Status write_files(Settings& settings) {
         fs::create_symlink(file, agent / ("50-" + file.filename().string()), error);
         if (error) return fail(fmt::format("cannot link {}: {}", file.string(), error.message()));
     }
-    PGHERD_CHECK(make_empty_directory(layers));
-    const AgentService member{kService, settings.member.name, agent.string(), run.string()};
-    auto layer = agents_layer(program.string(), {member});
-    layer.sections.services.emplace("steward", steward_service(program.string(), member));
-    if (std::holds_alternative<KubernetesStore>(settings.cluster.store))
-        layer.sections.services.emplace("rollout", rollout_service(program.string(), agent.string()));
-    PGHERD_CHECK(write_file_atomically(layers / "001-agents.yaml", supervise::layer_yaml(layer)));
     return narrow_data_directory(settings.member.data_dir);
 }
 

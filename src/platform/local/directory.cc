@@ -18,10 +18,8 @@
 #include "lib/json/json.h"
 #include "lib/json/section.h"
 #include "platform/local/member_certificates.h"
-#include "platform/member/render.h"
-#include "platform/member/render_layer.h"
+#include "platform/member/files.h"
 #include "steward/policy/render_pgbouncer.h"
-#include "supervisor/plan/layer_yaml.h"
 
 namespace pgherd::local {
 
@@ -29,7 +27,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* kStewardSuffix = "-steward";  // of the service's name
 constexpr std::array kPasswords{"superuser", "replication", "rest"};
 
 Error cannot(std::string_view what, const fs::path& path) {
@@ -89,6 +86,29 @@ std::string passfile_line(std::string_view host, const std::string& user, const 
         for (const char c : field) line.append(c == ':' || c == '\\' ? "\\" : "").push_back(c);
     }
     return line + "\n";
+}
+
+MemberSpec member_spec(const Directory& directory, const LocalMember& local,
+                       const std::string& postgres_bin) {
+    const fs::path own = directory.member(local.name);
+    MemberSpec spec;
+    spec.name = MemberName(local.name);
+    spec.postgres_port = local.port;
+    spec.rest_port = local.rest_port;
+    spec.data_dir = (own / "data").string();
+    spec.bin_dir = postgres_bin;
+    spec.socket_dir = directory.sockets().string();
+    spec.log_dir = own.string();
+    spec.steward_dir = (own / "steward").string();
+    spec.supervisor_socket = directory.supervisor_socket().string();
+    spec.service_prefix = local.name + "-";
+    spec.pooler_port = has_pooler() ? local.pooler_port : 0;
+    spec.backup_dir = directory.backups().string();
+    spec.metrics_port = local.metrics_port;
+    spec.backup_port = local.backup_port;
+    spec.tls = tls_files_in(directory.tls(local.name).string());
+    spec.ca_key_file = directory.ca_key().string();
+    return spec;
 }
 
 }  // namespace
@@ -224,40 +244,20 @@ Status Directory::render(const Description& description, const std::string& post
     PGHERD_TRY(cluster.rest_password.text, password(path_, "rest"));
     for (const fs::path& folder : {sockets(), logs(), layers(), ca_key().parent_path()})
         PGHERD_CHECK(make_directory(folder));
-    std::vector<AgentService> agents;
-    for (const LocalMember& local : description.members) {
-        PGHERD_CHECK(make_directory(member(local.name)));
-        MemberSpec spec;
-        spec.name = MemberName(local.name);
-        spec.postgres_port = local.port;
-        spec.rest_port = local.rest_port;
-        spec.data_dir = (member(local.name) / "data").string();
-        spec.bin_dir = postgres_bin;
-        spec.socket_dir = sockets().string();
-        spec.log_dir = member(local.name).string();
-        spec.steward_dir = (member(local.name) / "steward").string();
-        spec.supervisor_socket = supervisor_socket().string();
-        spec.service_prefix = local.name + "-";
-        spec.pooler_port = has_pooler() ? local.pooler_port : 0;
-        spec.backup_dir = backups().string();
-        spec.metrics_port = local.metrics_port;
-        spec.backup_port = local.backup_port;
-        spec.tls = tls_files_in(tls(local.name).string());
-        spec.ca_key_file = ca_key().string();
-        PGHERD_CHECK(make_directory(tls(local.name)));
-        PGHERD_CHECK(prepare_certificates(*this, local.name));
-        PGHERD_CHECK(write_file_atomically(agent_file(local.name), render_agent_yaml(cluster, spec)));
-        agents.push_back(
-            {local.name, spec.name, agent_file(local.name).string(), member(local.name).string()});
-    }
     std::error_code error;
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
     if (error) return fail(fmt::format("cannot find this program's own file: {}", error.message()));
-    supervise::Layer layer = agents_layer(program.string(), agents);
-    for (const AgentService& agent : agents)
-        layer.sections.services.emplace(agent.service + kStewardSuffix,
-                                        steward_service(program.string(), agent));
-    PGHERD_CHECK(write_file_atomically(layers() / "001-agents.yaml", supervise::layer_yaml(layer)));
+    Installation installation{.program = program.string(), .layers_dir = layers().string()};
+    for (const LocalMember& local : description.members) {
+        PGHERD_CHECK(make_directory(member(local.name)));
+        PGHERD_CHECK(make_directory(tls(local.name)));
+        PGHERD_CHECK(prepare_certificates(*this, local.name));
+        installation.members.push_back({.spec = member_spec(*this, local, postgres_bin),
+                                        .agent_file = agent_file(local.name).string(),
+                                        .working_dir = member(local.name).string()});
+    }
+    for (const MemberFile& file : member_files(cluster, installation))
+        PGHERD_CHECK(write_file_atomically(file.path, file.text));
     Passwords logins = configuration.passwords;
     logins["postgres"] = cluster.superuser_password.text;
     std::string lines;

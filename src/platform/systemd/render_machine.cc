@@ -4,15 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "platform/member/render.h"
-#include "platform/member/render_layer.h"
-#include "supervisor/plan/layer_yaml.h"
-
 namespace pgherd {
 namespace {
 
 constexpr const char* kProgram = "/usr/local/bin/pgherd";
-constexpr const char* kAgentFile = "/etc/pgherd/agent.yml";
 constexpr const char* kMachineState = "/var/lib/pgherd";
 constexpr const char* kMachineSocket = "/run/pgherd/supervisor.socket";
 
@@ -72,17 +67,19 @@ MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) 
 
 }  // namespace
 
-std::vector<MachineFile> render_machine(const ClusterDocument& document, const Machine& machine,
-                                        const EtcdStore& etcd) {
+std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
+                                       const EtcdStore& etcd) {
     const ClusterSpec cluster = cluster_spec(document, etcd);
-    const AgentService agent{"postgresql", machine.name, kAgentFile, kMachineState};
-    supervise::Layer layer = agents_layer(kProgram, {agent});
-    layer.sections.services.emplace("steward", steward_service(kProgram, agent));
-    return {{kAgentFile, render_agent_yaml(cluster, member_spec(document, machine))},
-            {"/etc/pgherd/layers/001-agents.yaml", supervise::layer_yaml(layer)},
-            {"/etc/systemd/system/pgherd.service",
-             fmt::format(kUnit, fmt::arg("member", machine.name.text()), fmt::arg("cluster", cluster.scope),
-                         fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))}};
+    const InstalledMember member{.spec = member_spec(document, machine),
+                                 .agent_file = "/etc/pgherd/agent.yml",
+                                 .working_dir = kMachineState};
+    auto files =
+        member_files(cluster, {.program = kProgram, .layers_dir = "/etc/pgherd/layers", .members = {member}});
+    files.push_back(
+        {"/etc/systemd/system/pgherd.service",
+         fmt::format(kUnit, fmt::arg("member", machine.name.text()), fmt::arg("cluster", cluster.scope),
+                     fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))});
+    return files;
 }
 
 }  // namespace pgherd

@@ -5,18 +5,13 @@
 #include <vector>
 
 #include "cluster/spec/cluster_document.h"
-#include "platform/member/spec.h"
+#include "platform/member/files.h"
 
 namespace pgherd {
 
 struct Machine {
     MemberName name;
     std::string address;  // where the others reach it
-};
-
-struct MachineFile {
-    std::string path;  // on the machine
-    std::string text;
 };
 
 // Where the machines look for the passwords that members share; a file each, named as in `kMachineSecrets`.
@@ -28,7 +23,7 @@ inline constexpr const char* kMachineSecrets[] = {"superuser-password", "replica
 inline constexpr const char* kMachineTlsDir = "/etc/pgherd/tls";
 
 // `etcd`: where members meet.
-std::vector<MachineFile> render_machine(const ClusterDocument& document, const Machine& machine,
-                                        const EtcdStore& etcd);
+std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
+                                       const EtcdStore& etcd);
 
 }  // namespace pgherd
