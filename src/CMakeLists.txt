@@ -68,7 +68,7 @@ pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patr
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)
-pgherd_module(NAME platform/charm PURE DEPS lib/json cluster/spec postgres/scram platform/rollout)
+pgherd_module(NAME platform/charm PURE DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
 pgherd_module(NAME platform/local DEPS lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni cluster/spec
   cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/x509 cluster/model cluster/patroni cluster/spec

@@ -10,6 +10,7 @@
 #include "lib/json/fields.h"
 #include "platform/charm/tls.h"
 #include "platform/charm/trust.h"
+#include "platform/member/tls_settings.h"
 #include "postgres/scram/scram.h"
 
 namespace pgherd::charm {
@@ -124,23 +125,20 @@ std::vector<File> s3_files(const Facts& facts) {
     return files;
 }
 
-struct KeyAndCertificate {
-    std::string key, certificate;  // files
-};
+// Others reach a member by an address that its certificate need not name.
+TlsSettings settings_for(const TlsFiles& files) {
+    return tls_settings(files, /*certificate_has_host=*/false);
+}
 
-// How members verify one another. Others reach a member by an address that its certificate need not name.
-JsonObject settings_among_members(const KeyAndCertificate& own) {
-    const JsonObject verify{{"sslmode", "verify-ca"}, {"sslrootcert", kAuthorities}};
-    return {{"restapi",
-             JsonObject{{"certfile", own.certificate}, {"keyfile", own.key}, {"cafile", kAuthorities}}},
-            {"ctl", JsonObject{{"verify_host", false}}},
-            {"postgresql",
-             JsonObject{{"authentication",
-                         JsonObject{{"superuser", verify}, {"replication", verify}, {"rewind", verify}}}}},
-            {"steward", JsonObject{{"tls_cert_file", own.certificate},
-                                   {"tls_key_file", own.key},
-                                   {"tls_ca_file", kAuthorities},
-                                   {"ca_key_file", nullptr}}}};
+// How members verify one another.
+JsonObject settings_among_members(const TlsFiles& own) {
+    TlsSettings tls = settings_for(own);
+    tls.steward["ca_key_file"] = nullptr;
+    const JsonObject users{{"superuser", tls.login}, {"replication", tls.login}, {"rewind", tls.login}};
+    return {{"restapi", tls.restapi},
+            {"ctl", tls.ctl},
+            {"postgresql", JsonObject{{"authentication", users}}},
+            {"steward", tls.steward}};
 }
 
 // Adds them to the files, and gives all that the member has to know of TLS. It may have started before the
@@ -150,9 +148,9 @@ JsonObject add_certificates(const Facts& facts, std::vector<File>& files) {
         const std::string file = fmt::format("{}/tls/{}", kDirectory, name);
         files.push_back({file + ".key", key});
         files.push_back({file + ".crt", certificate});
-        return KeyAndCertificate{file + ".key", file + ".crt"};
+        return TlsFiles{.ca_file = kAuthorities, .cert_file = file + ".crt", .key_file = file + ".key"};
     };
-    const auto add_issued = [&](std::string_view name, Viewer viewer) -> std::optional<KeyAndCertificate> {
+    const auto add_issued = [&](std::string_view name, Viewer viewer) -> std::optional<TlsFiles> {
         const auto issued = issued_certificate(facts, viewer);
         if (!issued) return std::nullopt;
         return add(name, key_for(*issued, facts.contents.find(key_secret(facts, viewer))->second),
@@ -169,8 +167,7 @@ JsonObject add_certificates(const Facts& facts, std::vector<File>& files) {
     JsonObject settings = own ? settings_among_members(*own) : JsonObject{};
     if (!shown) return settings;
     JsonObject postgresql = object_or_empty(settings, "postgresql");
-    postgresql["parameters"] =
-        JsonObject{{"ssl", "on"}, {"ssl_key_file", shown->key}, {"ssl_cert_file", shown->certificate}};
+    postgresql["parameters"] = settings_for(*shown).parameters;
     settings["postgresql"] = std::move(postgresql);
     return settings;
 }

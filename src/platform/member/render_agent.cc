@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "platform/member/render.h"
+#include "platform/member/tls_settings.h"
 
 namespace pgherd {
 namespace {
@@ -13,6 +14,10 @@ constexpr const char* kReplicationUser = "replicator";
 
 void put(JsonObject& object, const char* key, const std::string& text) {
     if (!text.empty()) object[key] = text;
+}
+
+void put_all(JsonObject& object, const JsonObject& more) {
+    for (const auto& [key, value] : more) object[key] = value;
 }
 
 void put_store(JsonObject& document, const SqliteStore& store) {
@@ -50,27 +55,19 @@ JsonObject login(const std::string& name, const Password& password) {
     return object;
 }
 
-JsonObject authentication(const ClusterSpec& cluster, const MemberSpec& member) {
+JsonObject authentication(const ClusterSpec& cluster, const TlsSettings& tls) {
     JsonObject users;
     users["superuser"] = login(cluster.superuser, cluster.superuser_password);
     users["replication"] = login(kReplicationUser, cluster.replication_password);
     if (!cluster.rewind_password.empty()) users["rewind"] = login("rewind", cluster.rewind_password);
-    // How this member connects to others: to copy, to follow and to rewind.
-    if (!member.tls.cert_file.empty())
-        for (auto& [name, user] : users) {
-            user.get_object()["sslmode"] = member.certificate_has_host ? "verify-full" : "verify-ca";
-            user.get_object()["sslrootcert"] = member.tls.ca_file;
-        }
+    for (auto& [name, user] : users) put_all(user.get_object(), tls.login);
     return users;
 }
 
-JsonObject parameters(const MemberSpec& member) {
+JsonObject parameters(const MemberSpec& member, const TlsSettings& tls) {
     JsonObject object;
     put(object, "unix_socket_directories", member.socket_dir);
-    if (member.tls.cert_file.empty()) return object;
-    object["ssl"] = "on";
-    object["ssl_cert_file"] = member.tls.cert_file;
-    object["ssl_key_file"] = member.tls.key_file;
+    put_all(object, tls.parameters);
     return object;
 }
 
@@ -85,7 +82,7 @@ std::string listen_address(const MemberSpec& member, std::uint16_t port) {
     return to_string(Endpoint{member.listen_host.empty() ? member.host : member.listen_host, port});
 }
 
-JsonObject postgresql(const ClusterSpec& cluster, const MemberSpec& member) {
+JsonObject postgresql(const ClusterSpec& cluster, const MemberSpec& member, const TlsSettings& tls) {
     JsonObject object{{"listen", listen_address(member, member.postgres_port)},
                       {"connect_address", to_string(Endpoint{member.host, member.postgres_port})},
                       {"data_dir", member.data_dir}};
@@ -93,16 +90,16 @@ JsonObject postgresql(const ClusterSpec& cluster, const MemberSpec& member) {
     if (member.pooler_port) object["proxy_address"] = to_string(Endpoint{member.host, member.pooler_port});
     put(object, "bin_dir", member.bin_dir);
     put(object, "run_as", member.run_as);
-    object["authentication"] = authentication(cluster, member);
+    object["authentication"] = authentication(cluster, tls);
     if (!cluster.client_authentication.empty()) {
         object["pg_hba"] = hba_lines(cluster);
         object["use_unix_socket"] = true;
     }
-    if (JsonObject local = parameters(member); !local.empty()) object["parameters"] = std::move(local);
+    if (JsonObject local = parameters(member, tls); !local.empty()) object["parameters"] = std::move(local);
     return object;
 }
 
-JsonObject steward(const MemberSpec& member) {
+JsonObject steward(const MemberSpec& member, const TlsSettings& tls) {
     JsonObject object{{"directory", member.steward_dir}};
     put(object, "supervisor_socket", member.supervisor_socket);
     put(object, "service_prefix", member.service_prefix);
@@ -120,9 +117,7 @@ JsonObject steward(const MemberSpec& member) {
         listen("pooler_metrics",
                member.pooler_metrics_port ? member.pooler_metrics_port : member.metrics_port + 1);
     }
-    put(object, "tls_cert_file", member.tls.cert_file);
-    put(object, "tls_key_file", member.tls.key_file);
-    put(object, "tls_ca_file", member.tls.ca_file);
+    put_all(object, tls.steward);
     put(object, "ca_key_file", member.ca_key_file);
     return object;
 }
@@ -144,6 +139,7 @@ boost::json::array initdb_options(const std::vector<std::string>& arguments) {
 }  // namespace
 
 std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& member) {
+    const TlsSettings tls = tls_settings(member.tls, member.certificate_has_host);
     JsonObject document{
         {"scope", cluster.scope}, {"namespace", cluster.namespace_}, {"name", member.name.text()}};
     std::visit([&](const auto& store) { put_store(document, store); }, cluster.store);
@@ -151,18 +147,15 @@ std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& memb
                        {"connect_address", to_string(Endpoint{member.host, member.rest_port})}};
     // Members go over to TLS, or leave it, one after the other. Health checks may stay as they are.
     restapi["accept_http"] = true;
-    put(restapi, "certfile", member.tls.cert_file);
-    put(restapi, "keyfile", member.tls.key_file);
-    put(restapi, "cafile", member.tls.ca_file);
+    put_all(restapi, tls.restapi);
     if (!cluster.rest_username.empty())
         restapi["authentication"] = login(cluster.rest_username, cluster.rest_password);
     document["restapi"] = std::move(restapi);
-    if (!member.tls.cert_file.empty() && !member.certificate_has_host)
-        document["ctl"] = JsonObject{{"verify_host", false}};
+    if (!tls.ctl.empty()) document["ctl"] = tls.ctl;
     if (member.clone_from) document["tags"] = JsonObject{{"clonefrom", true}};
     if (!member.log_dir.empty()) document["log"] = JsonObject{{"dir", member.log_dir}};
-    document["postgresql"] = postgresql(cluster, member);
-    if (!member.steward_dir.empty()) document["steward"] = steward(member);
+    document["postgresql"] = postgresql(cluster, member, tls);
+    if (!member.steward_dir.empty()) document["steward"] = steward(member, tls);
     JsonObject bootstrap{{"dcs", cluster.dynamic_config}};
     if (!cluster.initdb.empty()) bootstrap["initdb"] = initdb_options(cluster.initdb);
     put(bootstrap, "post_bootstrap", cluster.post_bootstrap);
