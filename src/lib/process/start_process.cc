@@ -34,6 +34,7 @@ struct Plan {
     const ProcessUser* user;
     bool new_session;
     bool controlling_terminal;
+    bool join_our_group;
     int parent_death_signal = 0;
     pid_t parent = 0;
     std::array<int, 3> streams;
@@ -67,7 +68,7 @@ bool prepare(Plan& plan) {
     plan.step = Step::descriptors;
     if (!take_streams(plan.streams)) return false;
     plan.step = Step::session;
-    if (plan.new_session ? ::setsid() < 0 : ::setpgid(0, 0) < 0) return false;
+    if (plan.new_session ? ::setsid() < 0 : !plan.join_our_group && ::setpgid(0, 0) < 0) return false;
     plan.step = Step::terminal;
     if (plan.controlling_terminal && ::ioctl(1, TIOCSCTTY, 0) < 0) return false;
     plan.step = Step::user;
@@ -166,6 +167,7 @@ Result<int> start_process(const ProcessOptions& options) {
               .user = options.user && *options.user != own_user() ? &*options.user : nullptr,
               .new_session = options.new_session,
               .controlling_terminal = options.controlling_terminal,
+              .join_our_group = options.join_our_group,
               .parent_death_signal = options.parent_death_signal,
               .parent = ::getpid(),
               .streams = {options.standard_input, options.standard_output, options.standard_error},

@@ -25,6 +25,7 @@ struct ProcessOptions {
     bool new_session = false;
     int parent_death_signal = 0;        // that it gets when this process is gone; 0 = none
     bool controlling_terminal = false;  // `standard_output` is a terminal, and becomes the new session's
+    bool join_our_group = false;        // instead of leading one: whoever kills our group kills it, too
 };
 
 // The path of a program: `name` itself if it has a slash, otherwise the first executable file of this name in

@@ -12,25 +12,24 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
+#include "lib/process/start_process.h"
 
 namespace pgherd::container {
 namespace {
 
 namespace fs = std::filesystem;
 
+// The child stays in our process group, which the agent kills when it gives a bootstrap up.
 Status run(const std::vector<std::string>& words, const std::string& what) {
-    const pid_t child = ::fork();
-    if (child < 0) return fail(fmt::format("cannot {}: {}", what, std::strerror(errno)));
-    if (child == 0) {
-        std::vector<char*> argv;
-        for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
-        argv.push_back(nullptr);
-        ::execvp(argv[0], argv.data());
-        fmt::print(stderr, "cannot run {}: {}\n", words[0], std::strerror(errno));
-        ::_exit(127);
-    }
+    const auto child = start_process({.command = words,
+                                      .environment = current_environment(),
+                                      .standard_input = STDIN_FILENO,
+                                      .standard_output = STDOUT_FILENO,
+                                      .standard_error = STDERR_FILENO,
+                                      .join_our_group = true});
+    if (!child) return fail(fmt::format("cannot {}: {}", what, child.error().message));
     int status = 0;
-    while (::waitpid(child, &status, 0) < 0)
+    while (::waitpid(*child, &status, 0) < 0)
         if (errno != EINTR) return fail(fmt::format("cannot {}: {}", what, std::strerror(errno)));
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
     return fail(fmt::format("cannot {}: {} ended with {} {}", what, words[0],
@@ -53,9 +52,10 @@ Status run_script(const fs::path& script, const std::string& connection) {
     const std::string what = "run " + path;
     fmt::print("running {}\n", path);
     std::fflush(stdout);
+    // Only a shell can start an executable script that has no "#!" line.
     if (name.ends_with(".sh"))
         return run(::access(path.c_str(), X_OK) == 0
-                       ? std::vector{path}
+                       ? std::vector<std::string>{"/bin/sh", "-c", R"(exec "$0")", path}
                        : std::vector<std::string>{"bash", "-Ee", "-o", "pipefail", path},
                    what);
     if (name.ends_with(".sql")) return run(with(psql(connection), {"--file=" + path}), what);

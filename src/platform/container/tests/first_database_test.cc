@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include "lib/base/files.h"
 #include "temp_dir.h"
@@ -80,6 +81,27 @@ TEST_F(FirstDatabaseTest, GetsPackedScriptsToo) {
     ASSERT_EQ(std::system(("gzip " + scripts() + "/a.sql").c_str()), 0);
     ASSERT_TRUE(create("postgres"));
     EXPECT_NE(notes().find("select 'packed'"), std::string::npos);
+}
+
+TEST_F(FirstDatabaseTest, RunsAnExecutableScriptThatNamesNoInterpreter) {
+    script("1.sh", "echo run >>\"$NOTES\"\n");
+    fs::permissions(scripts() + "/1.sh", fs::perms::owner_all);
+    ASSERT_TRUE(create("postgres"));
+    EXPECT_EQ(notes(), "run\n");
+}
+
+TEST_F(FirstDatabaseTest, KeepsScriptsInTheProcessGroupThatTheAgentWouldKill) {
+    script("1.sh", "read -r _ _ _ _ group _ </proc/self/stat; echo $group >>\"$NOTES\"\n");
+    ASSERT_TRUE(create("postgres"));
+    EXPECT_EQ(notes(), std::to_string(::getpgrp()) + "\n");
+}
+
+TEST_F(FirstDatabaseTest, NamesAProgramThatIsMissing) {
+    ::setenv("PATH", scripts().c_str(), 1);
+    const Status created = create("shop");
+    ASSERT_FALSE(created);
+    EXPECT_EQ(created.error().message,
+              R"(cannot create database "shop": cannot find program "psql" in $PATH)");
 }
 
 TEST_F(FirstDatabaseTest, IsNoneWhenAScriptFails) {
