@@ -1,19 +1,25 @@
 #include "postgres/server/binaries.h"
 
 #include <array>
-#include <cstdio>
+#include <cerrno>
+#include <csignal>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <map>
-#include <memory>
 #include <tuple>
 #include <vector>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/descriptor.h"
+#include "lib/base/environment.h"
 #include "lib/base/text.h"
+#include "postgres/guard/processes.h"
 
 namespace pgherd::postgres {
 
@@ -29,21 +35,54 @@ bool executable(const std::string& path) {
     return ::access(path.c_str(), X_OK) == 0;
 }
 
-// "pg_controldata (PostgreSQL) 15.20 (Debian …)" → 15
+// The beginning of what `program --version` prints, complaints included. It blocks until the program has
+// ended.
+Result<std::string> version_output(const std::string& program) {
+    std::vector<std::string> environment{"LC_ALL=C"};
+    for (const auto& [name, value] : current_environment())
+        if (name != "LC_ALL") environment.push_back(name + "=" + value);
+    int ends[2];
+    if (::pipe2(ends, O_CLOEXEC) != 0)
+        return fail(fmt::format("cannot make a pipe: {}", std::strerror(errno)));
+    Descriptor reading(ends[0]), writing(ends[1]);
+    PGHERD_TRY(guard::StartedProcess child, guard::start_process({.argv = {program, "--version"},
+                                                                  .environment = std::move(environment),
+                                                                  .output = writing.get(),
+                                                                  .death_signal = SIGKILL}));
+    writing.reset();
+    std::string output(4096, '\0');
+    std::size_t filled = 0;
+    while (filled < output.size()) {
+        const ssize_t size = ::read(reading.get(), output.data() + filled, output.size() - filled);
+        if (size < 0 && errno == EINTR) continue;
+        if (size <= 0) break;
+        filled += static_cast<std::size_t>(size);
+    }
+    output.resize(filled);
+    reading.reset();
+    while (::waitpid(child.pid, nullptr, 0) < 0 && errno == EINTR) {
+    }
+    if (const std::string why = guard::take_start_error(child.errors); !why.empty()) return fail(why);
+    return output;
+}
+
+// "pg_controldata (PostgreSQL) 15.20 (Debian …)" → 15. Warnings of the dynamic linker may precede it.
+std::optional<int> major_version_in(const std::string& output) {
+    for (auto at = output.find(") "); at != std::string::npos; at = output.find(") ", at + 1))
+        if (is_digit(output[at + 2])) return std::atoi(output.c_str() + at + 2);
+    return std::nullopt;
+}
+
 Result<int> ask_version(const std::string& program) {
-    const std::string command =
-        "LC_ALL=C '" + join(split(program, '\''), "'\\''") + "' --version 2>/dev/null";
-    const std::unique_ptr<FILE, int (*)(FILE*)> pipe(::popen(command.c_str(), "re"), ::pclose);
-    std::array<char, 256> line{};
-    if (!pipe || !std::fgets(line.data(), static_cast<int>(line.size()), pipe.get()))
+    const auto output = version_output(program);
+    const std::optional<int> told = output ? major_version_in(*output) : std::nullopt;
+    if (!told) {
+        const std::string_view said = trim(output ? *output : output.error().message);
         return fail(ErrorCode::not_found,
-                    fmt::format("cannot use {}: it does not tell its version", program));
-    const std::string_view text = line.data();
-    const auto at = text.find(") ");
-    if (at == std::string_view::npos)
-        return fail(ErrorCode::not_found,
-                    fmt::format("cannot use {}: it does not tell its version", program));
-    const int major = std::atoi(text.data() + at + 2);
+                    fmt::format("cannot use {}: it does not tell its version{}{}", program,
+                                said.empty() ? "" : ": ", said.substr(0, said.find('\n'))));
+    }
+    const int major = *told;
     if (major < kOldest || major > kNewest)
         return fail(ErrorCode::invalid,
                     fmt::format("cannot use {}: PostgreSQL {} to {} is supported, this is {}", program,
