@@ -88,6 +88,30 @@ def test_guard_killed_stops_the_primary(cluster):
         run.leader.start()
 
 
+def test_a_primary_outlives_its_agent_in_a_pause_and_ends_with_the_guard_that_adopts_it(cluster):
+    def pause(wanted):
+        leader.request("PATCH", "/config", {"pause": wanted})
+        wait_for(f"pause: {wanted}", lambda: all(bool(member.status().get("pause")) == wanted for member in cluster.members), 30)
+    leader = cluster.wait_healthy()
+    postmaster, brain = leader.postmaster, leader.brain
+    pause(True)
+    processes.send(leader.guard, signal.SIGTERM)
+    assert leader.process.wait(30) == 0
+    assert not processes.alive(brain)
+    assert leader.sql("select pg_is_in_recovery()::text") == "false"
+    leader.start()
+    assert cluster.wait_healthy() is leader
+    pause(False)
+    assert leader.postmaster == postmaster
+    with Run(cluster) as run:
+        run.allowed_loss = ASYNC_WINDOW
+        family = [postmaster, *processes.descendants(postmaster)]
+        processes.send(leader.guard, signal.SIGKILL)
+        leader.process.wait()
+        processes.wait_gone(family, 15)
+        leader.start()
+
+
 def test_brain_stopped_never_leaves_two_primaries(cluster):
     with Run(cluster) as run:
         run.allowed_loss = ASYNC_WINDOW

@@ -25,7 +25,7 @@
 #include "lib/base/start_code.h"
 #include "lib/base/write_line.h"
 #include "postgres/guard/brain.h"
-#include "postgres/guard/let_go.h"
+#include "postgres/guard/dead_mans_switch.h"
 #include "postgres/guard/postmaster.h"
 #include "postgres/guard/protocol.h"
 #include "postgres/guard/watchdog.h"
@@ -41,6 +41,8 @@ using std::chrono::seconds;
 constexpr Duration kFastShutdown = seconds(30);
 constexpr Duration kShortestSweep = milliseconds(1);
 constexpr Duration kLongestSweep = milliseconds(50);
+// Above every other descriptor that the guard opens.
+constexpr int kHighDescriptor = 200;
 
 Instant to_instant(std::int64_t deadline) {
     return Instant(Duration(deadline));
@@ -63,6 +65,7 @@ class Guard {
 
   private:
     Status prepare();
+    bool renew_life_pipe();
     void wait_for_something();
     Instant wake_at() const;
     void handle_signals();
@@ -103,7 +106,6 @@ class Guard {
     Instant sweep_at_;
     Duration sweep_pause_{};
     std::optional<int> exit_code_;  // once it is set, no brain is started any more
-    bool let_go_ = false;           // PostgreSQL may outlive this process
     bool shutting_down_ = false;
     Instant force_at_;  // when the fast shutdown becomes an immediate one
     bool fast_sent_ = false;
@@ -126,10 +128,22 @@ Status Guard::prepare() {
     ::signal(SIGPIPE, SIG_IGN);
     signals_ = ::signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
     timer_ = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (signals_ < 0 || timer_ < 0 || ::pipe2(life_, O_CLOEXEC) != 0 ||
-        ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
+    if (signals_ < 0 || timer_ < 0 || !renew_life_pipe() || ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
         return fail(fmt::format("cannot guard: {}", std::strerror(errno)));
+    if (const auto verified = DeadMansSwitch::verify_kernel(); !verified)
+        return fail(fmt::format("cannot have PostgreSQL end with its guard: {}", verified.error().message));
     return {};
+}
+
+// Linux closes the files of a dead process from the highest descriptor down. The writing end gets a high one,
+// so that the pipe is closed before the dead man's switch signals PostgreSQL.
+bool Guard::renew_life_pipe() {
+    for (int& fd : life_)
+        if (fd >= 0) ::close(std::exchange(fd, -1));
+    if (::pipe2(life_, O_CLOEXEC) != 0) return false;
+    if (const int high = ::fcntl(life_[1], F_DUPFD_CLOEXEC, kHighDescriptor); high >= 0)
+        ::close(std::exchange(life_[1], high));
+    return true;
 }
 
 int Guard::run() {
@@ -145,7 +159,7 @@ int Guard::run() {
         drain();
         keep_brain_running();
         if (exit_code_) {
-            if (postmaster_.phase() == PostmasterPhase::none || let_go_) return *exit_code_;
+            if (postmaster_.phase() == PostmasterPhase::none || postmaster_.is_let_go()) return *exit_code_;
             stop_leftover_postmaster();
         }
         wait_for_something();
@@ -241,9 +255,7 @@ void Guard::brain_ended(int status) {
 void Guard::postmaster_ended() {
     // Who listens to PostgreSQL's end must hear of it before its sessions end. A session that has just begun
     // may hold PostgreSQL's own pipe open.
-    for (const int fd : life_)
-        if (fd >= 0) ::close(fd);
-    if (::pipe2(life_, O_CLOEXEC) != 0) life_[0] = life_[1] = -1;
+    renew_life_pipe();
     sweep_pause_ = kShortestSweep;
     sweep_at_ = boottime_now();
     drain();
@@ -310,6 +322,9 @@ void Guard::keep_brain_running() {
         say(started.error().message);
         brain_.died(boottime_now());
     }
+    // A brain that hangs before exec() would keep the old switch open. And if its predecessor has let
+    // PostgreSQL go and then crashed, the agent has not ended after all.
+    if (const auto held = postmaster_.hold(); !held) say(held.error().message);
 }
 
 void Guard::take_orders() {
@@ -356,12 +371,7 @@ Status Guard::execute(const Order& order) {
             if (postmaster_.phase() != PostmasterPhase::running)
                 return fail(ErrorCode::conflict, "cannot signal PostgreSQL: it does not run");
             return postmaster_.send(order.signal);
-        case OrderType::let_go:
-            if (postmaster_.phase() != PostmasterPhase::running || let_go_) return {};
-            // One that was adopted does not depend on this process.
-            if (!postmaster_.adopted()) PGHERD_CHECK(guard::let_go(postmaster_.pid()));
-            let_go_ = true;
-            return {};
+        case OrderType::let_go: postmaster_.let_go(); return {};
     }
     return fail(ErrorCode::invalid, "unknown order");
 }
@@ -410,15 +420,14 @@ Status Guard::start(const Order& order) {
                      .change_user = order.change_user != 0,
                      .uid = order.uid,
                      .gid = order.gid,
-                     .death_signal = SIGQUIT,
                      .new_session = true,
                      .inherited_fd = life_[0]};
     const auto environment = texts.begin() + 2 + order.argument_count;
     spec.argv.assign(texts.begin() + 2, environment);
     spec.environment.assign(environment, texts.end());
     spec.groups.assign(order.groups, order.groups + order.group_count);
-    PGHERD_CHECK(postmaster_.start(spec));
-    fenced_ = let_go_ = false;
+    PGHERD_CHECK(postmaster_.start(std::move(spec)));
+    fenced_ = false;
     as_primary_ = order.as_primary != 0;
     return {};
 }

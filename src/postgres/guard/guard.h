@@ -6,6 +6,8 @@
 // postmaster and everything that came from it. A brain that crashes and comes back in time does not disturb
 // PostgreSQL.
 //
+// When the guard itself dies, the kernel sends the postmaster SIGQUIT (dead_mans_switch.h).
+//
 // PostgreSQL inherits the reading end of a pipe whose writing end only the guard has. When the guard dies,
 // the kernel closes that pipe before it ends PostgreSQL. Who must know first can watch it
 // (postgres/sql/server_end.h).

@@ -16,6 +16,8 @@ namespace pgherd::guard {
 
 namespace {
 
+constexpr int kOnGuardsDeath = SIGQUIT;  // PostgreSQL's immediate shutdown
+
 // <sys/pidfd.h> of glibc 2.36 cannot be used from C++: it lacks extern "C".
 int open_pidfd(pid_t pid) {
     return static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
@@ -35,11 +37,16 @@ void Postmaster::close_pidfd() {
     if (pidfd_ >= 0) ::close(std::exchange(pidfd_, -1));
 }
 
-Status Postmaster::start(const ProcessSpec& spec) {
+Status Postmaster::start(ProcessSpec spec) {
     take_error();
+    PGHERD_TRY(DeadMansSwitch fresh, DeadMansSwitch::make(kOnGuardsDeath));
+    spec.dead_mans_switch = &fresh;
     PGHERD_TRY(const StartedProcess child, start_process(spec));
     const auto info = process_info(child.pid);
     pid_ = child.pid;
+    user_ = spec.change_user ? spec.uid : ::getuid();
+    switch_ = std::move(fresh);
+    let_go_ = false;
     errors_ = child.errors;
     start_time_ = info ? info->start : 0;
     adopted_ = false;
@@ -53,12 +60,18 @@ Status Postmaster::adopt(pid_t pid) {
     if (pidfd < 0) return fail(fmt::format("cannot watch process {}: {}", pid, std::strerror(errno)));
     const auto info = process_info(pid);
     const auto mark = footprint(pid);
-    if (!info || !mark) {
+    const auto user = real_user(pid);
+    if (!info || !mark || !user) {
         ::close(pidfd);
         return fail(fmt::format("cannot watch process {}: its program and directory cannot be read", pid));
     }
+    if (auto aimed = aim_new_switch(pid, *user); !aimed) {
+        ::close(pidfd);
+        return aimed;
+    }
     take_error();
     pid_ = pid;
+    user_ = *user;
     pidfd_ = pidfd;
     start_time_ = info->start;
     footprint_ = *mark;
@@ -84,15 +97,41 @@ void Postmaster::kill_all() {
         if (process.parent == pid_) ::kill(process.pid, SIGKILL);
 }
 
+void Postmaster::let_go() {
+    if (phase_ != PostmasterPhase::running) return;
+    switch_.call_off();
+    let_go_ = true;
+}
+
+Status Postmaster::hold() {
+    if (phase_ != PostmasterPhase::running) return {};
+    return aim_new_switch(pid_, user_);
+}
+
+// The old switch is called off last, so that there is no moment without one.
+Status Postmaster::aim_new_switch(pid_t pid, uid_t user) {
+    PGHERD_TRY(DeadMansSwitch fresh, DeadMansSwitch::make(kOnGuardsDeath));
+    if (auto aimed = fresh.aim_at(pid, user); !aimed) {
+        fresh.call_off();
+        return aimed;
+    }
+    switch_.call_off();
+    switch_ = std::move(fresh);
+    let_go_ = false;
+    return {};
+}
+
 bool Postmaster::reaped(pid_t pid, int status) {
     if (phase_ != PostmasterPhase::running || pid != pid_) return false;
     last_exit_ = status;
+    switch_.call_off();
     phase_ = PostmasterPhase::draining;
     close_pidfd();
     return true;
 }
 
 void Postmaster::adopted_died() {
+    switch_.call_off();
     phase_ = PostmasterPhase::draining;
     close_pidfd();
 }

@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 
 #include <fcntl.h>
@@ -69,6 +70,10 @@ void redirect_output(const ProcessSpec& spec, int errors) {
         if (::prctl(PR_SET_PDEATHSIG, spec.death_signal) != 0) give_up(errors, "cannot set the death signal");
         if (::getppid() != parent) ::_exit(127);
     }
+    // If the parent is dead already, execve() closes the switch, and the signal comes before the program
+    // runs.
+    if (spec.dead_mans_switch != nullptr && !spec.dead_mans_switch->aim_at_caller())
+        give_up(errors, "cannot arrange to end with the guard");
     if (spec.output >= 0 || !spec.log_file.empty()) redirect_output(spec, errors);
     if (!spec.working_directory.empty() && ::chdir(spec.working_directory.c_str()) != 0)
         give_up(errors, "cannot enter the directory");
@@ -118,6 +123,14 @@ bool has_variable(pid_t pid, const std::string& name) {
         at = end + 1;
     }
     return false;
+}
+
+std::optional<uid_t> real_user(pid_t pid) {
+    constexpr std::string_view kLabel = "\nUid:";
+    const std::string status = read_file(fmt::format("/proc/{}/status", pid)).value_or("");
+    const auto at = status.find(kLabel);
+    if (at == std::string::npos) return std::nullopt;
+    return static_cast<uid_t>(std::strtoul(status.c_str() + at + kLabel.size(), nullptr, 10));
 }
 
 std::optional<Footprint> footprint(pid_t pid) {

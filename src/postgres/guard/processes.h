@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "lib/base/result.h"
+#include "postgres/guard/dead_mans_switch.h"
 
 namespace pgherd::guard {
 
@@ -23,9 +24,10 @@ struct ProcessSpec {
     uid_t uid = 0;
     gid_t gid = 0;
     std::vector<gid_t> groups;
-    int death_signal = 0;      // sent to it when this process dies
-    bool new_session = false;  // otherwise only a process group of its own
-    int inherited_fd = -1;     // kept open
+    int death_signal = 0;                              // sent to it when this process dies
+    bool new_session = false;                          // otherwise only a process group of its own
+    int inherited_fd = -1;                             // kept open
+    const DeadMansSwitch* dead_mans_switch = nullptr;  // is aimed at it before it executes the program
 };
 
 struct StartedProcess {
@@ -40,6 +42,9 @@ std::string take_start_error(int& errors);
 
 // Whether the process was started with this variable. False if its environment cannot be read.
 bool has_variable(pid_t pid, const std::string& name);
+
+// Nothing if the process is gone.
+std::optional<uid_t> real_user(pid_t pid);
 
 // The program and the working directory of a process. Processes of an adopted postmaster are found by them.
 struct Footprint {

@@ -37,7 +37,7 @@ enum class OrderType : std::uint32_t {
     start,   // a postmaster
     adopt,   // a postmaster that runs already: pid
     signal,  // the postmaster: signal
-    let_go,  // the postmaster runs on when the brain and the guard end
+    let_go,  // the postmaster runs on when the brain and the guard end; a new brain undoes it
 };
 
 struct Order {
