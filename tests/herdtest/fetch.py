@@ -3,7 +3,7 @@
 usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
   s3        the S3 server
-  kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins
+  kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi      Patroni and ops
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
   postgres  every major version of PostgreSQL
@@ -22,8 +22,10 @@ SKIPPED = 77
 
 def _kube():
     sys.path.append(os.path.join(paths.ROOT, "tests", "kube"))
-    from testbed import binaries
-    binaries.ensure()
+    from testbed import binaries, cluster, images
+    fetched = binaries.ensure()
+    if bases := cluster.base_images():
+        images.prototype(fetched, bases)
 
 
 GROUPS = {
