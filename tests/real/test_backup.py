@@ -1,6 +1,6 @@
 """Backups and restores of a running cluster, with real pgBackRest and a directory as the repository.
 
-The long form restores to twenty random moments and finds a damaged backup: python3 tests/real/test_backup.py 20
+The long form restores to twenty random moments and finds a damaged backup. For another number: python3 tests/real/test_backup.py 50
 """
 import contextlib
 import glob
@@ -302,6 +302,11 @@ def main(count):
         herd.close()
     for what, seconds in zip(("the first write", "three members"), zip(*times)):
         print(f"{what}: {min(seconds):.1f} to {max(seconds):.1f} s, in the middle {sorted(seconds)[len(seconds) // 2]:.1f} s")
+
+
+@pytest.mark.long
+def test_twenty_random_moments_are_restored_and_a_damaged_backup_is_found():
+    main(20)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Backups into a real S3 server over TLS, while things go wrong: each leaves nothing lost and a state that heals by itself.
 
-The long form has the bucket away for ten minutes under load: python3 tests/real/test_backup_faults.py 600
+The long form has the bucket away for ten minutes under load. For other seconds: python3 tests/real/test_backup_faults.py 60
 """
 import contextlib
 import fcntl
@@ -32,21 +32,20 @@ def place():
 @contextlib.contextmanager
 def cluster_with_bucket(secret, disk="200m"):
     """The cluster, and the S3 server that it backs up to."""
-    herd = RestoredHerd()
-    server = S3Server(os.path.join(herd.parent, "s3"))
-    try:
-        with server.disk(disk):
-            server.use_secret(secret)
-            server.start()
-            document = os.path.join(herd.parent, "cluster.yml")
-            repository = {**server.repository(), "passphrase_file": server.write("passphrase", "of the backups")}
-            with open(document, "w") as file:
-                json.dump({"backup": {"repositories": {"s3": repository}}}, file)
-            herd.start(document)
-            herd.wait_healthy()
-            yield herd, server
-    finally:
-        herd.close()
+    with contextlib.ExitStack() as ends:
+        herd = ends.enter_context(contextlib.closing(RestoredHerd()))
+        server = S3Server(os.path.join(herd.parent, "s3"))
+        ends.enter_context(server.disk(disk))
+        ends.callback(herd.purge)  # while the bucket still takes the last WAL, for which PostgreSQL would wait
+        server.use_secret(secret)
+        server.start()
+        document = os.path.join(herd.parent, "cluster.yml")
+        repository = {**server.repository(), "passphrase_file": server.write("passphrase", "of the backups")}
+        with open(document, "w") as file:
+            json.dump({"backup": {"repositories": {"s3": repository}}}, file)
+        herd.start(document)
+        herd.wait_healthy()
+        yield herd, server
 
 
 def begin(herd, *words):
@@ -182,6 +181,11 @@ def main(seconds):
         moment = moments.any()
         print("first write {:.1f} s, three members {:.1f} s after the restore was asked for".format(*herd.restore(iso(moment))))
         moments.check(moment)
+
+
+@pytest.mark.long
+def test_the_bucket_is_away_for_ten_minutes_under_load():
+    main(600)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,5 @@
 """A cluster of Patroni moves over to pgherd member by member, and back, while somebody writes. As the guide "Coming from Patroni" says."""
-import os
 import signal
-
-import pytest
 
 from herdtest import patroni, paths
 from herdtest.cluster import Cluster
@@ -36,7 +33,6 @@ def move(cluster, agent):
     exchange(cluster, former, agent)
 
 
-@pytest.mark.skipif("PGHERD_SLOW" not in os.environ, reason="takes two minutes; PGHERD_SLOW=1 runs it")
 def test_moving_over_and_back_loses_nothing():
     cluster = Cluster(dcs=DCS, names=("a", "b"), agent=patroni.agent(), user="postgres")
     try:

@@ -2,10 +2,10 @@
 import contextlib
 import random
 
-from herdtest import rounds
+from herdtest import rounds, soaks
 
-SEED = 17
-ROUNDS = 36  # about ten minutes
+SEED = soaks.length(817, 17)  # The short form's seed draws nine kinds of faults in its few rounds.
+ROUNDS = soaks.length(5, 36)  # about a minute and a half, or ten minutes
 
 
 def test_every_acknowledged_write_outlives_random_faults_and_the_cluster_comes_back_by_itself():

@@ -1,6 +1,6 @@
 """TLS of a cluster of `pgherd up`: clients verify it, also while certificates and their authority are renewed.
 
-The long form: python3 tests/real/test_tls.py CERTIFICATE AUTHORITY DURATION, in seconds; ten minutes are `10 60 600`.
+PGHERD_LONG=1 renews for ten minutes. For other times: python3 tests/real/test_tls.py CERTIFICATE AUTHORITY DURATION, in seconds.
 """
 import collections
 import glob
@@ -21,7 +21,7 @@ if __name__ == "__main__":
 
 import pytest
 
-from herdtest import paths
+from herdtest import paths, soaks
 from herdtest.libpq import Connection, Refused
 from herdtest.local import pgherd
 from herdtest.waiting import wait_for
@@ -212,7 +212,7 @@ def test_a_cluster_leaves_tls_and_comes_back_while_it_runs(herd):
 
 def test_nobody_notices_that_certificates_and_authorities_are_renewed(herd):
     # A certificate is renewed after two thirds of its life. What is left must be enough for a busy machine.
-    clients = rotate(herd, certificate=15, authority=60, duration=30)
+    clients = rotate(herd, certificate=15, authority=60, duration=soaks.length(30, 600))
     assert not clients.failures, f"{clients.failures}\n{herd.complaints()}"
     assert clients.handshakes > 100
     seen = {name: len(versions) for name, versions in clients.certificates.items()}

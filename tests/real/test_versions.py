@@ -1,4 +1,4 @@
-"""The newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, each in one short step. PGHERD_PROGRAMS=newest runs any test with them."""
+"""The newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, each in one short step. PGHERD_PROGRAMS=newest is for any test."""
 import glob
 import json
 import os

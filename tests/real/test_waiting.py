@@ -8,7 +8,7 @@ from herdtest import paths, waiting
 
 sys.path.append(os.path.join(paths.ROOT, "tests", "kube"))
 
-from testbed import waiting as kube_waiting  # noqa: E402
+from testbed import waiting as kube_waiting
 
 pytestmark = pytest.mark.parametrize("wait_for", [waiting.wait_for, kube_waiting.wait_for], ids=["herdtest", "testbed"])
 
