@@ -27,8 +27,8 @@ def _compute(lane: str, name: str, *command: str, needs: Job) -> Job:
     return Job(lane, name, command, "compute", needs=[needs])
 
 
-def _fetch(group: str) -> Job:
-    return Job("fetch", group, ("python3", "-m", "herdtest.fetch", group), "fetch", environment=PROGRAM)
+def _fetch(group: str, *needs: Job) -> Job:
+    return Job("fetch", group, ("python3", "-m", "herdtest.fetch", group), "fetch", needs=needs, environment=PROGRAM)
 
 
 def _with_results(job: Job, **environment: str) -> Job:
@@ -64,8 +64,9 @@ def _each_file(lane: str, files: Sequence[pathlib.Path], *needs: Job, **environm
 BUILD = Job("build", "pgherd", ("./dev", "build", "release", "pgherd", "dispatch"), "compute")
 CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), "fetch", needs=[BUILD])
 CHROMIUM = Job("fetch", "chromium", ("./dev", "install", "chromium"), "fetch")
-PYPI, S3, KUBERNETES, NEWEST = map(_fetch, ("pypi", "s3", "kube", "newest"))
+PYPI, S3, NEWEST = map(_fetch, ("pypi", "s3", "newest"))
 IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), "fetch")
+KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
 IMAGE = Job("build", "image", ("deploy/image/build",), "fetch", needs=[BUILD, IMAGE_BASE])
 SIMULATOR = _build("sim", "release", "pgherd-sim")
 FUZZERS = _build("fuzz", "fuzz", "pgherd_fuzz_targets")
@@ -116,7 +117,8 @@ SHORT: Mapping[str, Sequence[Job]] = {
 }
 LONG: Mapping[str, Sequence[Job]] = {
     "soak": _soaks(),
-    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
+    # The newest exporter fails every scrape (docs/limits.md). test_versions.py notices when that is mended.
+    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest,exporter=oldest"),
     "asan": _unit("asan", "asan"),
     "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7)],
     "strict": [_build("strict", "release", "pgherd_strict_header_checks"),
