@@ -1,6 +1,6 @@
 # pgherd: one program that runs PostgreSQL as a herd. See ARCHITECTURE.md for the map of src/.
 cmake_minimum_required(VERSION 3.25)
-project(pgherd VERSION 0.1.0 LANGUAGES CXX)
+project(pgherd VERSION 0.2.0 LANGUAGES CXX)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14)
   message(FATAL_ERROR

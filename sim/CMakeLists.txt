@@ -17,9 +17,8 @@ target_link_libraries(pgherd_sim PUBLIC pgherd_sim_store pgherd::agent_brain PRI
 target_precompile_headers(pgherd_sim REUSE_FROM pgherd_pch_json)
 
 add_executable(pgherd-sim main.cc)
-target_link_libraries(pgherd-sim PRIVATE pgherd_sim pgherd::lib_command_line pgherd_warnings)
-execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE sim_commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-target_compile_definitions(pgherd-sim PRIVATE PGHERD_SIM_DIR="${CMAKE_CURRENT_SOURCE_DIR}" PGHERD_SIM_VERSION="${PROJECT_VERSION} ${sim_commit}")
+target_link_libraries(pgherd-sim PRIVATE pgherd_sim pgherd::lib_command_line pgherd::lib_version pgherd_warnings)
+target_compile_definitions(pgherd-sim PRIVATE PGHERD_SIM_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 
 file(GLOB sim_tests CONFIGURE_DEPENDS tests/*_test.cc)
 add_executable(sim_test ${sim_tests})

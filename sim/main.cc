@@ -13,6 +13,7 @@
 #include "agent/ha/decision.h"
 #include "lib/base/text.h"
 #include "lib/command_line/argument_parser.h"
+#include "lib/version/version.h"
 #include "sim/mutations.h"
 #include "sim/run.h"
 
@@ -61,9 +62,9 @@ void print_violation(const Arguments& arguments, std::uint64_t seed, const RunRe
     options.reading = Trace::Reading::tail;
     const auto again = run(options);
     for (const auto& line : again.tail) fmt::print("{}\n", line);
-    fmt::print("\nviolated: {}\n  {}\n  cluster: {}\n  version: {}\n  repeat:  {} [--trace]\n",
-               result.violation->invariant, result.violation->what, result.description, PGHERD_SIM_VERSION,
-               command_of(arguments, seed));
+    fmt::print("\nviolated: {}\n  {}\n  cluster: {}\n  version: {} {}\n  repeat:  {} [--trace]\n",
+               result.violation->invariant, result.violation->what, result.description,
+               pgherd::program_version(), pgherd::program_commit(), command_of(arguments, seed));
     if (again.hash != result.hash)
         fmt::print("  the second run took another course: the simulation is not deterministic\n");
 }

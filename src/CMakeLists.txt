@@ -3,6 +3,7 @@
 
 pgherd_wing(lib)
 pgherd_module(NAME lib/base SYNCHRONOUS THIRD_PARTY fmt)
+pgherd_module(NAME lib/version PURE)
 pgherd_module(NAME lib/command_line PURE)
 pgherd_module(NAME lib/json PURE THIRD_PARTY json HIDDEN yaml)
 pgherd_module(NAME lib/metrics PURE)
@@ -39,7 +40,7 @@ pgherd_module(NAME supervisor/logs DEPS lib/ports lib/eventloop lib/http lib/pro
 pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/arguments
   supervisor/plan supervisor/logs THIRD_PARTY openssl)
 pgherd_module(NAME supervisor/client DEPS lib/json lib/eventloop lib/http)
-pgherd_module(NAME supervisor/cli DEPS lib/json lib/eventloop supervisor/arguments supervisor/plan supervisor/client)
+pgherd_module(NAME supervisor/cli DEPS lib/version lib/json lib/eventloop supervisor/arguments supervisor/plan supervisor/client)
 
 pgherd_wing(agent USES lib cluster postgres)
 pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
@@ -47,7 +48,7 @@ pgherd_module(NAME agent/ha PURE DEPS cluster/model agent/syncrep)
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
   cluster/ports agent/syncrep agent/ha)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports)
-pgherd_module(NAME agent/main DEPS lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
+pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
   cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
 
 pgherd_wing(steward USES lib cluster postgres supervisor)
@@ -69,26 +70,32 @@ pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platf
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)
 pgherd_module(NAME platform/charm PURE DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
-pgherd_module(NAME platform/local DEPS lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni cluster/spec
-  cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
+pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni
+  cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
   platform/rollout platform/charm)
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
-pgherd_module(NAME cli/ctl DEPS lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec cluster/history
-  cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql)
+pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
+  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
-pgherd_module(NAME cli/main DEPS lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/server supervisor/daemon
-  supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes platform/local
-  platform/container cli/ctl cli/writes)
+pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/server
+  supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes
+  platform/local platform/container cli/ctl cli/writes)
+
+# The commit is looked up by every build, and once now for tools that read the sources before anything is built.
+set(commit_header ${CMAKE_BINARY_DIR}/commit/pgherd_commit.h)
+set(find_commit ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=${commit_header} -P ${CMAKE_SOURCE_DIR}/cmake/PgherdCommit.cmake)
+execute_process(COMMAND ${find_commit} COMMAND_ERROR_IS_FATAL ANY)
+add_custom_target(pgherd_commit COMMAND ${find_commit} BYPRODUCTS ${commit_header} VERBATIM)
+add_dependencies(pgherd_lib_version pgherd_commit)
+target_include_directories(pgherd_lib_version PRIVATE ${CMAKE_BINARY_DIR}/commit)
+target_compile_definitions(pgherd_lib_version PRIVATE PGHERD_VERSION="${PROJECT_VERSION}")
 
 add_executable(pgherd cli/pgherd.cc)
 target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
-foreach(module cli_main platform_local supervisor_cli)
-  target_compile_definitions(pgherd_${module} PRIVATE PGHERD_VERSION="${PROJECT_VERSION}")
-endforeach()
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 # The installed program is stripped, whoever asks.
 install(CODE "set(CMAKE_INSTALL_DO_STRIP ON)")

@@ -61,6 +61,8 @@ class Agent {
     Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::string why)> on_exit,
           Decide decide = ha::decide);
 
+    // Before start(). The simulator names no build, so that its runs do not depend on the commit.
+    void set_build(Build build) { state_.build = std::move(build); }
     void start();
     // After SIGTERM. Stops PostgreSQL, unless the cluster is paused, and gives up the lock.
     void shutdown(Then done);

@@ -99,6 +99,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     if (state.decision.needs_operator && down) member.state = MemberState::start_failed;
     member.role = member_role(seen, memory, config.name);
     member.version = kPatroniVersion;
+    member.build = state.build;
     member.tags = config.tags;
     // It is about to give up its data or to end, so nobody may count on it. The record is written from `all`.
     if (seen.asked.to_reinitialize || state.standby_leaves())

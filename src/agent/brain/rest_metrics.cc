@@ -77,6 +77,10 @@ void add_cluster(Exposition& out, const AgentState& state) {
 }
 
 void add_own(Exposition& out, const AgentState& state) {
+    if (state.build) {
+        out.family("pgherd_build_info");
+        out.sample(1, {{"version", state.build->version}, {"commit", state.build->commit}});
+    }
     out.flag("pgherd_leader", state.leads());
     out.family("pgherd_lock_remaining_seconds");
     out.sample(

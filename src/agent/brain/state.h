@@ -20,6 +20,7 @@ inline constexpr std::string_view kPatroniVersion = "4.1.0";
 
 struct AgentState {
     AgentConfig config;
+    std::optional<Build> build;
     ha::Observation seen;   // the latest
     ha::Decision decision;  // the latest
     Member published;       // the record of this member

@@ -36,6 +36,7 @@
 #include "lib/eventloop/worker.h"
 #include "lib/http/event_stream.h"
 #include "lib/http/server.h"
+#include "lib/version/version.h"
 #include "postgres/guard/client.h"
 #include "postgres/server/local_postgres.h"
 
@@ -167,6 +168,7 @@ Status Brain::prepare() {
                                                 fmt::print(stderr, "pgherd agent: {}\n", why);
                                                 end(1);
                                             });
+    agent_->set_build({std::string(program_version()), std::string(program_commit())});
     agent_->on_reload([this] { reload(); });
     HttpServerOptions options{.listen = config_.restapi.listen,
                               .tls = config_.restapi.tls,

@@ -96,6 +96,10 @@ std::string scheduled_restart(const Member& member) {
     return text;
 }
 
+std::string build_text(const Member& member) {
+    return member.build ? fmt::format("{}+{}", member.build->version, member.build->commit) : "unknown";
+}
+
 // The port is shown when it is not the usual one, or when members share a host.
 bool ports_matter(const ClusterView& view) {
     std::set<std::string> hosts;
@@ -110,11 +114,11 @@ bool ports_matter(const ClusterView& view) {
 }
 
 struct Extras {
-    bool pending, reason, scheduled, tags;
+    bool pending, reason, scheduled, tags, build;
 };
 
 Extras extras(const ClusterView& view, bool all) {
-    Extras wanted{all, all, all, all};
+    Extras wanted{all, all, all, all, all};
     for (const auto& [name, member] : view.members) {
         if (member.host().empty()) continue;
         wanted.pending |= member.pending_restart;
@@ -148,6 +152,8 @@ std::vector<Column> columns(Format format, const Extras& extra) {
     if (extra.reason) columns.push_back({"Pending restart reason"});
     if (extra.scheduled) columns.push_back({"Scheduled restart"});
     if (extra.tags) columns.push_back({"Tags"});
+    // It comes last, so that patronictl's columns keep their places.
+    if (extra.build) columns.push_back({"Build"});
     return columns;
 }
 
@@ -180,6 +186,7 @@ std::vector<Json> row(const ClusterView& view, const std::string& scope, const S
     if (extra.reason) row.push_back(Json(restart_reasons(member, format)));
     if (extra.scheduled) row.push_back(Json(scheduled_restart(member)));
     if (extra.tags) row.push_back(member.tags.all.empty() ? Json() : Json(member.tags.all));
+    if (extra.build) row.emplace_back(build_text(member));
     return row;
 }
 

@@ -10,7 +10,7 @@ namespace pgherd::ctl {
 
 struct ListOptions {
     Format format = Format::pretty;
-    bool extended = false;   // the columns of restarts and tags even if nobody has any
+    bool extended = false;   // the builds, and restarts and tags even if nobody has any
     bool timestamp = false;  // the time in front
 };
 

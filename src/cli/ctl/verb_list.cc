@@ -50,7 +50,7 @@ void add_list(CommandLine& line) {
     VerbLine verb = line.verb("list", "Show the members of the cluster");
     verb.format("-f,--format", options->list.format);
     verb.flag("-e,--extended", options->list.extended,
-              "Also show the columns of restarts and tags when they are empty");
+              "Also show each member's build, and the columns of restarts and tags when they are empty");
     verb.flag("-t,--timestamp", options->list.timestamp, "Print the time first");
     verb.watch(options->watch);
     verb.examples(

@@ -7,6 +7,7 @@
 #include "cli/ctl/verb.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "lib/version/version.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -52,7 +53,9 @@ Result<std::string> tail(const std::string& path) {
 
 Status report(Context& context, const ReportOptions& options) {
     PGHERD_TRY(auto loaded, context.remote.load());
-    std::string text = section("cluster", render_list(loaded.view, context.scope, {}, wall_now()));
+    std::string text =
+        section("cluster", render_list(loaded.view, context.scope, {.extended = true}, wall_now()));
+    text += section("written by", fmt::format("pgherd {}+{}", program_version(), program_commit()));
     for (const auto& [key, record] : loaded.snapshot->records)
         text += section("record " + key, hidden(record.value));
     const auto members = leader_first(loaded.view);

@@ -51,7 +51,8 @@ void add_version(CommandLine& line) {
         line.member_verb("version", "Show the versions of members and of their PostgreSQL", *names);
     verb.examples(
         "  pgherd ctl version            all members\n"
-        "  pgherd ctl version member-2   one member\n");
+        "  pgherd ctl version member-2   one member\n"
+        "  pgherd ctl list --extended    the build of pgherd that each member runs\n");
     verb.runs([names](Context& context) { return version(context, *names); });
 }
 

@@ -16,6 +16,7 @@
 #include "cli/main/document_parameters.h"
 #include "cli/writes/writes.h"
 #include "lib/base/process_info.h"
+#include "lib/version/version.h"
 #include "platform/container/container.h"
 #include "platform/local/local.h"
 #include "steward/backup/draft.h"
@@ -28,16 +29,16 @@
 namespace pgherd::app {
 namespace {
 
-constexpr std::string_view kVersion = PGHERD_VERSION;
-
 struct Command {
     std::string_view name;
     std::string_view summary;  // empty = not shown
     int (*run)(const std::vector<std::string>& args);
 };
 
+// Scripts take the versions by their places in this one line, so the commit comes last.
 int print_version(const std::vector<std::string>&) {
-    fmt::print("pgherd {} (compatible with Patroni {})\n", kVersion, agent::kPatroniVersion);
+    fmt::print("pgherd {} (compatible with Patroni {}) commit {}\n", program_version(),
+               agent::kPatroniVersion, program_commit());
     return 0;
 }
 
@@ -49,7 +50,7 @@ int pebble(std::string program, std::vector<std::string> words) {
     const std::string& command = words.empty() ? program : words[help ? 1 : 0];
     if (command == "run" || command == "enter")
         return supervisor::supervisor_main(help ? std::vector{command, std::string("--help")} : words,
-                                           kVersion);
+                                           program_version());
     std::vector<char*> argv{program.data()};
     for (std::string& word : words) argv.push_back(word.data());
     argv.push_back(nullptr);
@@ -71,11 +72,13 @@ constexpr std::array kCommands{
     Command{"supervisor", "run and control services in a container, as Pebble does",
             [](const std::vector<std::string>& args) { return pebble("pgherd supervisor", args); }},
     Command{"container", "run one member in a container, from its environment",
-            [](const std::vector<std::string>& args) { return container::container_main(args, kVersion); }},
+            [](const std::vector<std::string>& args) {
+                return container::container_main(args, program_version());
+            }},
     Command{"writes", "write continuously and report what was acknowledged and what was lost",
             [](const std::vector<std::string>& args) { return writes_main(args); }},
     Command{"exporter", "serve PgBouncer's statistics to Prometheus", exporter::exporter_main},
-    Command{"version", "print the version", print_version},
+    Command{"version", "print the version and the commit of this build", print_version},
     Command{"help", "print this text, or a command's", print_help},
     Command{"brain", "", brain_main},
     Command{"first-data", "", steward::first_data_main},

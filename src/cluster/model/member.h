@@ -69,6 +69,12 @@ struct ScheduledRestart {
     bool restart_pending = false;  // only when a restart is pending
 };
 
+// A build of pgherd.
+struct Build {
+    std::string version;  // "0.2.0"
+    std::string commit;   // "1a2b3c4", "1a2b3c4-dirty" or "unknown"
+};
+
 struct Member {
     MemberName name;
     std::string conn_url;  // postgres://host:port/db
@@ -77,6 +83,8 @@ struct Member {
     MemberState state = MemberState::stopped;
     Role role = Role::uninitialized;
     std::string version;  // the Patroni version that the member is compatible with
+    // pgherd's own key. Patroni and pgherd 0.1.0 do not write it.
+    std::optional<Build> build;
     Tags tags;
     bool pending_restart = false;
     std::map<std::string, PendingRestartReason> pending_restart_reason;

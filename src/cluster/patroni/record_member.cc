@@ -134,6 +134,15 @@ bool read_scheduled_restart(const Json& value, std::optional<ScheduledRestart>& 
     return true;
 }
 
+bool read_build(const Json& value, std::optional<Build>& target) {
+    if (!value.is_object()) return false;
+    const Json* version = value.get_object().if_contains("version");
+    const Json* commit = value.get_object().if_contains("commit");
+    if (!version || !version->is_string() || !commit || !commit->is_string()) return false;
+    target = Build{std::string(version->get_string()), std::string(commit->get_string())};
+    return true;
+}
+
 JsonObject to_json(const ScheduledRestart& restart) {
     JsonObject object;
     object["schedule"] = to_iso(restart.at);
@@ -168,6 +177,7 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     fields.text("api_url", member.api_url);
     fields.text("proxy_url", member.proxy_url);
     fields.text("version", member.version);
+    fields.take("pgherd", [&](const Json& build) { return read_build(build, member.build); });
     fields.text("replication_state", member.replication_state);
     fields.take("state", [&](const Json& text) {
         auto state = text.is_string() ? parse_member_state(text.get_string()) : std::nullopt;
@@ -222,6 +232,8 @@ std::string write_member(const Member& member) {
     object["state"] = to_string(member.state);
     object["role"] = to_string(member.role);
     object["version"] = member.version;
+    if (member.build)
+        object["pgherd"] = JsonObject{{"version", member.build->version}, {"commit", member.build->commit}};
     if (!member.proxy_url.empty()) object["proxy_url"] = member.proxy_url;
     if (!member.tags.all.empty()) object["tags"] = member.tags.all;
     if (member.pending_restart) object["pending_restart"] = true;

@@ -1,4 +1,5 @@
-// Every metric that pgherd tells of itself and of PgBouncer. docs/reference/metrics.md is made from this list.
+// Every metric that pgherd tells of itself and of PgBouncer. docs/reference/metrics.md is made from this
+// list.
 //
 // The programs name a metric by `MetricName`. One that is not in the list does not compile.
 #pragma once
@@ -168,6 +169,8 @@ inline constexpr auto kMetrics = std::to_array<Metric>({
      "Users."},
     {"pgbouncer_version_info", "gauge", "version",
      "PgBouncer's version."},
+    {"pgherd_build_info", "gauge", "version, commit",
+     "Always 1. The labels tell which build of pgherd this member's agent runs."},
     {"pgherd_decisions_total", "counter", "rule",
      "How often each rule became the one that decides."},
     {"pgherd_leader", "gauge", "",

@@ -12,6 +12,7 @@
 
 #include "cluster/patroni/records.h"
 #include "cluster/store_sqlite/store_sqlite.h"
+#include "lib/version/version.h"
 #include "supervisor/logs/outputs.h"
 
 namespace pgherd::local {
@@ -90,7 +91,7 @@ Status Herd::start_members() {
     options.socket = plan_.directory.supervisor_socket().string();
     options.persist = false;  // what runs is what `up` was told
     options.end_services_with_us = true;
-    options.version = "v" PGHERD_VERSION;
+    options.version = fmt::format("v{}", program_version());
     members_run_ = std::make_unique<supervisor::Daemon>(loop_, std::move(options), log_);
     members_run_->services().on_change = [this] { refresh(); };
     members_run_->on_end([this](int) {

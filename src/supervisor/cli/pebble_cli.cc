@@ -5,12 +5,11 @@
 #include <exception>
 #include <string>
 
+#include "lib/version/version.h"
 #include "supervisor/cli/command.h"
 
 namespace pgherd::pebble_cli {
 namespace {
-
-constexpr const char* kVersion = "v" PGHERD_VERSION;
 
 std::string environment(const char* name, std::string otherwise) {
     const char* value = std::getenv(name);
@@ -64,7 +63,7 @@ int pebble_cli_main(int argc, char** argv) {
     try {
         EventLoop loop;
         pebble::Client client(loop, {.socket = socket_path()});
-        Context context(client, argv[0], kVersion);
+        Context context(client, argv[0], "v" + std::string(program_version()));
         auto code = run(context, std::vector<std::string>(argv + 1, argv + argc));
         if (const Status printed = context.output_status(); code && !printed)
             code = std::unexpected(printed.error());

@@ -1,4 +1,4 @@
-// What a member says of TLS, by which all of a cluster go over to it together.
+// What a member says of its build, and of TLS, by which all of a cluster go over to it together.
 #include "agent/brain/publisher.h"
 
 #include <gtest/gtest.h>
@@ -7,6 +7,14 @@
 
 namespace pgherd::agent {
 namespace {
+
+TEST(OwnRecord, TellsTheBuildAndStillPatronisVersion) {
+    AgentState state = primary();
+    state.build = Build{"0.2.0", "1a2b3c4"};
+    const Member member = describe_member(state, {});
+    EXPECT_EQ(member.build.value_or(Build{}).commit, "1a2b3c4");
+    EXPECT_EQ(member.version, kPatroniVersion);
+}
 
 class MemberWithTls : public ::testing::Test {
   protected:

@@ -19,6 +19,7 @@ std::string page(const AgentState& state) {
 AgentState busy_primary() {
     AgentState state = primary();
     state.config.scope = "de\"mo\\";
+    state.build = Build{"0.2.0", "1a2b3c4-dirty"};
     state.rule_counts = {{"leader-keeps", 4}};
     state.operation_took["promote"] = std::chrono::milliseconds(31);
     return state;
@@ -60,7 +61,7 @@ TEST(RestMetrics, HaveAllNamesOfPatroni) {
 TEST(RestMetrics, EveryLineIsWellFormedAndEveryFamilyIsDeclaredOnce) {
     std::regex comment("# (HELP|TYPE) [a-z_]+ .+|# Values: .+");
     std::regex sample(
-        R"re(([a-z_]+)\{scope="(\\.|[^"\\])*",name="[^"]*"(,[a-z]+="[^"]*")?\} -?[0-9]+(\.[0-9]+)?)re");
+        R"re(([a-z_]+)\{scope="(\\.|[^"\\])*",name="[^"]*"(,[a-z]+="[^"]*"){0,2}\} -?[0-9]+(\.[0-9]+)?)re");
     std::set<std::string> declared;
     std::string text = page(busy_primary());
     ASSERT_EQ(text.back(), '\n');
@@ -87,6 +88,14 @@ TEST(RestMetrics, ShowDecisionsAndPhases) {
         << text;
     EXPECT_NE(text.find("operation=\"promote\"} 0.031000\n"), std::string::npos);
     EXPECT_NE(text.find("pgherd_lock_remaining_seconds{scope=\"de\\\"mo\\\\\",name=\"c1\"} 20.000\n"),
+              std::string::npos);
+}
+
+TEST(RestMetrics, ShowTheBuild) {
+    AgentState state = primary();
+    state.build = Build{"0.2.0", "1a2b3c4"};
+    EXPECT_NE(page(state).find(
+                  "\npgherd_build_info{scope=\"demo\",name=\"c1\",version=\"0.2.0\",commit=\"1a2b3c4\"} 1\n"),
               std::string::npos);
 }
 

@@ -32,7 +32,35 @@ TEST(List, LooksLikePatronictls) {
     EXPECT_EQ(rendered(kPlain, {}), golden("list_plain.pretty"));
     EXPECT_EQ(rendered(kTags, {}), golden("list_tags.pretty"));
     EXPECT_EQ(rendered(kSync, {}), golden("list_sync.pretty"));
-    EXPECT_EQ(rendered(kPlain, {.extended = true}), golden("list_extended.pretty"));
+}
+
+TEST(ExtendedList, IsPatronictlsWithOneMoreColumnAtTheEnd) {
+    std::istringstream theirs(golden("list_extended.pretty"));
+    std::string expected;
+    for (std::string line; std::getline(theirs, line);) {
+        if (line.starts_with('+'))
+            expected += line + "---------+\n";
+        else
+            expected += line + (line.starts_with("| Member") ? " Build   |\n" : " unknown |\n");
+    }
+    EXPECT_EQ(rendered(kPlain, {.extended = true}), expected);
+}
+
+TEST(ExtendedList, ShowsTheBuildOfThoseWhoTellIt) {
+    FakeRemote remote;
+    fill(remote, kPlain);
+    remote.put_member(
+        "b", R"("state":"running","role":"replica","pgherd":{"version":"0.2.0","commit":"1a2b3c4"})");
+    const auto list = [&](const ListOptions& options) {
+        return render_list(remote.load()->view, "demo", options, WallTime{});
+    };
+    const Json rows = parse_json(list({.format = Format::json, .extended = true})).value();
+    EXPECT_EQ(rows.at(0).at("Build"), "unknown");
+    EXPECT_EQ(rows.at(1).at("Build"), "0.2.0+1a2b3c4");
+    for (const Format format : {Format::pretty, Format::tsv, Format::json, Format::yaml}) {
+        EXPECT_NE(list({.format = format, .extended = true}).find("0.2.0+1a2b3c4"), std::string::npos);
+        EXPECT_EQ(list({.format = format}).find("1a2b3c4"), std::string::npos);
+    }
 }
 
 TEST(Topology, LooksLikePatronictls) {

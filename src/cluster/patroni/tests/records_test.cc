@@ -54,6 +54,29 @@ TEST(MemberRecord, HasPgherdsQuestionsToALeaderAndItsAnswers) {
     EXPECT_EQ(write_member(member), text);
 }
 
+TEST(MemberRecord, HasTheBuildBesidePatronisVersion) {
+    const auto* text =
+        R"({"conn_url":"","api_url":"","state":"running","role":"replica","version":"4.1.0","pgherd":{"version":"0.2.0","commit":"1a2b3c4"}})";
+    const auto member = parse_member(name("a"), text).value();
+    EXPECT_EQ(member.version, "4.1.0");
+    EXPECT_EQ(member.build.value_or(Build{}).version, "0.2.0");
+    EXPECT_EQ(member.build.value_or(Build{}).commit, "1a2b3c4");
+    EXPECT_EQ(write_member(member), text);
+    EXPECT_FALSE(parse_member(name("a"), kPrimary).value().build);
+}
+
+TEST(MemberRecord, KeepsABuildThatItCannotRead) {
+    for (const std::string build :
+         {R"("0.2.0")", "null", R"({"version":"0.2.0"})", R"({"version":2,"commit":"1a2b3c4"})"}) {
+        const std::string text =
+            R"({"conn_url":"","api_url":"","state":"running","role":"replica","version":"4.1.0","pgherd":)" +
+            build + "}";
+        const auto member = parse_member(name("a"), text).value();
+        EXPECT_FALSE(member.build) << build;
+        EXPECT_EQ(write_member(member), text);
+    }
+}
+
 TEST(MemberRecord, KeepsWhatItDoesNotKnow) {
     auto text =
         R"({"conn_url":"","api_url":"","state":"dancing","role":"replica","version":"9","quiet":{"a":[1]},"xlog_location":"far"})";
