@@ -1,0 +1,59 @@
+"""Today's program still has every command, flag, key, route, JSON field and metric of each release, and so has the charm."""
+import contextlib
+import os
+
+import pytest
+
+import surface
+from herdtest import paths, programs
+from herdtest.waiting import wait_for
+from stored import UpCluster, releases, unpacked
+
+CHARM = os.path.join(paths.ROOT, "build", "charm", "pgherd.charm")
+each_release = pytest.mark.parametrize("release", releases(), ids=str)
+
+
+def missing(release, kinds, today):
+    promised = {line for line in release.surface.read_text().splitlines() if line.split()[0] in kinds}
+    assert {line.split()[0] for line in promised} == set(kinds), f"{release.surface} is incomplete"
+    return sorted(promised - today)
+
+
+@each_release
+def test_commands_and_flags_are_still_there(release):
+    assert missing(release, ("command", "flag"), surface.commands()) == []
+
+
+@each_release
+def test_the_keys_of_the_cluster_spec_are_still_there(release):
+    assert missing(release, ("key",), surface.spec_keys()) == []
+
+
+@each_release
+def test_the_options_actions_and_relations_of_the_charm_are_still_there(release):
+    assert os.path.exists(CHARM), f"{CHARM} is missing: ./dev charm"
+    assert missing(release, ("charm",), surface.charm(CHARM)) == []
+
+
+@each_release
+def test_routes_json_fields_and_metrics_are_still_there(release):
+    # Which statistics there are depends on PgBouncer's version.
+    with programs.using(pgbouncer="oldest"), unpacked(release), contextlib.closing(UpCluster()) as cluster:
+        cluster.start()
+        assert missing(release, ("route",), surface.routes(cluster)) == []
+        wait_for("that all is well", lambda: cluster.ctl("status"))
+        cluster.ctl("switchover", "--force")  # some metrics begin with the first takeover
+
+        def all_there():
+            if lines := missing(release, ("json", "column", "metric"), surface.answers(cluster)):
+                raise LookupError(lines)
+            return True
+        with surface.pending_changes(cluster):
+            wait_for("all fields and metrics, which the stewards report one by one", all_there, 30, every=0.5)
+
+
+def test_a_field_counts_as_missing_when_it_is_renamed_moved_or_of_another_type():
+    promised = surface.fields("", {"members": [{"lag": 0}]})
+    assert promised <= surface.fields("", {"members": [{"lag": 1.5, "more": True}], "more": None})
+    for changed in ({"members": [{"behind": 0}]}, {"members": [{}], "lag": 0}, {"members": [{"lag": "0"}]}, {"members": [{"lag": None}]}):
+        assert promised - surface.fields("", changed) == {".members[].lag: number"}
