@@ -6,7 +6,7 @@
 # does not allow stops the configuration.
 #
 # SYNCHRONOUS: no Asio, thread, coroutine, clock or environment. PURE: no files either. tools/tidy checks both.
-# HIDDEN is third-party code whose headers no other module can include.
+# HIDDEN is third-party code whose headers no other module can include. OPTIMIZED_TESTS is for tests that compute for long.
 add_library(pgherd_warnings INTERFACE)
 target_compile_options(pgherd_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wold-style-cast -Wunused -Woverloaded-virtual
@@ -76,16 +76,20 @@ function(pgherd_add_tests name target program folder label)
   endif()
   add_executable(${program} ${tests})
   target_link_libraries(${program} PRIVATE ${target} pgherd_warnings GTest::gtest_main)
-  pgherd_use_test_precompiled(${program} ${ARGN})
+  if(M_OPTIMIZED_TESTS)
+    pgherd_use_precompiled(${program} ${ARGN})
+  else()
+    pgherd_use_test_precompiled(${program} ${ARGN})
+  endif()
   target_include_directories(${program} PRIVATE ${folder} ${CMAKE_SOURCE_DIR}/src/lib/base/testing)
-  target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${folder}/testdata")
+  target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${folder}/testdata" PGHERD_ROOT="${CMAKE_SOURCE_DIR}")
   add_dependencies(pgherd_${label}_tests ${program})
   add_test(NAME ${label}.${name} COMMAND ${program})
   set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT 600)
 endfunction()
 
 function(pgherd_module)
-  cmake_parse_arguments(M "PURE;SYNCHRONOUS" "NAME" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
+  cmake_parse_arguments(M "PURE;SYNCHRONOUS;OPTIMIZED_TESTS" "NAME" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
   string(REPLACE "/" "_" id ${M_NAME})
   get_filename_component(wing ${M_NAME} DIRECTORY)
   set(dir ${CMAKE_SOURCE_DIR}/src/${M_NAME})

@@ -44,7 +44,7 @@ pgherd_module(NAME supervisor/cli DEPS lib/version lib/json lib/eventloop superv
 
 pgherd_wing(agent USES lib cluster postgres)
 pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
-pgherd_module(NAME agent/ha PURE DEPS cluster/model agent/syncrep)
+pgherd_module(NAME agent/ha PURE OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
   cluster/ports agent/syncrep agent/ha)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports)
@@ -69,7 +69,7 @@ pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patr
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)
-pgherd_module(NAME platform/charm PURE DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
+pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni

@@ -12,7 +12,7 @@ namespace pgherd::ha {
 namespace {
 
 std::string path() {
-    return std::string(PGHERD_TESTDATA) + "/../../../../../docs/internals/rules.md";
+    return std::string(PGHERD_ROOT) + "/docs/internals/rules.md";
 }
 
 // "Who may take the lock" -> a link to that heading of ha.md. Functions of Patroni stay as they are.

@@ -158,7 +158,7 @@ TEST(Difference, DoesNotShowPasswords) {
 
 // Compares with a file of the repository, or writes it when REWRITE is set.
 void expect_in_file(const std::string& name, const std::string& begin, const std::string& text) {
-    const std::string path = std::string(PGHERD_TESTDATA) + "/../../../../../" + name;
+    const std::string path = std::string(PGHERD_ROOT) + "/" + name;
     std::stringstream whole;
     whole << std::ifstream(path).rdbuf();
     const std::string before = whole.str();

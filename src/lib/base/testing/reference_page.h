@@ -23,7 +23,7 @@ namespace pgherd {
 
 // `path` is relative to the root of the repository. The caller is a test in src/WING/MODULE/tests.
 inline std::filesystem::path in_repository(const std::string& path) {
-    return std::filesystem::path(PGHERD_TESTDATA "/../../../../../" + path).lexically_normal();
+    return std::filesystem::path(PGHERD_ROOT "/" + path).lexically_normal();
 }
 
 inline std::string repository_text(const std::string& path) {

@@ -14,8 +14,7 @@ namespace pgherd {
 namespace {
 
 // There is no directory testdata here, so the path must not go through it.
-const std::filesystem::path kPage =
-    std::filesystem::path(PGHERD_TESTDATA "/../../../../../docs/reference/metrics.md").lexically_normal();
+const std::filesystem::path kPage = PGHERD_ROOT "/docs/reference/metrics.md";
 
 TEST(ListOfMetrics, IsSorted) {
     EXPECT_TRUE(std::ranges::is_sorted(kMetrics, {}, &Metric::name));

@@ -26,7 +26,7 @@ std::string rendered(std::string_view yaml, const KubernetesChoices& choices = {
 }
 
 TEST(RenderKubernetes, MakesTheQuickstart) {
-    const std::string path = PGHERD_TESTDATA "/../../../../../deploy/kubernetes/quickstart.yaml";
+    const std::string path = PGHERD_ROOT "/deploy/kubernetes/quickstart.yaml";
     const std::string now = rendered("");
     if (std::getenv("REWRITE")) std::ofstream(path) << now;
     std::ostringstream written;
