@@ -148,7 +148,7 @@ done"""}
         self.cluster.wait_healthy(90)
         self.expect(b, "on_start replica")
         self.restart_for_a_parameter()
-        wait_for("the slots of the standby", lambda: b.sql("SELECT string_agg(slot_name, ',' ORDER BY 1) FROM pg_replication_slots") == "a,archive",
+        wait_for("the slots of the standby", lambda: b.sql("SELECT string_agg(slot_name, ',' ORDER BY slot_name) FROM pg_replication_slots") == "a,archive",
                  30)
         self.note("two members")
         self.seen["answers"] = self.answers()
