@@ -46,7 +46,7 @@ class Lane:
     """A cluster of two members whose scripts write down how they are called."""
 
     def __init__(self, agent):
-        self.seen = {}
+        self.seen, self.is_patroni = {}, agent is not None
         self.cluster = Cluster(dcs=DCS, names=("a", "b"), agent=agent, user="postgres", tags={name: {"colour": "red"} for name in ("a", "b")})
         self.a, self.b = self.cluster.members
         for member in self.cluster.members:
@@ -86,8 +86,11 @@ done"""}
 
     def expect(self, member, *calls):
         """The scripts of this member have been called so since the last time."""
+        right = [list(calls)]
+        if self.is_patroni:  # it says "demoted" only if one of its polls finds PostgreSQL between the last checkpoint and its exit
+            right.append([call.replace("on_stop demoted", "on_stop primary") for call in calls])
         try:
-            wait_for("the callbacks", lambda: self.calls(member) == list(calls), 30)
+            wait_for("the callbacks", lambda: self.calls(member) in right, 30)
         except AssertionError:
             raise AssertionError(f"{member.name} has called {self.calls(member)}, not {list(calls)}\n{self.cluster.story()}") from None
         os.unlink(os.path.join(member.directory, "callbacks"))
