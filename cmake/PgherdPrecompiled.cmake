@@ -1,5 +1,5 @@
 # Precompiled headers: one for modules that speak JSON, one for those that also use Asio, and the same two for tests. They only
-# save time: the strict header checks and clang-tidy compile without them, so every file still includes what it uses.
+# save time: the header checks and clang-tidy compile without them, so every file still includes what it uses.
 function(pgherd_precompiled name)
   cmake_parse_arguments(P "" "" "THIRD_PARTY;HEADERS" ${ARGN})
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/pch.cc)

@@ -12,6 +12,7 @@ add_library(pgherd_sim_store STATIC clock.cc ${sim_store_sources})
 target_include_directories(pgherd_sim_store PUBLIC ${root})
 target_link_libraries(pgherd_sim_store PUBLIC pgherd::lib_ports PRIVATE pgherd_warnings)
 
+pgherd_unite(sim_sources ${CMAKE_CURRENT_SOURCE_DIR})
 add_library(pgherd_sim STATIC ${sim_sources})
 target_link_libraries(pgherd_sim PUBLIC pgherd_sim_store pgherd::agent_brain PRIVATE pgherd_warnings)
 target_precompile_headers(pgherd_sim REUSE_FROM pgherd_pch_json)
@@ -21,6 +22,7 @@ target_link_libraries(pgherd-sim PRIVATE pgherd_sim pgherd::lib_command_line pgh
 target_compile_definitions(pgherd-sim PRIVATE PGHERD_SIM_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 
 file(GLOB sim_tests CONFIGURE_DEPENDS tests/*_test.cc)
+pgherd_unite(sim_tests ${CMAKE_CURRENT_SOURCE_DIR}/tests)
 add_executable(sim_test ${sim_tests})
 target_link_libraries(sim_test PRIVATE pgherd_sim pgherd_warnings GTest::gtest GTest::gtest_main)
 pgherd_use_test_precompiled(sim_test)

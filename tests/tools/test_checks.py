@@ -61,7 +61,7 @@ def test_new_python_meets_ruff_and_outside_of_tests_mypy(checkout, name, text, p
 def test_clang_tidy_reports_a_chosen_file_of_a_module_and_no_other(checkout, name):
     shutil.copy(os.path.join(paths.ROOT, ".clang-tidy"), ".")
     checkout(f"src/lib/some/{name}", "inline bool same(int a) { return a == a; }\n")
-    whole = checkout("build/release/unity/lib/some.cc", f'#include "lib/some/{name}"\n')
+    whole = checkout("build/release/unity/src/lib/some.cc", f'#include "lib/some/{name}"\n')
     os.symlink("../../src", "build/release/include")
     commands = {whole: ["clang++-19", "-Ibuild/release/include"]}
     unit = clang_tidy.unit_of(f"src/lib/some/{name}", commands)

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from .jobs import Job
 
 CORES = int(os.environ.get("DEV_JOBS") or len(os.sched_getaffinity(0)))
-POOLS = {"static": CORES + 1, "fetch": 1, "compute": 1, "wait": int(os.environ.get("DEV_TEST_FILES") or CORES + 3)}
+POOLS = {"static": CORES + 1, "fetch": 1, "compute": 1, "wait": int(os.environ.get("DEV_TEST_FILES") or CORES + 2)}
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/release/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
@@ -111,7 +111,7 @@ SHORT: Mapping[str, Sequence[Job]] = {
     "faults": _each_file("faults", [FAULTS]),
     "real": _each_file("real", REAL),
     "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500), _sweep("sim", 30, members=7)],
-    "lint": [_build("lint", "release", "pgherd_header_checks", "pgherd_link_tests"),
+    "lint": [_build("lint", "release", "pgherd_link_tests"),
              _compute("lint", "clang-tidy", *IDLE, "tools/check", "clang-tidy", needs=BUILD)],
     "fuzz": [_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)],
 }
@@ -121,7 +121,7 @@ LONG: Mapping[str, Sequence[Job]] = {
     "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest,exporter=oldest"),
     "asan": _unit("asan", "asan"),
     "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7)],
-    "strict": [_build("strict", "release", "pgherd_strict_header_checks"),
+    "strict": [_build("strict", "release", "pgherd_header_checks"),
                _compute("strict", "clang-tidy", *IDLE, "tools/check", "clang-tidy", "--all", needs=BUILD)],
     "hunt": [_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)],
 }

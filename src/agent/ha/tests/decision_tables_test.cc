@@ -19,7 +19,7 @@ using pgherd::testing::Case;
 using pgherd::testing::check_cases;
 using pgherd::testing::read_cases;
 
-std::vector<std::string> tables() {
+std::vector<std::string> case_files() {
     std::vector<std::string> paths;
     for (const auto& entry : std::filesystem::directory_iterator(PGHERD_TESTDATA))
         paths.push_back(entry.path());
@@ -29,7 +29,8 @@ std::vector<std::string> tables() {
 
 std::vector<Case> all_cases() {
     std::vector<Case> all;
-    for (const std::string& table : tables()) std::ranges::move(read_cases(table), std::back_inserter(all));
+    for (const std::string& table : case_files())
+        std::ranges::move(read_cases(table), std::back_inserter(all));
     return all;
 }
 
@@ -45,7 +46,7 @@ Decision run(const Case& test, World& world) {
 }
 
 TEST(DecisionTables, DecideAsTheirCasesSay) {
-    for (const std::string& table : tables())
+    for (const std::string& table : case_files())
         check_cases(table, [](const Case& test) {
             World world;
             const Decision decision = run(test, world);

@@ -8,7 +8,7 @@ namespace {
 
 using Slots = std::map<std::string, Lsn>;
 
-class WantedSlots : public testing::Test {
+class WantedSlots : public ::testing::Test {
   protected:
     WantedSlots() {
         for (const char* name : {"a", "b", "c"}) cluster_.members[MemberName(name)].name = MemberName(name);

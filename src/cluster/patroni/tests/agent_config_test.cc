@@ -23,7 +23,7 @@ std::string sample() {
     return {std::istreambuf_iterator<char>(file), {}};
 }
 
-AgentConfig parse(std::string_view yaml, const Environment& environment = {}) {
+AgentConfig parse_agent(std::string_view yaml, const Environment& environment = {}) {
     auto config = parse_agent_config(yaml, "patroni.yml", environment);
     EXPECT_TRUE(config) << (config ? "" : config.error().message);
     return config ? *config : AgentConfig{};
@@ -50,7 +50,7 @@ class Directory {
 };
 
 TEST(AgentConfig, UnderstandsAWholePatroniFile) {
-    auto config = parse(sample());
+    auto config = parse_agent(sample());
     EXPECT_EQ(config.scope, "batman");
     EXPECT_EQ(config.key_prefix(), "/db/batman/");
     EXPECT_EQ(config.name, MemberName("postgresql0"));
@@ -78,7 +78,7 @@ TEST(AgentConfig, UnderstandsAWholePatroniFile) {
 }
 
 TEST(AgentConfig, UnderstandsThePostgresqlSection) {
-    auto postgres = parse(sample()).postgres;
+    auto postgres = parse_agent(sample()).postgres;
     EXPECT_EQ(postgres.listen_hosts, (Texts{"127.0.0.1", "10.0.0.1"}));
     EXPECT_EQ(postgres.port, 5433);
     EXPECT_EQ(postgres.connect_address, (Endpoint{"10.0.0.1", 5433}));
@@ -113,7 +113,7 @@ TEST(AgentConfig, UnderstandsThePostgresqlSection) {
 }
 
 TEST(AgentConfig, UnderstandsTheBootstrapSection) {
-    auto config = parse(sample());
+    auto config = parse_agent(sample());
     EXPECT_TRUE(config.has_bootstrap);
     EXPECT_EQ(config.bootstrap.initdb,
               (Texts{"--encoding=UTF8", "--data-checksums", "--auth-host=scram-sha-256"}));
@@ -130,7 +130,7 @@ TEST(AgentConfig, UnderstandsTheBootstrapSection) {
 }
 
 TEST(AgentConfig, TakesSettingsForPostgresFromTheDynamicConfiguration) {
-    const AgentConfig member = parse(
+    const AgentConfig member = parse_agent(
         "{scope: c1, name: a, sqlite: {path: s.db}, "
         "postgresql: {data_dir: /d/pg, pg_ctl_timeout: 5, remote: {command: a}}}");
     const auto with = [&](std::string_view dynamic) {
@@ -155,7 +155,7 @@ TEST(AgentConfig, TakesSettingsForPostgresFromTheDynamicConfiguration) {
 }
 
 TEST(AgentConfig, HasDefaults) {
-    auto config = parse(kSmall);
+    auto config = parse_agent(kSmall);
     EXPECT_EQ(config.source, "patroni.yml");
     EXPECT_EQ(config.key_prefix(), "/service/c1/");
     EXPECT_EQ(config.store.kind, StoreKind::sqlite);
@@ -169,17 +169,17 @@ TEST(AgentConfig, HasDefaults) {
 }
 
 TEST(AgentConfig, KeepsUnknownKeys) {
-    auto config = parse(std::string(kSmall) + "mine:\n  a: [1]\nctl: {x: 1}\n");
+    auto config = parse_agent(std::string(kSmall) + "mine:\n  a: [1]\nctl: {x: 1}\n");
     EXPECT_EQ(to_text(config.document.at("mine")), R"({"a":[1]})");
 }
 
 TEST(AgentConfig, KeepsTheKeyOrderAndNullsOfTheFile) {
-    auto config = parse("scope: c1\nkubernetes:\nname: a\npostgresql: {data_dir: d}\n");
+    auto config = parse_agent("scope: c1\nkubernetes:\nname: a\npostgresql: {data_dir: d}\n");
     EXPECT_EQ(config.store.kind, StoreKind::kubernetes);
 }
 
 TEST(AgentConfig, ReadsPatronisKubernetesSection) {
-    auto config = parse(R"(scope: c1
+    auto config = parse_agent(R"(scope: c1
 name: a
 postgresql: {data_dir: d}
 kubernetes:
@@ -222,13 +222,13 @@ kubernetes:
 }
 
 TEST(AgentConfig, ReadsKubernetesFromVariables) {
-    auto config = parse("scope: c1\nname: a\npostgresql: {data_dir: d}\n",
-                        {{"PATRONI_KUBERNETES_NAMESPACE", "pg"},
-                         {"PATRONI_KUBERNETES_POD_IP", "10.0.0.1"},
-                         {"PATRONI_KUBERNETES_LABELS", "{application: pgherd}"},
-                         {"PATRONI_KUBERNETES_USE_ENDPOINTS", "true"},
-                         {"PATRONI_KUBERNETES_PORTS", "[{port: 5433}]"},
-                         {"PATRONI_KUBERNETES_LEASES", "on"}});
+    auto config = parse_agent("scope: c1\nname: a\npostgresql: {data_dir: d}\n",
+                              {{"PATRONI_KUBERNETES_NAMESPACE", "pg"},
+                               {"PATRONI_KUBERNETES_POD_IP", "10.0.0.1"},
+                               {"PATRONI_KUBERNETES_LABELS", "{application: pgherd}"},
+                               {"PATRONI_KUBERNETES_USE_ENDPOINTS", "true"},
+                               {"PATRONI_KUBERNETES_PORTS", "[{port: 5433}]"},
+                               {"PATRONI_KUBERNETES_LEASES", "on"}});
     EXPECT_EQ(config.store.kind, StoreKind::kubernetes);
     EXPECT_EQ(config.store.kubernetes.namespace_, "pg");
     EXPECT_EQ(config.store.kubernetes.pod_ip, "10.0.0.1");
@@ -240,7 +240,8 @@ TEST(AgentConfig, ReadsKubernetesFromVariables) {
 
 TEST(AgentConfig, ReadsEveryFormOfEtcdHosts) {
     auto endpoints = [](const std::string& etcd, const Environment& environment = {}) {
-        return parse("scope: c1\nname: a\npostgresql: {data_dir: d}\n" + etcd, environment).store.endpoints;
+        return parse_agent("scope: c1\nname: a\npostgresql: {data_dir: d}\n" + etcd, environment)
+            .store.endpoints;
     };
     std::vector<Endpoint> two{{"a", 2379}, {"b", 2380}};
     EXPECT_EQ(endpoints("etcd3: {hosts: [a, 'b:2380']}"), two);
@@ -255,25 +256,25 @@ TEST(AgentConfig, ReadsEveryFormOfEtcdHosts) {
 }
 
 TEST(AgentConfig, LetsVariablesWin) {
-    auto config = parse(kSmall, {{"PATRONI_NAME", "b"},
-                                 {"PATRONI_SCOPE", ""},
-                                 {"PATRONI_NAMESPACE", "/x/"},
-                                 {"PATRONI_SUPERUSER_PASSWORD", "yes"},
-                                 {"PATRONI_REPLICATION_USERNAME", "rep"},
-                                 {"PATRONI_REPLICATION_SSLMODE", "require"},
-                                 {"PATRONI_POSTGRESQL_LISTEN", "127.0.0.1:5439"},
-                                 {"PATRONI_POSTGRESQL_BIN_PG_REWIND", "r"},
-                                 {"PATRONI_RESTAPI_LISTEN", "127.0.0.1:8009"},
-                                 {"PATRONI_RESTAPI_USERNAME", "u"},
-                                 {"PATRONI_RESTAPI_PASSWORD", "0123"},
-                                 {"PATRONI_RESTAPI_ALLOWLIST", "a, b"},
-                                 {"PATRONI_RESTAPI_HTTP_EXTRA_HEADERS", "X-A: b"},
-                                 {"PATRONI_LOG_LEVEL", "warning"},
-                                 {"PATRONI_SQLITE_PATH", "other.db"},
-                                 {"PATRONI_UNKNOWN", "x"},
-                                 {"PATRONI_", "x"},
-                                 {"PATRONI__HOST", "x"},
-                                 {"HOME", "/root"}});
+    auto config = parse_agent(kSmall, {{"PATRONI_NAME", "b"},
+                                       {"PATRONI_SCOPE", ""},
+                                       {"PATRONI_NAMESPACE", "/x/"},
+                                       {"PATRONI_SUPERUSER_PASSWORD", "yes"},
+                                       {"PATRONI_REPLICATION_USERNAME", "rep"},
+                                       {"PATRONI_REPLICATION_SSLMODE", "require"},
+                                       {"PATRONI_POSTGRESQL_LISTEN", "127.0.0.1:5439"},
+                                       {"PATRONI_POSTGRESQL_BIN_PG_REWIND", "r"},
+                                       {"PATRONI_RESTAPI_LISTEN", "127.0.0.1:8009"},
+                                       {"PATRONI_RESTAPI_USERNAME", "u"},
+                                       {"PATRONI_RESTAPI_PASSWORD", "0123"},
+                                       {"PATRONI_RESTAPI_ALLOWLIST", "a, b"},
+                                       {"PATRONI_RESTAPI_HTTP_EXTRA_HEADERS", "X-A: b"},
+                                       {"PATRONI_LOG_LEVEL", "warning"},
+                                       {"PATRONI_SQLITE_PATH", "other.db"},
+                                       {"PATRONI_UNKNOWN", "x"},
+                                       {"PATRONI_", "x"},
+                                       {"PATRONI__HOST", "x"},
+                                       {"HOME", "/root"}});
     EXPECT_EQ(config.name, MemberName("b"));
     EXPECT_EQ(config.scope, "c1");
     EXPECT_EQ(config.namespace_, "x");

@@ -7,7 +7,7 @@
 namespace pgherd::kube {
 namespace {
 
-const Layout& layout() {
+const Layout& marked_layout() {
     static const Layout it({}, "c1");
     return it;
 }
@@ -19,12 +19,12 @@ class Kept {
 
     const Object& object() const { return object_; }
     Reading read(const Reading* before = nullptr) const {
-        return read_object(object_, layout(), false, before);
+        return read_object(object_, marked_layout(), false, before);
     }
     // As this module writes, on the ground of what the writer reads now.
     void put(const std::string& key, std::optional<std::string> value, LeaseId lease = {},
              const AnnotationChanges& more = {}) {
-        const Change change{layout().field_of(key), std::move(value), lease};
+        const Change change{marked_layout().field_of(key), std::move(value), lease};
         apply(change_of(exists() ? &object_ : nullptr, read(), &change, more, "w" + std::to_string(next_)));
     }
     void renew(const AnnotationChanges& more) {

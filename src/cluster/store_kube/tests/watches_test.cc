@@ -13,7 +13,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kLimit = 10s;
-const LeaseId kLease(7);
+const LeaseId kWatchedLease(7);
 
 // One cluster "c" whose objects are ConfigMaps. Nothing is ever seen by a watch.
 class FrozenApi {
@@ -68,7 +68,7 @@ class FrozenApi {
         return fmt::format(
             R"({{"metadata":{{"name":"c-lease-{:016x}","uid":"u","resourceVersion":"{}",)"
             R"("labels":{{"cluster-name":"c"}},"annotations":{{"pgherd.dev/ttl":"300ms"}}}}}})",
-            kLease.value(), version);
+            kWatchedLease.value(), version);
     }
 
     std::vector<Respond> held_;
