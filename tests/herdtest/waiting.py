@@ -12,11 +12,13 @@ class CommandFailed(AssertionError, ValueError):
     """Ends a test, but not the wait for a condition."""
 
 
-def wait_for(what, condition, deadline=60.0, every=0.05):
-    """Returns the first true value of condition(); fails with `what` and the last value after `deadline` seconds."""
+def wait_for(what, condition, deadline=60.0, every=None):
+    """Returns the first true value of condition(); fails with `what` and the last value after `deadline` seconds.
+
+    It asks again after `every` seconds. By default a costly question is asked less often, and leaves the processors to others."""
     end = time.monotonic() + deadline
     while True:
-        cause = None
+        begun, cause = time.monotonic(), None
         try:
             last = condition()
         except NOT_YET as error:
@@ -26,4 +28,4 @@ def wait_for(what, condition, deadline=60.0, every=0.05):
                 return last
         if time.monotonic() > end:
             raise AssertionError(f"waited {deadline} s in vain for: {what}; last seen: {last!r}") from cause
-        time.sleep(every)
+        time.sleep(min(0.25, max(0.05, 3 * (time.monotonic() - begun))) if every is None else every)

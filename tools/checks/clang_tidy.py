@@ -17,6 +17,8 @@ from collections.abc import Mapping, Sequence
 from . import files
 
 BUILD = pathlib.Path("build/release")
+# Their command has the macros that the helpers of tests use.
+SOME_TESTS = str(BUILD / "unity/src/lib/base/tests.cc")
 # What decides, and what starts and ends processes.
 ALWAYS = ("lib/base", "lib/process", "postgres/guard", "supervisor/plan", "agent/syncrep", "agent/ha")
 
@@ -39,9 +41,8 @@ def unit_of(path: str, commands: Mapping[str, Sequence[str]]) -> tuple[str, Sequ
         return path, commands[path]
     if whole_module in commands and _is_part_of(path, whole_module, commands[whole_module]):
         return whole_module, commands[whole_module]
-    program = commands["src/cli/pgherd.cc"]
-    neighbour = next((command for source, command in commands.items() if os.path.dirname(source) == folder), program)
-    return path, [*neighbour, "-Isrc", "-xc++", "-Wno-pragma-once-outside-header", "-Wno-unused"]
+    neighbour = next((command for source, command in commands.items() if os.path.dirname(source) == folder), None)
+    return path, [*(neighbour or commands[SOME_TESTS]), "-Isrc", "-xc++", "-Wno-pragma-once-outside-header", "-Wno-unused"]
 
 
 def _is_part_of(path: str, source: str, command: Sequence[str]) -> bool:

@@ -20,7 +20,7 @@ SLOW_FILES = ("real/test_faults.py", "real/test_backup.py", "real/test_pooler.py
 
 
 def _build(lane: str, preset: str, *targets: str) -> Job:
-    return Job(lane, f"build {targets[0].removeprefix('pgherd_')}", (*IDLE, "./dev", "build", preset, *targets), "compute", needs=[BUILD])
+    return Job(lane, f"build {targets[0].removeprefix('pgherd_')}", (*IDLE, "./dev", "build", preset, *targets), "compute")
 
 
 def _compute(lane: str, name: str, *command: str, needs: Job) -> Job:
@@ -120,7 +120,9 @@ LONG: Mapping[str, Sequence[Job]] = {
     # The newest exporter fails every scrape (docs/limits.md). test_versions.py notices when that is mended.
     "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest,exporter=oldest"),
     "asan": _unit("asan", "asan"),
-    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7)],
+    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7),
+              _compute("sweep", "orders of hooks", "env", "HISTORIES=10000", "build/release/src/platform_charm_test",
+                       needs=_build("sweep", "release", "platform_charm_test"))],
     "strict": [_build("strict", "release", "pgherd_header_checks"),
                _compute("strict", "clang-tidy", *IDLE, "tools/check", "clang-tidy", "--all", needs=BUILD)],
     "hunt": [_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)],

@@ -154,7 +154,7 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
     EXPECT_TRUE(expected.contains(R"("other":{"owner":"kim"})")) << expected;
     EXPECT_TRUE(expected.contains("monitoring logs in\nbackup logs in\n")) << expected;
     const char* asked = std::getenv("HISTORIES");
-    const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 10'000;
+    const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 1'000;
     for (std::uint64_t seed = 1; seed <= count; ++seed)
         ASSERT_EQ(random_order(seed), expected) << "history " << seed;
 }
