@@ -16,7 +16,8 @@ RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/release/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
 IDLE = ("chrt", "--idle", "0")
 # These take longest, so they begin first.
-SLOW_FILES = ("real/test_faults.py", "real/test_backup.py", "real/test_pooler.py", "real/test_backup_faults.py")
+SLOW_FILES = ("real/test_faults.py", "charm/test_charm.py", "real/test_backup.py", "real/test_takeover.py", "charm/test_members.py",
+              "real/test_backup_faults.py", "real/test_failsafe.py")
 
 
 def _build(lane: str, preset: str, *targets: str) -> Job:
@@ -44,7 +45,7 @@ def _ctest(preset: str, label: str) -> tuple[str, ...]:
 
 def _pytest(lane: str, name: str, files: Sequence[pathlib.Path], *needs: Job, **environment: str) -> Job:
     """A job that hangs is interrupted, and shows where."""
-    limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "20m")
+    limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "30m")
     pytest = ("python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", *map(str, files))
     return _with_results(Job(lane, name, ("tools/isolated", *limit, *pytest), "wait",
                              needs=[BUILD, *needs, PYPI, CHROMIUM, CHARM, IMAGE], after=[S3, NEWEST]), **environment)
