@@ -32,6 +32,10 @@ pgherd_module(NAME postgres/guard SYNCHRONOUS)
 pgherd_module(NAME postgres/sql DEPS lib/eventloop HIDDEN pq)
 pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
   postgres/backups postgres/guard postgres/sql)
+if(PGHERD_SANITIZE)
+  # Its tests use up all file descriptors. UBSan needs one to check a vptr, and reports a valid one as invalid without it.
+  target_compile_options(pgherd_postgres_server PUBLIC -fno-sanitize=vptr)
+endif()
 
 pgherd_wing(supervisor USES lib)
 pgherd_module(NAME supervisor/arguments PURE)
