@@ -141,7 +141,10 @@ function(pgherd_module)
 
   if(sources)
     # Shells and adapters wait for others: small code serves them better, in memory and in the time to compile it.
-    if(NOT M_PURE AND NOT M_SYNCHRONOUS)
+    # That holds all the more for the wings that take no part in a failover.
+    if(NOT M_PURE AND wing MATCHES "^(steward|platform|cli)$")
+      target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:SHELL:-O1 -mllvm -inline-threshold=0>")
+    elseif(NOT M_PURE AND NOT M_SYNCHRONOUS)
       target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:SHELL:-mllvm -inline-threshold=50>)
     endif()
     pgherd_use_precompiled(${target} ${third_party})
