@@ -101,7 +101,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             },
             [&](const ha::Restart& restart) { this->restart(restart.as_primary, rule); },
             [&](const ha::Reinitialize&) { reinitialize(rule); },
-            [&](const ha::CopySlots&) { copy_slots(rule); },
+            [&](const ha::CopySlots&) { slots_.copy(upstream(state_.seen.cluster->leader->name), rule); },
             [&](const ha::Reload&) { reload_postgres(rule); },
             [&](const ha::RefuseRestart&) { requests_.refuse_restart(decision.text); },
             [&](const ha::RefuseReinitialize&) { requests_.refuse_reinitialize(decision.text); },
@@ -155,7 +155,7 @@ void Agent::ask_failsafe(const std::vector<MemberName>& members) {
         .name = state_.config.name,
         .conn_url = state_.published.conn_url,
         .api_url = state_.published.api_url,
-        .slots = view->status.slots,
+        .slots = slots_.positions(),
         .ttl = state_.seen.config.ttl,
         .leadership = view->leader ? view->leader->modified : Revision(),
     };
@@ -216,20 +216,6 @@ void Agent::reinitialize(std::string_view rule) {
         postgres.stop(StopMode::fast, {}, ports_.clock.now() + 30s, scope_.bind(std::move(move_aside)));
     };
     instance_.run(Operation::quarantine, rule, start);
-}
-
-// A new standby may lack the WAL that a slot needs. Then it waits until the subscriber has moved the slot on.
-void Agent::copy_slots(std::string_view rule) {
-    auto start = [this, from = upstream(state_.seen.cluster->leader->name), names = logical_slots_to_copy()](
-                     Postgres& postgres, Done<void> done) {
-        auto tell = [this, done = std::move(done)](Result<bool> copied) mutable {
-            const bool in_vain = copied && !*copied;
-            copy_slots_not_before_ = ports_.clock.now() + (in_vain ? Duration(15s) : Duration(5min));
-            done(copied ? Status{} : std::unexpected(copied.error()));
-        };
-        postgres.copy_slots(from, names, state_.config.postgres.pg_ctl_timeout, scope_.bind(std::move(tell)));
-    };
-    instance_.run(Operation::restart, rule, start);
 }
 
 void Agent::reload_postgres(std::string_view rule) {

@@ -31,7 +31,8 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       questions_(config.scope, ports.peers, ports.postgres, ports.clock, ports.log, [this] { changed(); }),
       // What is known of PostgreSQL here may be from before the leader has died.
       leader_watch_(ports.peers, ports.clock, ports.log, [this] { instance_.observe(); }),
-      publisher_(config.name, mirror_, lease_, ports.clock) {
+      publisher_(config.name, mirror_, lease_, ports.clock),
+      slots_(state_, mirror_, instance_, ports.clock, ports.log) {
     requests_.on_order = [this](JsonObject order) {
         if (ports_.events) ports_.events->order(std::move(order));
     };
@@ -135,7 +136,7 @@ void Agent::step() {
     maintain();
     state_.published = describe_member(state_, memory_);
     call_back();
-    publisher_.publish(state_);
+    publisher_.publish(state_, slots_.positions());
     if (ports_.events) ports_.events->show(state_);
     schedule(state_.decision.wake);
     if (exit_why_ && !mirror_.writing("initialize")) on_exit_(*std::exchange(exit_why_, std::nullopt));
@@ -159,7 +160,8 @@ void Agent::observe() {
     seen.running = instance_.running();
     seen.finished = instance_.finished();
     seen.following = following();
-    seen.lacks_slots = !logical_slots_to_copy().empty();
+    seen.lacks_slots = !slots_.to_copy().empty();
+    state_.uncopied_slots = slots_.uncopied();
     seen.poolers_that_hold = requests_.poolers_that_hold();
     seen.asked = requests_.asked();
     seen.asked.to_end = ending_;

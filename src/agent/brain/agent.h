@@ -23,6 +23,7 @@
 #include "agent/brain/questions.h"
 #include "agent/brain/requests.h"
 #include "agent/brain/rest.h"
+#include "agent/brain/slot_keeper.h"
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
 #include "agent/brain/takeover_clock.h"
@@ -104,7 +105,6 @@ class Agent {
     void clone(const MemberName& source, std::string_view rule);
     void restart(bool as_primary, std::string_view rule);
     void reinitialize(std::string_view rule);
-    void copy_slots(std::string_view rule);
     void reload_postgres(std::string_view rule);
     void give_up_lease();
     void stop(ha::StopKind kind, std::string_view rule);
@@ -121,9 +121,6 @@ class Agent {
     void configure_postgres(bool before_standby_starts = false);
     void maintain();
     void notice_standbys();
-    void sync_slots();
-    void keep_logical_slots();
-    std::vector<std::string> logical_slots_to_copy() const;
     void call_back();
     void end_agent();
     Upstream upstream(const MemberName& member) const;
@@ -143,6 +140,7 @@ class Agent {
     Questions questions_;
     LeaderWatch leader_watch_;
     Publisher publisher_;
+    SlotKeeper slots_;
     TakeoverClock takeover_clock_;
     ha::Memory memory_;
     Timer timer_;
@@ -157,12 +155,6 @@ class Agent {
     Callbacks callbacks_;
     std::optional<Upstream> pointed_to_;  // what PostgreSQL was last told to follow
     std::set<MemberName> streaming_;      // who says that it streams
-    std::map<std::string, Lsn> slots_;    // the replication slots that were last asked for
-    Instant slots_synced_;
-    bool syncing_slots_ = false;
-    std::map<std::string, Instant> slots_last_seen_;  // of members
-    Instant copy_slots_not_before_;
-    std::string logical_slots_failure_;  // that was last logged
     Timer begins_anew_;
     std::optional<std::string> exit_why_;  // the agent exits as soon as no write is under way
     std::optional<Instant> ending_;        // when shutdown() was called

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "agent/ha/slots.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -158,7 +157,7 @@ void Publisher::put(const std::string& key, std::string value, LeaseId lease) {
     mirror_.write({key, Always{}, std::move(value), lease}, 2s);
 }
 
-void Publisher::publish(AgentState& state) {
+void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slots) {
     if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0) return;
     Instant now = clock_.now();
     bool positions_due = now - positions_written_ >= std::min<Duration>(state.seen.config.loop_wait, 10s);
@@ -168,7 +167,7 @@ void Publisher::publish(AgentState& state) {
     if (leader && leader->name != state.config.name) listed_ = false;
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
     if (!state.leads() || !in_office) return;
-    if (positions_due) publish_status(state);
+    if (positions_due) publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);
     publish_failsafe(state);
@@ -186,16 +185,11 @@ void Publisher::publish_member(AgentState& state, bool positions_due) {
     put(key, write_member(state.published), lease_.id());
 }
 
-void Publisher::publish_status(const AgentState& state) {
+void Publisher::publish_status(const AgentState& state, const std::map<std::string, Lsn>& slots) {
     StatusRecord status;
     status.optime = state.seen.pg.position;
-    for (const SlotState& slot : state.seen.pg.slots) {
-        auto position = slot.logical ? slot.confirmed_flush_lsn : slot.restart_lsn;
-        if (position && !slot.lost) status.slots[slot.name] = *position;
-    }
+    status.slots = slots;
     status.retain_slots = state.retained_slots;
-    // Standbys keep a slot for this member, too, because it may have to follow one of them.
-    if (state.seen.config.use_slots) status.slots[ha::slot_name(state.config.name)] = state.seen.pg.position;
     put("status", write_status(status));
 }
 

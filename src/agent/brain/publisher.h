@@ -26,7 +26,7 @@ class Publisher {
         : self_(std::move(self)), mirror_(mirror), lease_(lease), clock_(clock) {}
 
     // Writes what has changed. Positions in the WAL alone are written once every loop_wait.
-    void publish(AgentState& state);
+    void publish(AgentState& state, const std::map<std::string, Lsn>& slots);
     // Where the WAL of a leader that stops has ended, so that candidates can see whether they have all of it.
     void publish_final_position(const std::optional<ControlData>& control);
     // A leader that has stopped PostgreSQL for good needs nobody's confirmation, and nobody waits for it.
@@ -38,7 +38,7 @@ class Publisher {
 
   private:
     void publish_member(AgentState& state, bool positions_due);
-    void publish_status(const AgentState& state);
+    void publish_status(const AgentState& state, const std::map<std::string, Lsn>& slots);
     void publish_history(const AgentState& state);
     void publish_failsafe(const AgentState& state);
     void put(const std::string& key, std::string value, LeaseId lease = {});

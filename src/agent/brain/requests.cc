@@ -299,6 +299,7 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
     Instant now = clock_.now();
     // An earlier confirmation holds until its end.
     failsafe_leader_ = message.name;
+    state_.failsafe_slots = message.slots;
     failsafe_leader_until_ =
         std::max(failsafe_leader_until_, now + std::max(state_.seen.config.ttl, message.ttl));
     // A candidate may ask before the next round, and must be told already.

@@ -32,7 +32,10 @@ struct AgentState {
     bool settings_due = false;    // PostgreSQL has not read the newest ones yet, or has not told since
     std::string request_refusal;  // why this leader last refused a switchover
     std::optional<ScheduledRestart> scheduled_restart;
-    std::vector<std::string> retained_slots;           // slots of members, also of some that are away
+    std::vector<std::string> retained_slots;    // slots of members, also of some that are away
+    std::vector<std::string> uncopied_slots;    // permanent logical ones that a promotion here would lose
+    std::map<std::string, Lsn> failsafe_slots;  // as the leader has last told them without the store
+    Troubles troubles;                          // of the agent itself
     std::map<std::string, std::uint64_t> rule_counts;  // how often each rule decided
     std::map<std::string, Duration> operation_took;    // the last successful one of each kind
     std::map<std::string, Histogram> takeovers;        // by this member, each of their phases

@@ -99,7 +99,7 @@ void Agent::maintain() {
         mirror_.view()->initialize == pg.system_id)
         ports_.postgres.registered();
     notice_standbys();
-    if (!instance_.running() && instance_.state().running()) sync_slots();
+    if (!instance_.running() && instance_.state().running()) slots_.keep();
 }
 
 // A standby that has begun to stream from this primary can join the synchronous set at once. It says so in
@@ -112,68 +112,6 @@ void Agent::notice_standbys() {
     const bool more = !std::ranges::includes(streaming_, streaming);
     streaming_ = std::move(streaming);
     if (more && instance_.state().primary()) instance_.observe();
-}
-
-void Agent::sync_slots() {
-    auto view = mirror_.view();
-    if (!view || syncing_slots_ || !instance_.state().in_recovery || state_.paused()) return;
-    Instant now = ports_.clock.now();
-    const bool leads_standbys = state_.standby_cluster() && view->led_by(state_.config.name);
-    ha::SlotInput input{.self = state_.config.name,
-                        .leads = instance_.state().primary() || leads_standbys,
-                        .may_lead = state_.config.tags.may_lead(),
-                        .cluster = view.get(),
-                        .config = &state_.seen.config,
-                        .last_seen = {},
-                        .now = now};
-    ha::note_slots(slots_last_seen_, input);
-    input.last_seen = slots_last_seen_;
-    state_.retained_slots = ha::retained_slots(input);
-    auto wanted = ha::wanted_slots(input);
-    bool due = now - slots_synced_ >= state_.seen.config.loop_wait;
-    if (wanted == slots_ && !due) return;
-    syncing_slots_ = true;
-    slots_synced_ = now;
-    keep_logical_slots();
-    slots_ = wanted;
-    ports_.postgres.sync_slots(std::move(wanted), scope_.bind([this](Status result) {
-        syncing_slots_ = false;
-        if (!result)
-            ports_.log.warning("slots",
-                               with_context(result.error(), "cannot keep the replication slots").message);
-    }));
-}
-
-void Agent::keep_logical_slots() {
-    std::map<std::string, LogicalSlot> wanted;
-    const auto view = mirror_.view();
-    for (const auto& [name, spec] : state_.seen.config.slots) {
-        const auto published = view->status.slots.find(name);
-        const bool known = published != view->status.slots.end();
-        if (spec.logical) wanted[name] = {spec, known ? published->second : Lsn{}};
-    }
-    if (state_.standby_cluster()) return;
-    ports_.postgres.keep_logical_slots(std::move(wanted), scope_.bind([this](Status result) {
-        std::string why = result ? "" : result.error().message;
-        if (std::exchange(logical_slots_failure_, why) != why && !result)
-            ports_.log.warning("logical-slots", std::move(why));
-    }));
-}
-
-// Permanent logical slots of the leader that this standby has no copy of. From version 17 on PostgreSQL
-// copies them itself.
-std::vector<std::string> Agent::logical_slots_to_copy() const {
-    const PostgresState& pg = instance_.state();
-    const auto view = mirror_.view();
-    const bool copies = pg.standby() && pg.server_version < 170000 && state_.config.tags.may_lead() &&
-                        !state_.standby_cluster() && view;
-    std::vector<std::string> missing;
-    if (!copies || ports_.clock.now() < copy_slots_not_before_) return missing;
-    for (const auto& [name, spec] : state_.seen.config.slots)
-        if (spec.logical && view->status.slots.contains(name) &&
-            std::ranges::find(pg.slots, name, &SlotState::name) == pg.slots.end())
-            missing.push_back(name);
-    return missing;
 }
 
 Upstream Agent::upstream(const MemberName& name) const {

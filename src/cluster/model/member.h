@@ -111,7 +111,10 @@ struct Member {
     // its own record. Each question has a number of its own …
     std::optional<std::int64_t> asks_leader;
     std::map<MemberName, std::int64_t> answered;  // … which the leader repeats for who has asked
-    JsonObject unknown;                           // keys of a newer or a foreign member
+    // pgherd's own key: it knows the names NAME@CLUSTER under which synchronous standbys connect
+    // (src/agent/syncrep/receivers.h).
+    bool qualifies_names = false;
+    JsonObject unknown;  // keys of a newer or a foreign member
 
     bool running() const { return state == MemberState::running; }
     bool takes_writes() const { return running() && role == Role::primary; }

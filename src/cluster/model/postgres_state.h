@@ -9,6 +9,8 @@
 
 #include "cluster/model/cluster.h"
 #include "cluster/model/member.h"
+#include "cluster/model/slot_state.h"
+#include "cluster/model/troubles.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -58,6 +60,24 @@ enum class Postmaster {
     stopping,
 };
 
+// What a client gets that connects to a running server now.
+enum class Logins {
+    accepted,
+    used_up,     // all connections are in use
+    refused,     // it recovers from a crash, or stops
+    unanswered,  // the postmaster hangs; open sessions may still work
+};
+
+// Why a standby does not replay the WAL that it has.
+enum class ReplayObstacle {
+    readers,          // a query conflicts with the next record
+    paused,           // by pg_wal_replay_pause()
+    low_limits,       // max_connections or the like is lower than on the primary
+    delay,            // recovery_min_apply_delay, which is intended
+    restore_command,  // it hangs
+    unknown,
+};
+
 struct ReplicationRow {  // pg_stat_replication
     std::string usename;
     std::string application_name;
@@ -78,19 +98,6 @@ struct ReceiverState {  // pg_stat_wal_receiver
     Lsn latest_end;  // the sender's position, as last heard
 };
 
-struct SlotState {
-    std::string name;
-    bool logical = false;
-    std::string database;
-    std::string plugin;
-    bool active = false;
-    bool failover = false;  // PostgreSQL 17's own synchronised slots
-    std::optional<Lsn> restart_lsn;
-    std::optional<Lsn> confirmed_flush_lsn;
-    bool lost = false;        // wal_status = 'lost'
-    bool holds_rows = false;  // it has an xmin: VACUUM keeps what its standby may still read
-};
-
 struct PostgresState {
     DataDirectory data = DataDirectory::absent;
     std::optional<ControlData> control;  // of a stopped instance, or when last read
@@ -102,6 +109,8 @@ struct PostgresState {
     bool ours = false;          // the guard is its parent (false for an adopted one)
     // Bytes that are left on the volume of the data or of the WAL, whichever has less. Absent: unknown.
     std::optional<std::uint64_t> room;
+    Logins logins = Logins::accepted;
+    Troubles troubles;
     // From here on: answers of the running server; absent when it does not answer.
     std::optional<bool> in_recovery;
     Timeline timeline;
@@ -114,6 +123,8 @@ struct PostgresState {
     bool reads_own_wal = false;
     std::optional<WallTime> replayed_timestamp;
     bool replay_paused = false;
+    // A standby has more WAL than it has replayed, and replay has stood still for two seconds or more.
+    std::optional<ReplayObstacle> replay_held;
     bool in_archive_recovery = false;
     std::optional<ReceiverState> receiver;
     std::vector<ReplicationRow> replication;

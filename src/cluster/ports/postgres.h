@@ -26,8 +26,9 @@ struct Upstream {
     MemberName member;  // empty: a host outside the cluster, or nobody
     std::string host;
     std::uint16_t port = 5432;
-    std::string slot;        // primary_slot_name; empty = none
-    bool offers_tls = true;  // false: no certificate is asked for, whatever the configuration says
+    std::string slot;                   // primary_slot_name; empty = none
+    bool offers_tls = true;             // false: no certificate is asked for, whatever the configuration says
+    std::string application_name = {};  // under which the standby connects; empty = the name of this member
     bool none() const { return host.empty(); }
     bool operator==(const Upstream&) const = default;
 };
@@ -136,8 +137,13 @@ class Postgres {
     virtual void reload(Done<void> done) = 0;
     virtual void checkpoint(Done<void> done) = 0;
 
+    // Archives the WAL files that a cleanly stopped primary has left, the one with its last checkpoint too.
+    virtual void archive_remaining_wal(Done<void> done) { done(Status{}); }
+
     // --- beside an operation
 
+    // Ends whatever holds up the replay of a standby. Done when nothing does, or after about a second.
+    virtual void hurry_replay(Done<void> done) { done(Status{}); }
     // Done when every process of the server goes by the new setting. Gives a WAL position noted after that.
     virtual void set_synchronous_standby_names(std::string names, Done<Lsn> done) = 0;
     // Makes the physical slots that are `wanted` and drops others that pgherd has made. Users' slots stay.

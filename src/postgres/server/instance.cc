@@ -15,6 +15,8 @@
 #include "lib/eventloop/call_on.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
+#include "postgres/server/own_accounts.h"
+#include "postgres/server/slots.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
@@ -66,12 +68,16 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       log_(log),
       identity_(std::move(identity)),
       tasks_(loop.context()),
-      guard_(loop.context(), std::move(guard), [this](const guard::Report& report) { on_report(report); }) {
+      guard_(loop.context(), std::move(guard), [this](const guard::Report& report) { on_report(report); }),
+      slots_(std::make_unique<Slots>(*this)),
+      accounts_(std::make_unique<OwnAccounts>(*this)) {
     callback_ = std::make_unique<Tasks>(loop.context());
     on_reload_ = std::make_unique<Tasks>(loop.context());
     if (const auto known = read_file(password_file_path(config_)))
         former_passwords_.remember(config_.postgres, read_password_file(*known));
 }
+
+Instance::~Instance() = default;
 
 void Instance::open() {
     const auto keep = [](std::shared_ptr<Instance>, asio::awaitable<void> task) -> asio::awaitable<void> {
@@ -253,7 +259,9 @@ Async<std::unique_ptr<Connection>> Instance::connect_local(Instant deadline, Con
     parameters["options"] = sql::superuser_settings() + " -c statement_timeout=10s";
     for (auto& [key, value] : extra) parameters[key] = value;
     std::string host = parameters["host"];
-    auto connection = co_await Connection::open(std::move(parameters), deadline);
+    auto connection = co_await Connection::open(parameters, deadline);
+    if (!connection && (co_await accounts_->locked_out(connection.error())).value_or(false))
+        connection = co_await Connection::open(std::move(parameters), deadline);
     if (connection || !refused_by_hba(connection.error())) co_return connection;
     co_return std::unexpected(with_context(
         std::move(connection).error(),

@@ -34,12 +34,14 @@ using sql::conninfo_text;
 using sql::refused_by_hba;
 using sql::Table;
 
-// The slots that pgherd has made, as it notes them in a file of the data directory.
-std::set<std::string> read_names(const std::string& path);
-
 class Instance final : public LocalPostgres, public std::enable_shared_from_this<Instance> {
   public:
     Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log& log, Identity identity);
+    ~Instance() override;
+
+    // Parts that have a state of their own.
+    class Slots;
+    class OwnAccounts;
 
     // Called first: reads the guard's reports and adopts a server that runs already.
     void open();
@@ -88,16 +90,10 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
         run(rewind(source, std::move(progress)), done);
     }
     void quarantine(Done<void> done) override { run(quarantine(), done); }
-    void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override {
-        run(sync_slots(std::move(wanted)), done);
-    }
-    void keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) override {
-        run(keep_logical_slots(std::move(wanted)), done);
-    }
+    void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override;
+    void keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) override;
     void copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
-                    Done<bool> done) override {
-        run(copy_slots(source, std::move(names), timeout), done);
-    }
+                    Done<bool> done) override;
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override {
         run(upstream_history(upstream, deadline), done);
     }
@@ -140,13 +136,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> clone(Upstream source, Progress progress);
     Async<void> rewind(Upstream source, Progress progress);
     Async<void> quarantine();
-    // slots.cc
-    Async<void> sync_slots(std::map<std::string, Lsn> wanted);
-    // logical_slots.cc
-    Async<void> keep_logical_slots(std::map<std::string, LogicalSlot> wanted);
-    Async<void> keep_logical_slot(std::string name, LogicalSlot slot);
-    Async<void> drop_former_logical_slots(const std::map<std::string, LogicalSlot>& wanted);
-    Async<bool> copy_slots(Upstream source, std::vector<std::string> names, Duration timeout);
+    // upstream_history.cc
     Async<UpstreamHistory> upstream_history(Upstream upstream, Instant deadline);
     // hooks.cc
     asio::awaitable<void> run_callback(std::string event, ChildSpec command, std::shared_ptr<void> running);
@@ -288,6 +278,10 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     bool begun_ = false;
     Notifier begun_changed_;
 
+    std::unique_ptr<Slots> slots_;
+    std::unique_ptr<OwnAccounts> accounts_;
+    Troubles troubles_;
+
     InstanceConfig wanted_;
     Parameters checked_;  // users' parameters that the program of PostgreSQL has read last
     Parameters refused_;  // those of them that it refused, and why
@@ -317,8 +311,6 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::int64_t control_changed_ = 0;     // when pg_control was written that was read last, in ns
     std::unique_ptr<Connection> session_;  // for observe
     bool session_in_use_ = false;
-    std::unique_ptr<Connection> slot_session_;  // for sync_slots, as long as slots keep moving
-    Instant slot_session_until_;
     std::optional<WallTime> has_read_own_wal_;  // `sessions_since` of the server that has
     Timeline seen_timeline_;                    // on which this server has streamed last
     struct Identified {

@@ -11,7 +11,7 @@
 
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/slots.h"
 
 namespace pgherd::postgres {
 
@@ -36,25 +36,26 @@ bool has_segment(const std::string& data_dir, std::string_view segment) {
 
 }  // namespace
 
-Async<void> Instance::keep_logical_slot(std::string name, LogicalSlot slot) {
-    const auto found = std::ranges::find(answer_.slots, name, &SlotState::name);
-    const bool there = found != answer_.slots.end();
+Async<void> Instance::Slots::keep_logical_slot(std::string name, LogicalSlot slot) {
+    const auto found = std::ranges::find(server_.answer_.slots, name, &SlotState::name);
+    const bool there = found != server_.answer_.slots.end();
     std::string statement;
-    if (answer_.primary() && !there) {
+    if (server_.answer_.primary() && !there) {
         statement = fmt::format(
             "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
             "pg_replication_slots WHERE slot_name = {0})",
             quote_literal(name), quote_literal(slot.spec.plugin),
-            answer_.server_version >= 170000 ? ", failover => true" : "");
-    } else if (answer_.standby() && there && !found->active && !found->failover) {
-        const Lsn to = std::min(slot.confirmed, answer_.replayed);
+            server_.answer_.server_version >= 170000 ? ", failover => true" : "");
+    } else if (server_.answer_.standby() && there && !found->active && !found->failover) {
+        const Lsn to = std::min(slot.confirmed, server_.answer_.replayed);
         if (found->confirmed_flush_lsn && *found->confirmed_flush_lsn < to)
             statement = fmt::format("SELECT pg_replication_slot_advance({}, {}::pg_lsn)", quote_literal(name),
                                     quote_literal(to_string(to)));
     }
     if (statement.empty()) co_return Status{};
     const Instant deadline = after(std::chrono::seconds(10));
-    PGHERD_CO_TRY(const auto session, co_await connect_local(deadline, {{"dbname", slot.spec.database}}));
+    PGHERD_CO_TRY(const auto session,
+                  co_await server_.connect_local(deadline, {{"dbname", slot.spec.database}}));
     const auto done = co_await session->query(statement, deadline);
     if (done) co_return Status{};
     // The copy needs WAL that is gone here. Without it, a new copy can be made.
@@ -65,33 +66,34 @@ Async<void> Instance::keep_logical_slot(std::string name, LogicalSlot slot) {
 }
 
 // Nobody moves on what the configuration no longer has, so it would hold WAL for ever.
-Async<void> Instance::drop_former_logical_slots(const std::map<std::string, LogicalSlot>& wanted) {
-    if (!answer_.in_recovery) co_return Status{};
-    const std::string notes = data_dir() + "/pgherd.logical-slots";
+Async<void> Instance::Slots::drop_former_logical_slots(const std::map<std::string, LogicalSlot>& wanted) {
+    if (!server_.answer_.in_recovery) co_return Status{};
+    const std::string notes = server_.data_dir() + "/pgherd.logical-slots";
     const std::set<std::string> noted = read_names(notes);
     std::set<std::string> names;
     for (const auto& [name, slot] : wanted) names.insert(name);
     std::string former;
     for (const std::string& name : noted) {
-        const auto found = std::ranges::find(answer_.slots, name, &SlotState::name);
-        if (wanted.contains(name) || found == answer_.slots.end() || !found->logical) continue;
+        const auto found = std::ranges::find(server_.answer_.slots, name, &SlotState::name);
+        if (wanted.contains(name) || found == server_.answer_.slots.end() || !found->logical) continue;
         names.insert(name);  // until it is gone: a subscriber may still use it
         // PostgreSQL removes its own copies itself.
-        const bool is_copy = answer_.standby() && found->failover;
+        const bool is_copy = server_.answer_.standby() && found->failover;
         if (!found->active && !is_copy) former += (former.empty() ? "" : ", ") + quote_literal(name);
     }
     if (names != noted)
-        PGHERD_CO_CHECK(write_file(identity_, notes, join({names.begin(), names.end()}, "\n") + "\n"));
+        PGHERD_CO_CHECK(
+            write_file(server_.identity_, notes, join({names.begin(), names.end()}, "\n") + "\n"));
     if (former.empty()) co_return Status{};
-    PGHERD_CO_CHECK(
-        co_await query(fmt::format("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
-                                   "WHERE slot_name IN ({}) AND NOT active",
-                                   former),
-                       after(std::chrono::seconds(10))));
+    PGHERD_CO_CHECK(co_await server_.query(
+        fmt::format("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+                    "WHERE slot_name IN ({}) AND NOT active",
+                    former),
+        after(std::chrono::seconds(10))));
     co_return Status{};
 }
 
-Async<void> Instance::keep_logical_slots(std::map<std::string, LogicalSlot> wanted) {
+Async<void> Instance::Slots::keep_logical_slots(std::map<std::string, LogicalSlot> wanted) {
     Status result = co_await drop_former_logical_slots(wanted);
     for (auto& [name, slot] : wanted) {
         auto kept = co_await keep_logical_slot(name, std::move(slot));
@@ -102,9 +104,9 @@ Async<void> Instance::keep_logical_slots(std::map<std::string, LogicalSlot> want
     co_return result;
 }
 
-Async<bool> Instance::copy_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
+Async<bool> Instance::Slots::copy_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
     const Instant deadline = after(timeout);
-    PGHERD_CO_TRY(const auto session, co_await log_in_as_rewind(source));
+    PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(source));
     for (std::string& name : names) name = quote_literal(name);
     const std::string query = fmt::format(
         "SELECT slot_name, right(pg_walfile_name(restart_lsn), 16) AS wal, "
@@ -114,19 +116,20 @@ Async<bool> Instance::copy_slots(Upstream source, std::vector<std::string> names
     PGHERD_CO_TRY(const Table found, co_await session->query(query, after(std::chrono::seconds(5))));
     std::map<std::string, std::string> files;
     for (std::size_t row = 0; row < found.rows.size(); ++row)
-        if (has_segment(data_dir(), found.at(row, "wal")))
+        if (has_segment(server_.data_dir(), found.at(row, "wal")))
             files[found.at(row, "slot_name")] = bytes_of(found.at(row, "state"));
     if (files.empty()) co_return false;
-    PGHERD_CO_CHECK(co_await learn_upstream());
-    PGHERD_CO_CHECK(co_await stop(StopMode::fast, MemberName(), deadline));
+    PGHERD_CO_CHECK(co_await server_.learn_upstream());
+    PGHERD_CO_CHECK(co_await server_.stop(StopMode::fast, MemberName(), deadline));
     Status copied;
     for (const auto& [name, state] : files) {
-        const std::string directory = data_dir() + "/pg_replslot/" + name;
-        if (copied) copied = make_directory(identity_, directory);
-        if (copied) copied = write_file(identity_, directory + "/state", state);
+        const std::string directory = server_.data_dir() + "/pg_replslot/" + name;
+        if (copied) copied = make_directory(server_.identity_, directory);
+        if (copied) copied = write_file(server_.identity_, directory + "/state", state);
     }
-    PGHERD_CO_CHECK(co_await start(spec_.value_or(StartSpec{.standby = true}),
-                                   std::max<Duration>(left_until(deadline), std::chrono::seconds(5))));
+    PGHERD_CO_CHECK(
+        co_await server_.start(server_.spec_.value_or(StartSpec{.standby = true}),
+                               std::max<Duration>(left_until(deadline), std::chrono::seconds(5))));
     PGHERD_CO_CHECK(copied);
     co_return true;
 }

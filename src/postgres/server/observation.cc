@@ -6,35 +6,14 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/server/answer_fields.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/own_accounts.h"
+#include "postgres/server/slot_facts.h"
 
 namespace pgherd::postgres {
 
 namespace {
-
-std::string text_of(const Json& object, std::string_view key) {
-    const Json* value = object.is_object() ? object.get_object().if_contains(key) : nullptr;
-    if (!value || value->is_null()) return {};
-    if (value->is_string()) return std::string(value->get_string());
-    return boost::json::serialize(*value);
-}
-
-bool flag_of(const Json& object, std::string_view key) {
-    return text_of(object, key) == "true";
-}
-
-std::int64_t number_of(const Json& object, std::string_view key) {
-    return parse_int(text_of(object, key)).value_or(0);
-}
-
-Lsn lsn_of(const Json& object, std::string_view key) {
-    return parse_lsn(text_of(object, key)).value_or(Lsn{});
-}
-
-std::optional<Lsn> optional_lsn(const Json& object, std::string_view key) {
-    const auto lsn = parse_lsn(text_of(object, key));
-    return lsn ? std::optional(*lsn) : std::nullopt;
-}
 
 std::optional<WallTime> time_of(const Json& object, std::string_view key) {
     const Json* value = object.get_object().if_contains(key);
@@ -71,19 +50,6 @@ ReplicationRow replication_row(const Json& row) {
             .replay_lsn = lsn_of(row, "replay_lsn")};
 }
 
-SlotState slot_state(const Json& row) {
-    return {.name = text_of(row, "slot_name"),
-            .logical = text_of(row, "slot_type") == "logical",
-            .database = text_of(row, "database"),
-            .plugin = text_of(row, "plugin"),
-            .active = flag_of(row, "active"),
-            .failover = flag_of(row, "failover"),
-            .restart_lsn = optional_lsn(row, "restart_lsn"),
-            .confirmed_flush_lsn = optional_lsn(row, "confirmed_flush_lsn"),
-            .lost = text_of(row, "wal_status") == "lost",
-            .holds_rows = !text_of(row, "xmin").empty()};
-}
-
 void read_standby(const Json& document, PostgresState& state) {
     state.received = lsn_of(document, "received");
     state.replayed = lsn_of(document, "replayed");
@@ -115,7 +81,8 @@ void read_primary(const Json& document, PostgresState& state) {
 // `has_read_own`: a standby has replayed all WAL that it has. Only then does it wait for more, or receive
 // any. The subquery is evaluated first, so the positions beside it are complete if it is true.
 std::string_view observation_query() {
-    return R"(SELECT json_build_object(
+    static const std::string query =
+        fmt::format(R"(SELECT json_build_object(
  'version', current_setting('server_version_num')::int,
  'in_recovery', r.standby,
  'started', extract(epoch FROM pg_postmaster_start_time()),
@@ -134,7 +101,8 @@ std::string_view observation_query() {
   latest_end_lsn FROM pg_stat_wal_receiver) w) END,
  'replication', (SELECT json_agg(s) FROM (SELECT usename, application_name, client_addr, state, sync_state, sync_priority,
   write_lsn, flush_lsn, replay_lsn FROM pg_stat_replication WHERE application_name <> 'pgherd') s),
- 'slots', (SELECT json_agg(s) FROM pg_replication_slots s),
+ 'slots', {slots},
+ 'accounts', {accounts},
  'workers', (SELECT json_agg(pid) FROM pg_stat_activity WHERE (datid IS NOT NULL OR backend_type IN ('checkpointer', 'walwriter'))
   AND pid <> pg_backend_pid()),
  'synchronous_standby_names', current_setting('synchronous_standby_names'),
@@ -148,7 +116,9 @@ std::string_view observation_query() {
   'max_connections','max_wal_senders','max_replication_slots','max_worker_processes','max_prepared_transactions','max_locks_per_transaction',
   'wal_level','track_commit_timestamp','wal_log_hints','hot_standby','listen_addresses','port','cluster_name']) name))
  FROM (SELECT pg_is_in_recovery() AS standby, pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
-  WHERE backend_type = 'startup' AND wait_event IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')) AS has_read_own) r)";
+  WHERE backend_type = 'startup' AND wait_event IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')) AS has_read_own) r)",
+                    fmt::arg("slots", slots_column()), fmt::arg("accounts", Instance::OwnAccounts::column()));
+    return query;
 }
 
 Result<ServerFacts> read_observation(std::string_view text, PostgresState& state) {
@@ -177,6 +147,7 @@ Result<ServerFacts> read_observation(std::string_view text, PostgresState& state
                       .settings = map_of(document, "settings"),
                       .loaded = time_of(document, "loaded"),
                       .workers = {}};
+    facts.accounts = text_of(document, "accounts");
     for_each(document, "workers", [&](const Json& pid) {
         facts.workers.push_back(static_cast<pid_t>(pid.to_number<std::int64_t>()));
     });

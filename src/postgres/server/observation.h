@@ -24,7 +24,8 @@ struct ServerFacts {
     // Processes that may change the answer, apart from the one that has given it: they work in a database,
     // write WAL, or give up slots.
     std::vector<pid_t> workers;
-    pid_t receiver = 0;  // the WAL receiver, 0 = none
+    std::string accounts = {};  // the value of OwnAccounts::column()
+    pid_t receiver = 0;         // the WAL receiver, 0 = none
 };
 
 // The statement gives one row with one column.

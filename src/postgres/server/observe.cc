@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/own_accounts.h"
 #include "postgres/server/room.h"
 
 namespace pgherd::postgres {
@@ -168,6 +169,7 @@ Async<PostgresState> Instance::observe(Instant deadline) {
         ask_again_ = after(kLongestTrust);
     }
     state.not_in_force = not_in_force();
+    state.troubles = troubles_;
     if (state.data != DataDirectory::unreadable) told_unreadable_.clear();
     co_return state;
 }
@@ -202,8 +204,7 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     }
     if (const auto looked = look_at_timelines(state); !looked) tell_unreadable(state, looked.error());
     add_pending_restarts(facts, state);
-    if (former_passwords_.empty()) co_return Status{};
-    co_return co_await change_passwords(*session, state.streaming(), deadline);
+    co_return co_await accounts_->look(*session, facts.accounts, state, deadline);
 }
 
 // A server that was seen once to wait for more WAL has replayed all its own. It need not be waiting at the

@@ -11,6 +11,7 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/slot_facts.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::postgres {
@@ -229,8 +230,7 @@ Parameters file_parameters(const RenderInput& input) {
     if (const auto size = parse_bytes(parse_int(keep) ? keep + "MB" : keep);
         size && *size > 0 && *size < std::int64_t{16} << 20)
         result["wal_keep_size"] = "16MB";
-    if (input.logical_slots) result["hot_standby_feedback"] = "on";
-    if (input.copies_slots) result["sync_replication_slots"] = "on";
+    add_slot_parameters(input, result);
     if (!input.socket_dir.empty() && !result.contains("unix_socket_directories"))
         result["unix_socket_directories"] = input.socket_dir;
     if (!postgres.config_dir.empty() && postgres.config_dir != postgres.data_dir) {

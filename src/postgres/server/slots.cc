@@ -1,7 +1,9 @@
-// The physical replication slots of members, and the timeline history of another server.
+// The physical replication slots of members.
 //
 // pgherd notes in a file of the data directory which slots it has made or was asked for, and drops only
 // those.
+#include "postgres/server/slots.h"
+
 #include <algorithm>
 #include <set>
 
@@ -10,8 +12,6 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
-#include "postgres/server/instance.h"
-#include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -19,30 +19,6 @@ namespace {
 
 // While clients write, a standby moves its slots on in every loop. A login costs far more than that.
 constexpr Duration kSlotSessionKept = std::chrono::seconds(30);
-
-Async<bool> in_recovery(Connection& session, Instant deadline) {
-    PGHERD_CO_TRY(const Table answer,
-                  co_await session.query("SELECT pg_catalog.pg_is_in_recovery() AS standby", deadline));
-    co_return answer.at(0, "standby") == "t";
-}
-
-// Everything except the role, asked over a replication connection.
-Async<UpstreamHistory> identify(Connection& link, Instant deadline) {
-    UpstreamHistory history;
-    PGHERD_CO_TRY(const Table system, co_await link.query("IDENTIFY_SYSTEM", deadline));
-    PGHERD_CO_TRY(const std::uint64_t id, parse_uint(system.at(0, "systemid")));
-    PGHERD_CO_TRY(const std::uint64_t timeline, parse_uint(system.at(0, "timeline")));
-    PGHERD_CO_TRY(history.position, parse_lsn(system.at(0, "xlogpos")));
-    history.system_id = SystemId(id);
-    history.timeline = {static_cast<std::uint32_t>(timeline)};
-    if (timeline > 1) {
-        PGHERD_CO_TRY(const Table lines,
-                      co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), deadline));
-        for (const auto& line : parse_history(lines.at(0, "content")))
-            history.switchpoints.emplace_back(line.timeline, line.lsn);
-    }
-    co_return history;
-}
 
 }  // namespace
 
@@ -98,13 +74,13 @@ std::vector<SlotChange> slot_changes(const PostgresState& server, std::map<std::
 
 }  // namespace
 
-Async<void> Instance::sync_slots(std::map<std::string, Lsn> wanted) {
-    const std::string notes = data_dir() + "/pgherd.slots";
+Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
+    const std::string notes = server_.data_dir() + "/pgherd.slots";
     std::set<std::string> noted = read_names(notes);
-    const std::vector<SlotChange> changes = slot_changes(answer_, wanted, noted);
+    const std::vector<SlotChange> changes = slot_changes(server_.answer_, wanted, noted);
     const auto note = [&](std::set<std::string> names) -> Status {
         if (std::exchange(noted, names) == names) return {};
-        return write_file(identity_, notes, join({names.begin(), names.end()}, "\n") + "\n");
+        return write_file(server_.identity_, notes, join({names.begin(), names.end()}, "\n") + "\n");
     };
     // The names are noted before the slots are made. A slot that nobody remembers would hold WAL for ever.
     std::set<std::string> ours = noted;
@@ -115,7 +91,7 @@ Async<void> Instance::sync_slots(std::map<std::string, Lsn> wanted) {
     const Instant deadline = after(std::chrono::seconds(10));
     auto session = std::move(slot_session_);
     if (!session || !co_await session->ping(deadline)) {
-        PGHERD_CO_TRY(session, co_await connect_local(deadline));
+        PGHERD_CO_TRY(session, co_await server_.connect_local(deadline));
     }
     Status result;
     for (const SlotChange& change : changes) {
@@ -132,35 +108,17 @@ Async<void> Instance::sync_slots(std::map<std::string, Lsn> wanted) {
     co_return result;
 }
 
-// The role is asked before and after the timeline. During a promotion the new timeline shows before the new
-// role does, so if the role has not changed, both answers belong together.
-Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant deadline) {
-    // This standby may have missed a change of passwords that the new leader knows.
-    if (!former_passwords_.empty()) PGHERD_CO_CHECK(co_await drop_refused_passwords(upstream, deadline));
-    auto parameters = replication_conninfo(config_, upstream);
-    parameters["password"] = former_passwords_.in_force(config_.postgres.replication).password;
-    parameters["application_name"] = "pgherd";
-    parameters["replication"] = "true";
-    auto opened = co_await Connection::open(parameters, deadline);
-    // Whoever refuses lives. Only a server that does not answer counts as silent.
-    if (!opened && sql::refused_by_running_server(opened.error())) opened.error().code = ErrorCode::denied;
-    PGHERD_CO_TRY(const auto link, std::move(opened));
-    const Credentials user = former_passwords_.in_force(
-        config_.postgres.rewind.username.empty() ? config_.postgres.superuser : config_.postgres.rewind);
-    parameters.erase("replication");
-    parameters["dbname"] = "postgres";
-    parameters["user"] = user.username;
-    parameters["password"] = user.password;
-    parameters["options"] = sql::usual_settings();
-    add_options(parameters, user, upstream);
-    PGHERD_CO_TRY(const auto session, co_await Connection::open(parameters, deadline));
-    PGHERD_CO_TRY(bool before, co_await in_recovery(*session, deadline));
-    while (true) {
-        PGHERD_CO_TRY(UpstreamHistory history, co_await identify(*link, deadline));
-        PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*session, deadline));
-        if (history.in_recovery == before) co_return history;
-        before = history.in_recovery;
-    }
+void Instance::sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) {
+    run(slots_->sync_slots(std::move(wanted)), done);
+}
+
+void Instance::keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) {
+    run(slots_->keep_logical_slots(std::move(wanted)), done);
+}
+
+void Instance::copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
+                          Done<bool> done) {
+    run(slots_->copy_slots(source, std::move(names), timeout), done);
 }
 
 }  // namespace pgherd::postgres

@@ -1,0 +1,29 @@
+#include "postgres/server/slot_facts.h"
+
+#include "postgres/server/answer_fields.h"
+
+namespace pgherd::postgres {
+
+std::string_view slots_column() {
+    return "(SELECT json_agg(s) FROM pg_replication_slots s)";
+}
+
+SlotState slot_state(const Json& row) {
+    return {.name = text_of(row, "slot_name"),
+            .logical = text_of(row, "slot_type") == "logical",
+            .database = text_of(row, "database"),
+            .plugin = text_of(row, "plugin"),
+            .active = flag_of(row, "active"),
+            .failover = flag_of(row, "failover"),
+            .restart_lsn = optional_lsn(row, "restart_lsn"),
+            .confirmed_flush_lsn = optional_lsn(row, "confirmed_flush_lsn"),
+            .lost = text_of(row, "wal_status") == "lost",
+            .holds_rows = !text_of(row, "xmin").empty()};
+}
+
+void add_slot_parameters(const RenderInput& input, Parameters& parameters) {
+    if (input.logical_slots) parameters["hot_standby_feedback"] = "on";
+    if (input.copies_slots) parameters["sync_replication_slots"] = "on";
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,70 @@
+// Asks another server for its role and for the history of its timeline.
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/instance.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+Async<bool> in_recovery(Connection& session, Instant deadline) {
+    PGHERD_CO_TRY(const Table answer,
+                  co_await session.query("SELECT pg_catalog.pg_is_in_recovery() AS standby", deadline));
+    co_return answer.at(0, "standby") == "t";
+}
+
+// Everything except the role, asked over a replication connection.
+Async<UpstreamHistory> identify(Connection& link, Instant deadline) {
+    UpstreamHistory history;
+    PGHERD_CO_TRY(const Table system, co_await link.query("IDENTIFY_SYSTEM", deadline));
+    PGHERD_CO_TRY(const std::uint64_t id, parse_uint(system.at(0, "systemid")));
+    PGHERD_CO_TRY(const std::uint64_t timeline, parse_uint(system.at(0, "timeline")));
+    PGHERD_CO_TRY(history.position, parse_lsn(system.at(0, "xlogpos")));
+    history.system_id = SystemId(id);
+    history.timeline = {static_cast<std::uint32_t>(timeline)};
+    if (timeline > 1) {
+        PGHERD_CO_TRY(const Table lines,
+                      co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), deadline));
+        for (const auto& line : parse_history(lines.at(0, "content")))
+            history.switchpoints.emplace_back(line.timeline, line.lsn);
+    }
+    co_return history;
+}
+
+}  // namespace
+
+// The role is asked before and after the timeline. During a promotion the new timeline shows before the new
+// role does, so if the role has not changed, both answers belong together.
+Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant deadline) {
+    // This standby may have missed a change of passwords that the new leader knows.
+    if (!former_passwords_.empty()) PGHERD_CO_CHECK(co_await drop_refused_passwords(upstream, deadline));
+    auto parameters = replication_conninfo(config_, upstream);
+    parameters["password"] = former_passwords_.in_force(config_.postgres.replication).password;
+    parameters["application_name"] = "pgherd";
+    parameters["replication"] = "true";
+    auto opened = co_await Connection::open(parameters, deadline);
+    // Whoever refuses lives. Only a server that does not answer counts as silent.
+    if (!opened && sql::refused_by_running_server(opened.error())) opened.error().code = ErrorCode::denied;
+    PGHERD_CO_TRY(const auto link, std::move(opened));
+    const Credentials user = former_passwords_.in_force(
+        config_.postgres.rewind.username.empty() ? config_.postgres.superuser : config_.postgres.rewind);
+    parameters.erase("replication");
+    parameters["dbname"] = "postgres";
+    parameters["user"] = user.username;
+    parameters["password"] = user.password;
+    parameters["options"] = sql::usual_settings();
+    add_options(parameters, user, upstream);
+    PGHERD_CO_TRY(const auto session, co_await Connection::open(parameters, deadline));
+    PGHERD_CO_TRY(bool before, co_await in_recovery(*session, deadline));
+    while (true) {
+        PGHERD_CO_TRY(UpstreamHistory history, co_await identify(*link, deadline));
+        PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*session, deadline));
+        if (history.in_recovery == before) co_return history;
+        before = history.in_recovery;
+    }
+}
+
+}  // namespace pgherd::postgres
