@@ -49,8 +49,9 @@ pgherd_module(NAME supervisor/cli DEPS lib/version lib/json lib/eventloop superv
 pgherd_wing(agent USES lib cluster postgres)
 pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
 pgherd_module(NAME agent/ha PURE OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
+pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model agent/syncrep agent/ha)
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
-  cluster/ports agent/syncrep agent/ha)
+  cluster/ports agent/syncrep agent/ha agent/health)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports)
 pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
   cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
@@ -83,7 +84,7 @@ pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
-  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql)
+  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes

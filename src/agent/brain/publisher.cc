@@ -101,7 +101,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.build = state.build;
     member.tags = config.tags;
     // It is about to give up its data or to end, so nobody may count on it. The record is written from `all`.
-    if (seen.asked.to_reinitialize || state.standby_leaves())
+    if (seen.asked.to_reinitialize || state.standby_leaves() || state.restarts_for_slots)
         member.tags.all["nosync"] = member.tags.nosync = true;
     if (state.standby_leaves()) member.tags.all["nofailover"] = member.tags.nofailover = true;
     member.pending_restart = !pg.pending_restart.empty();

@@ -14,7 +14,10 @@ struct SlotState {
     std::string database;
     std::string plugin;
     bool active = false;
-    bool failover = false;  // PostgreSQL 17's own synchronised slots
+    bool failover = false;  // from version 17 on: synchronized_standby_slots holds its consumer back
+    bool synced = false;    // from version 17 on: on a standby nobody but PostgreSQL may advance or drop it
+    bool two_phase = false;
+    bool outdated = false;  // a copy that is no longer of the same kind as the slot of the leader
     std::optional<Lsn> restart_lsn;
     std::optional<Lsn> confirmed_flush_lsn;
     bool lost = false;        // wal_status = 'lost'

@@ -151,6 +151,8 @@ class Postgres {
     virtual void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) = 0;
     // A primary makes the logical slots that are missing. A standby advances its copies to these positions.
     virtual void keep_logical_slots(std::map<std::string, LogicalSlot>, Done<void> done) { done(Status{}); }
+    // Consumers of logical slots get only what the standbys with these physical slots have (version 17 on).
+    virtual void await_standbys(std::vector<std::string>, Done<void> done) { done(Status{}); }
     virtual void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) = 0;
     // The parameters that the installed version of PostgreSQL refuses, each with the reason. No server need
     // run.

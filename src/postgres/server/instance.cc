@@ -98,6 +98,7 @@ void Instance::reconfigure(AgentConfig config) {
     config = with_absolute_paths(std::move(config));
     config.postgres.data_dir = config_.postgres.data_dir;
     former_passwords_.change(config_.postgres, config.postgres);
+    accounts_->reloaded();
     config_ = std::move(config);
 }
 
@@ -260,8 +261,10 @@ Async<std::unique_ptr<Connection>> Instance::connect_local(Instant deadline, Con
     for (auto& [key, value] : extra) parameters[key] = value;
     std::string host = parameters["host"];
     auto connection = co_await Connection::open(parameters, deadline);
-    if (!connection && (co_await accounts_->locked_out(connection.error())).value_or(false))
-        connection = co_await Connection::open(std::move(parameters), deadline);
+    const bool any_database = !extra.contains("dbname");
+    while (!connection &&
+           (co_await accounts_->locked_out(connection.error(), parameters, any_database)).value_or(false))
+        connection = co_await Connection::open(parameters, deadline);
     if (connection || !refused_by_hba(connection.error())) co_return connection;
     co_return std::unexpected(with_context(
         std::move(connection).error(),

@@ -185,6 +185,8 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
         PGHERD_CO_TRY(session, co_await connect_local(deadline));
         answer = co_await session->query_prepared(std::string(observation_query()), deadline);
     }
+    if (!answer && (co_await accounts_->regain_rights(*session, deadline)).value_or(false))
+        answer = co_await session->query_prepared(std::string(observation_query()), deadline);
     if (!answer) co_return std::unexpected(std::move(answer).error());
     std::string text = answer->at(0, "json_build_object");
     PGHERD_CO_TRY(const ServerFacts facts, read_observation(text, state));

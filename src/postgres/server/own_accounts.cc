@@ -12,7 +12,11 @@ Async<void> Instance::OwnAccounts::look(Connection& session, std::string, const 
     co_return co_await server_.change_passwords(session, state.streaming(), deadline);
 }
 
-Async<bool> Instance::OwnAccounts::locked_out(Error) {
+Async<bool> Instance::OwnAccounts::locked_out(Error, ConnectionParameters&, bool) {
+    co_return false;
+}
+
+Async<bool> Instance::OwnAccounts::regain_rights(Connection&, Instant) {
     co_return false;
 }
 

@@ -14,7 +14,8 @@ inline std::string usual_settings() {
     return R"(-c default_transaction_isolation=read\ committed -c default_transaction_read_only=off )"
            "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
            "-c idle_session_timeout=0 -c exit_on_error=off -c standard_conforming_strings=on "
-           "-c transform_null_equals=off -c array_nulls=on -c client_min_messages=warning -c DateStyle=ISO";
+           "-c transform_null_equals=off -c array_nulls=on -c client_min_messages=warning -c DateStyle=ISO "
+           "-c role=none -c local_preload_libraries=";
 }
 
 // The statements of a superuser must also not wait for a standby, and must not use objects of a user's
@@ -23,7 +24,8 @@ inline std::string superuser_settings() {
     return usual_settings() +
            " -c synchronous_commit=local -c search_path=pg_catalog -c log_statement=none "
            "-c log_min_error_statement=panic -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 "
-           "-c log_transaction_sample_rate=0 -c pg_stat_statements.track_utility=off -c pgaudit.log=none";
+           "-c log_transaction_sample_rate=0 -c pg_stat_statements.track_utility=off -c pgaudit.log=none "
+           "-c session_preload_libraries=";
 }
 
 }  // namespace pgherd::sql
