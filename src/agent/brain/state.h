@@ -11,6 +11,7 @@
 #include "agent/ha/observation.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/model/cluster.h"
+#include "cluster/model/recollection.h"
 #include "lib/base/histogram.h"
 
 namespace pgherd::agent {
@@ -21,6 +22,7 @@ inline constexpr std::string_view kPatroniVersion = "4.1.0";
 struct AgentState {
     AgentConfig config;
     std::optional<Build> build;
+    Recollection recalls;   // of the store
     ha::Observation seen;   // the latest
     ha::Decision decision;  // the latest
     Member published;       // the record of this member

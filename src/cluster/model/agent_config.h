@@ -62,6 +62,7 @@ struct StoreConfig {
     TlsFiles tls;
     std::string username;
     std::string password;
+    bool compact = true;  // etcd: the leader may discard old history when the database fills up
     KubernetesConfig kubernetes;
 };
 

@@ -71,6 +71,16 @@ struct TimelineClaim {
     Timeline restored;
 };
 
+// `era` (pgherd's own record): absent until the store has lost records for the first time. Its number rises
+// when a member notices such a loss, and again when the records are right. Revisions compare within an era
+// only.
+struct EraRecord {
+    std::int64_t number = 0;
+    bool lost = false;  // what was written before this record cannot be trusted
+    SystemId system_id;
+    Revision modified;  // 0 = the record does not exist
+};
+
 struct ClusterView {
     Revision revision;  // of the store, when this view was read
     std::optional<LeaderRecord> leader;
@@ -87,6 +97,7 @@ struct ClusterView {
     StatusRecord status;
     std::vector<HistoryLine> history;
     TimelineClaim claim;
+    EraRecord era;
     std::map<MemberName, std::string> failsafe;  // member -> api_url
 
     bool unlocked() const { return !leader || leader->name.empty(); }

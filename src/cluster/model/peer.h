@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/model/member.h"
+#include "cluster/model/recollection.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -49,6 +50,8 @@ struct PeerStatus {
     Revision misses;  // it hears nothing from the agent of this leader
     Revision left;    // it gets no WAL any more from those who led before this leader
     bool pause = false;
+    std::optional<std::int64_t> era;  // see Member; the two revisions above are of this era
+    Recollection recalls;
 };
 
 // POST /failsafe of a leader that has lost the store.

@@ -59,6 +59,7 @@ void read_etcd(const Section& etcd, StoreConfig& store) {
     etcd.read("key_password", store.tls.key_password);
     etcd.read("username", store.username);
     etcd.read("password", store.password);
+    etcd.read("compact", store.compact);
 }
 
 // Port names and numbers that the leader's Endpoints offer; Patroni's default is one nameless 5432.

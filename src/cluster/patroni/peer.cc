@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/recollection.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -87,6 +88,8 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     section.read("former_leaders_left", left);
     status.misses = Revision(misses);
     status.left = Revision(left);
+    if (const Json* era = object.if_contains("era")) status.era = scalar_int(*era);
+    status.recalls = parse_recollection(object_or_empty(object, "recalls"));
     return status;
 }
 

@@ -206,6 +206,10 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
         member.asks_leader = scalar_int(question);
         return member.asks_leader.has_value();
     });
+    fields.take("era", [&](const Json& number) {
+        member.era = scalar_int(number);
+        return member.era.has_value();
+    });
     fields.take("answered", [&](const Json& answers) { return read_answered(answers, member.answered); });
     fields.take("checkpoint_after_promote", [&](const Json& flag) {
         if (flag.is_bool()) member.checkpoint_after_promote = flag.get_bool();
@@ -257,6 +261,7 @@ std::string write_member(const Member& member) {
     if (member.leaves_former_leaders) object["leaves_former_leaders"] = true;
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);
+    if (member.era) object["era"] = *member.era;
     for (const auto& [key, value] : member.unknown) object[key] = value;
     return to_text(object);
 }

@@ -70,6 +70,9 @@ ClusterView parse_cluster(Revision revision, const std::map<std::string, StoredR
         } else if (key == "timeline") {
             if (auto claim = parse_timeline(record.value)) view.claim = std::move(*claim);
             view.claim.modified = record.modified;
+        } else if (key == "era") {
+            if (auto era = parse_era(record.value)) view.era = *era;
+            view.era.modified = record.modified;
         } else if (key == "failsafe") {
             read_failsafe(view, record);
         }
