@@ -87,6 +87,7 @@ FORWARD(int, PQsendQueryPrepared,
         (PGconn * c, const char* name, int count, const char* const* values, const int* lengths,
          const int* formats, int result_format),
         (c, name, count, values, lengths, formats, result_format))
+FORWARD(int, PQserverVersion, (const PGconn* c), (c))
 FORWARD(PGVerbosity, PQsetErrorVerbosity, (PGconn * c, PGVerbosity verbosity), (c, verbosity))
 FORWARD(PQnoticeProcessor, PQsetNoticeProcessor, (PGconn * c, PQnoticeProcessor processor, void* data),
         (c, processor, data))
