@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
+#include "cluster/patroni/recollection.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/hash.h"
 #include "lib/json/fields.h"
@@ -91,6 +92,8 @@ void add_cluster_state(JsonObject& body, const AgentState& state) {
         body["leader_missed"] = state.seen.cluster->leader->modified.value();
     if (const Revision left = state.decision.memory.left; left != Revision())
         body["former_leaders_left"] = left.value();
+    if (state.published.era) body["era"] = *state.published.era;
+    if (!state.recalls.empty()) body["recalls"] = write_recollection(state.recalls);
     body["dcs_last_seen"] = epoch_seconds(state.store_last_seen);
 }
 
