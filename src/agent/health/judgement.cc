@@ -1,0 +1,326 @@
+#include "agent/health/judgement.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/ha/slots.h"
+#include "lib/json/fields.h"
+
+namespace pgherd::health {
+namespace {
+
+constexpr std::string_view kStreaming = "streaming";
+constexpr std::string_view kFromArchive = "in archive recovery";
+
+template <class... Arguments>
+Problem problem(Kind kind, const MemberName& member, fmt::format_string<Arguments...> text,
+                Arguments&&... arguments) {
+    return {kind, member, fmt::format(text, std::forward<Arguments>(arguments)...)};
+}
+
+const DynamicConfig& config_of(const ClusterView& view) {
+    static const DynamicConfig defaults;
+    return view.config ? *view.config : defaults;
+}
+
+bool is_synchronous(const DynamicConfig& config) {
+    return config.synchronous_mode != SynchronousMode::off && !config.standby_cluster;
+}
+
+bool claims_to_lead(Role role) {
+    return role == Role::primary || role == Role::promoted || role == Role::standby_leader;
+}
+
+Problem not_running(Kind kind, const Member& member) {
+    return problem(kind, member.name, "{} does not run: its state is \"{}\". Its log says why.",
+                   member.name.text(), to_string(member.state));
+}
+
+// The cluster as its members say it is, and what is wrong with it.
+class Inspection {
+  public:
+    Inspection(ClusterView view, const Reports& reports)
+        : view_(std::move(view)), config_(config_of(view_)), reports_(reports) {}
+
+    std::vector<Problem> run() {
+        for (auto& [name, member] : view_.members) hear(member);
+        if (auto found = why_no_writes(view_)) problems_.insert(problems_.begin(), std::move(*found));
+        for (const auto& [name, member] : view_.members)
+            if (member.name == leader_name())
+                inspect_leader(member);
+            else if (!is_silent(name))
+                inspect_standby(member);
+        miss_members();
+        if (view_.leader_member() && (view_.members.size() > 1 || somebody_is_gone_)) seek_successor();
+        if (config_.pause)
+            add(Kind::paused, {},
+                "The cluster is paused, so nobody takes over if the leader fails. Run `pgherd ctl resume` "
+                "when "
+                "the maintenance is over.");
+        if (!view_.config_error.empty())
+            add(Kind::store, {},
+                "The configuration in the store is invalid: {}. Correct it with `pgherd ctl edit-config`.",
+                view_.config_error);
+        return std::move(problems_);
+    }
+
+  private:
+    template <class... Arguments>
+    void add(Kind kind, const MemberName& member, fmt::format_string<Arguments...> text,
+             Arguments&&... arguments) {
+        problems_.push_back(problem(kind, member, text, std::forward<Arguments>(arguments)...));
+    }
+
+    MemberName leader_name() const { return view_.unlocked() ? MemberName() : view_.leader->name; }
+
+    // Null if the member was not asked, has not answered, or another one has answered in its place.
+    const Report* report_of(const MemberName& name) const {
+        const auto found = reports_.find(name);
+        if (found == reports_.end() || !found->second) return nullptr;
+        const Report& report = *found->second;
+        return report.name.empty() || report.name == name ? &report : nullptr;
+    }
+    bool is_silent(const MemberName& name) const { return reports_.contains(name) && !report_of(name); }
+
+    void hear(Member& member) {
+        const auto asked = reports_.find(member.name);
+        if (asked == reports_.end()) return;
+        const std::string& name = member.name.text();
+        if (!asked->second)
+            return add(Kind::no_answer, member.name,
+                       "{} does not answer: {}. Check its machine and its agent.", name,
+                       asked->second.error().message);
+        const Report* report = report_of(member.name);
+        if (!report)
+            return add(Kind::disagreement, member.name,
+                       "{} answers at the address of {}. Correct restapi.connect_address.",
+                       asked->second->name.text(), name);
+        compare(member, *report);
+        member.state = report->state;
+        member.role = report->role;
+        member.replication_state = report->replication_state;
+        member.replay_lsn.reset();
+        note_ailment(member, report->ailment == Ailment::none && waits_for_nobody(member, *report)
+                                 ? Ailment::commits_wait
+                                 : report->ailment);
+    }
+
+    void compare(const Member& record, const Report& report) {
+        const std::string& name = record.name.text();
+        if (report.lacks_store) return problems_.push_back(lacks_store(record.name));
+        if (record.running() && claims_to_lead(record.role) != claims_to_lead(report.role))
+            add(Kind::disagreement, record.name,
+                "The store gives {} the role {}, but it says {} itself. If that lasts, check whether the "
+                "store was restored or replaced.",
+                name, to_string(record.role), to_string(report.role));
+        else if (report.knows_no_leader && !view_.unlocked())
+            add(Kind::disagreement, record.name,
+                "The store names {} as the leader, but {} knows of none. If that lasts, check whether both "
+                "use "
+                "the same store.",
+                leader_name().text(), name);
+        else if (report.misses_leader && !view_.unlocked())
+            add(Kind::no_answer, record.name,
+                "{} hears nothing from the leader {}. Check the network between them.", name,
+                leader_name().text());
+    }
+
+    // Patroni and earlier releases do not say themselves that their commits wait.
+    bool waits_for_nobody(const Member& member, const Report& report) const {
+        const bool needs_standbys = config_.synchronous_mode_strict || !view_.sync.standbys.empty();
+        return view_.led_by(member.name) && is_synchronous(config_) && needs_standbys &&
+               report.confirming == 0;
+    }
+
+    // Whether it takes writes is for why_no_writes() to say.
+    void inspect_leader(const Member& leader) {
+        const Ailment ailment = ailment_in(leader);
+        if (!leader.running() || is_silent(leader.name)) return;
+        if (stops_replay(ailment) && config_.standby_cluster)
+            problems_.push_back({Kind::replay, leader.name, describe(ailment, leader.name)});
+        if (leader.role == Role::standby_leader && leader.replication_state.empty())
+            add(Kind::not_streaming, leader.name,
+                "The standby leader {} gets no WAL. Check the cluster that it follows, and PostgreSQL's log.",
+                leader.name.text());
+        const Report* report = report_of(leader.name);
+        const auto streaming =
+            static_cast<std::size_t>(std::ranges::count_if(view_.members, [&](auto& entry) {
+                const Member& other = entry.second;
+                return other.name != leader.name && other.replication_state == kStreaming &&
+                       !view_.member(other.tags.replicatefrom) && !is_silent(other.name);
+            }));
+        if (report && ailment == Ailment::none && report->receivers < streaming)
+            add(Kind::not_streaming, leader.name,
+                "{} sends WAL to only {} of the {} standbys that say they stream. Check the network, and "
+                "whom "
+                "they follow.",
+                leader.name.text(), report->receivers, streaming);
+    }
+
+    void inspect_standby(const Member& member) {
+        const std::string& name = member.name.text();
+        const Ailment ailment = ailment_in(member);
+        if (!member.running())
+            problems_.push_back(not_running(Kind::member_down, member));
+        else if (member.role == Role::primary)
+            add(Kind::member_down, member.name,
+                "{} runs as a primary, but is not the leader. Keep clients away from it.", name);
+        else if (ailment != Ailment::none)
+            problems_.push_back({stops_replay(ailment) ? Kind::replay : Kind::member_down, member.name,
+                                 describe(ailment, member.name)});
+        else if (!gets_wal(member))
+            add(Kind::not_streaming, member.name, "{} does not stream{}. PostgreSQL's log there says why.",
+                name, member.replication_state == kFromArchive ? ", and gets WAL from the archive only" : "");
+        else if (const Member* leader = view_.leader_member();
+                 leader && leader->timeline && member.timeline && *member.timeline < *leader->timeline &&
+                 !member.tags.nostream)
+            add(Kind::not_streaming, member.name, "{} is still on timeline {}, and the leader is on {}.",
+                name, member.timeline->value, leader->timeline->value);
+    }
+
+    static bool gets_wal(const Member& member) {
+        return member.replication_state == kStreaming || member.tags.nostream;
+    }
+
+    // Those who have left a trace, by the names of their slots. The name is empty where only the slot is
+    // left.
+    std::map<std::string, MemberName> gone() const {
+        std::map<std::string, MemberName> traces;
+        const auto trace = [&](const MemberName& name) { traces[ha::slot_name(name)] = name; };
+        for (const std::string& slot : view_.status.retain_slots) traces[slot] = {};
+        // Only a primary with these modes keeps the two records up to date.
+        if (is_synchronous(config_)) std::ranges::for_each(view_.sync.standbys, trace);
+        if (config_.failsafe_mode && !config_.standby_cluster)
+            for (const auto& [name, url] : view_.failsafe) trace(name);
+        for (const auto& [name, member] : view_.members) traces.erase(ha::slot_name(name));
+        return traces;
+    }
+
+    void miss_members() {
+        const auto traces = gone();
+        const auto expected = number_in(config_.document, kMembersKey);
+        const std::size_t present = view_.members.size();
+        for (const auto& [slot, name] : traces)
+            add(Kind::member_gone, name,
+                "{} is gone. Start it again. If it was removed on purpose, it is forgotten after "
+                "member_slots_ttl ({} min).",
+                name.empty() ? "The member with the slot " + slot : name.text(),
+                std::chrono::ceil<std::chrono::minutes>(config_.member_slots_ttl).count());
+        const bool too_few = std::cmp_less(present + traces.size(), expected);
+        if (too_few)
+            add(Kind::member_gone, {},
+                "The cluster has {} of its {} members. Start the others. If they were removed on purpose, "
+                "run "
+                "`pgherd ctl edit-config --set {}={}`.",
+                present, expected, kMembersKey, present);
+        somebody_is_gone_ = too_few || !traces.empty();
+    }
+
+    bool follows(const Member& member) const {
+        const Ailment ailment = ailment_in(member);
+        return !view_.led_by(member.name) && !is_silent(member.name) && member.running() &&
+               gets_wal(member) && ailment != Ailment::hangs && ailment != Ailment::refuses_logins;
+    }
+
+    // Positions in records are of different moments. A report is later than the leader's position, so the lag
+    // is at least this much.
+    bool lags_too_much(const Member& member) const {
+        const Report* report = report_of(member.name);
+        const std::int64_t allowed = config_.maximum_lag_on_failover;
+        return report && report->received.valid() && view_.status.optime && allowed >= 0 &&
+               std::cmp_greater(bytes_between(report->received, *view_.status.optime), allowed);
+    }
+
+    void seek_successor() {
+        const auto any = [&](const auto& condition) {
+            return std::ranges::any_of(view_.members, [&](const auto& entry) {
+                return follows(entry.second) && condition(entry.second);
+            });
+        };
+        const auto nobody = [&](std::string_view why) {
+            add(Kind::no_successor, {}, "Nobody could take over from {}: {}", leader_name().text(), why);
+        };
+        if (!any([](const Member&) { return true; }))
+            nobody("no standby follows it. Bring one back.");
+        else if (!any([](const Member& member) { return member.tags.may_lead(); }))
+            nobody("the tags of all standbys that follow it forbid them to lead.");
+        else if (is_synchronous(config_)) {
+            if (!any([&](const Member& member) { return view_.sync.contains(member.name); }))
+                nobody("no standby is synchronous. Check their lag and their tags.");
+        } else if (!any([&](const Member& member) {
+                       return member.tags.may_lead() && !lags_too_much(member);
+                   }))
+            nobody("its standbys lag by more than maximum_lag_on_failover.");
+    }
+
+    ClusterView view_;
+    const DynamicConfig& config_;
+    const Reports& reports_;
+    std::vector<Problem> problems_;
+    bool somebody_is_gone_ = false;
+};
+
+}  // namespace
+
+std::string_view to_string(Kind kind) {
+    switch (kind) {
+        case Kind::no_writes: return "no_writes";
+        case Kind::member_down: return "member_down";
+        case Kind::member_gone: return "member_gone";
+        case Kind::not_streaming: return "not_streaming";
+        case Kind::replay: return "replay";
+        case Kind::no_successor: return "no_successor";
+        case Kind::paused: return "paused";
+        case Kind::store: return "store";
+        case Kind::no_answer: return "no_answer";
+        case Kind::disagreement: return "disagreement";
+    }
+    std::unreachable();
+}
+
+std::vector<Problem> judge(const ClusterView& view, const Reports& reports) {
+    return Inspection(view, reports).run();
+}
+
+std::optional<Problem> why_no_writes(const ClusterView& view) {
+    if (view.unlocked())
+        return problem(Kind::no_writes, {},
+                       "The cluster has no leader. If that lasts, the members' logs say what they wait for.");
+    const MemberName& name = view.leader->name;
+    const Member* leader = view.leader_member();
+    if (!leader)
+        return problem(Kind::no_writes, name, "{} holds the lock, but has no record in the store.",
+                       name.text());
+    if (!leader->running()) return not_running(Kind::no_writes, *leader);
+    Ailment ailment = ailment_in(*leader);
+    if (config_of(view).standby_cluster) {
+        if (leader->role != Role::standby_leader)
+            return problem(Kind::no_writes, name, "{} does not run as the standby leader yet.", name.text());
+        if (stops_replay(ailment)) return std::nullopt;
+    } else if (leader->role != Role::primary || leader->replay_lsn) {
+        // A member has the role from the start of its promotion, and a replay position until the end.
+        ailment = Ailment::not_promoted;
+    }
+    if (ailment == Ailment::none) return std::nullopt;
+    return Problem{Kind::no_writes, name, describe(ailment, name)};
+}
+
+bool change_is_over(const ClusterView& view) {
+    if (!why_no_writes(view)) return true;
+    const Member* leader = view.leader_member();
+    if (!leader || !leader->takes_writes() || leader->replay_lsn) return false;
+    return ailment_in(*leader) == Ailment::connections_used_up || ailment_in(*leader) == Ailment::read_only;
+}
+
+Problem lacks_store(const MemberName& member) {
+    return problem(
+        Kind::store, member,
+        "{} says that the store is unreachable, and no failover is possible without it. Repair the "
+        "store or the network.",
+        member.text());
+}
+
+}  // namespace pgherd::health
