@@ -88,6 +88,16 @@ constexpr Verb kVerbs[] = {
      [](Director& d, const Names& n) { d.member(n[0]).server().let_start(true); }},
     {"replays-slowly", 1, Effect::none,
      [](Director& d, const Names& n) { d.member(n[0]).server().replay_slowly(); }},
+    {"stranger", 2, Effect::none,  // receives from the one, under the name of the other
+     [](Director& d, const Names& n) {
+         d.member(n[0]).server().let_stranger_receive(d.member(n[1]).server().name());
+     }},
+    {"long-reader", 1, Effect::none,
+     [](Director& d, const Names& n) { d.member(n[0]).server().hold_replay(ReplayObstacle::readers); }},
+    {"hang-replay", 1, Effect::disturbs,
+     [](Director& d, const Names& n) { d.member(n[0]).server().hold_replay(ReplayObstacle::unknown); }},
+    {"hang-postmaster", 1, Effect::disturbs,
+     [](Director& d, const Names& n) { d.member(n[0]).server().hang_postmaster(); }},
     {"fail-next", 1, Effect::none,
      [](Director& d, const Names& n) { d.member(n[0]).server().fail_next_operation(); }},
 };

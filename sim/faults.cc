@@ -59,6 +59,10 @@ const std::vector<Faults::Kind>& Faults::later_kinds() {
         {"schedule switchover", &Faults::schedule_switchover},
         {"disk full", &Faults::disk_full},
         {"change failover policy", &Faults::change_failover},
+        {"stranger receives", &Faults::stranger_receives},
+        {"reader holds replay", &Faults::reader_holds_replay},
+        {"replay hangs", &Faults::replay_hangs},
+        {"postmaster hangs", &Faults::postmaster_hangs},
     };
     return kAll;
 }
@@ -125,6 +129,8 @@ void Faults::heal() {
         machine->server().let_start(true);
         machine->server().hang(Server::Hang::no);
         machine->server().fill(false);
+        machine->server().end_readers();
+        machine->server().let_stranger_receive("");
         // A fault that exchanges disks may still be under way.
         cluster_.world.clock.after(milliseconds(200), [machine = machine.get()] {
             if (machine->server().needs_an_operator())
@@ -233,6 +239,31 @@ void Faults::step_wall_clock(int i) {
     const auto by = dice_.between(seconds(0), seconds(7200)) - seconds(3600);
     member(i).set_wall_error(by);
     for_a_while(seconds(20), {}, [this, i] { member(i).set_wall_error({}); });
+}
+
+// --- users
+
+void Faults::stranger_receives(int i) {
+    member(i).server().let_stranger_receive(member(anybody()).server().name());
+    for_a_while(seconds(30), {}, [this, i] { member(i).server().let_stranger_receive(""); });
+}
+
+void Faults::reader_holds_replay(int) {
+    const int i = anybody();
+    member(i).server().hold_replay(ReplayObstacle::readers);
+    for_a_while(seconds(60), {}, [this, i] { member(i).server().end_readers(); });
+}
+
+// The next two do not heal: the agent has to end them.
+void Faults::replay_hangs(int) {
+    const int i = anybody();
+    cluster_.judge.disturbed(i);
+    member(i).server().hold_replay(ReplayObstacle::unknown);
+}
+
+void Faults::postmaster_hangs(int i) {
+    cluster_.judge.disturbed(i);
+    member(i).server().hang_postmaster();
 }
 
 // --- the network

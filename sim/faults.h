@@ -85,6 +85,10 @@ class Faults {
     void watchdog_missing(int i);
     void foreign_directory(int i);
     void other_system(int i);
+    void stranger_receives(int i);
+    void reader_holds_replay(int i);
+    void replay_hangs(int i);
+    void postmaster_hangs(int i);
     bool may_lose_disk(int i);
     void spoil_disk(int i, void (Server::*how)());
 

@@ -17,9 +17,6 @@ namespace pgherd::sim {
 
 namespace {
 
-// The guard is not a rule, but other rules rely on it, so it is switched off like one.
-constexpr std::string_view kGuard = "guard";
-
 struct Mutation {
     std::string rule;
     std::string backs_up;
@@ -40,7 +37,7 @@ std::vector<Mutation> all_mutations() {
     std::vector<Mutation> all;
     for (const auto& rule : ha::rules())
         if (rule.safety) all.push_back({std::string(rule.name), std::string(rule.backs_up)});
-    all.push_back({std::string(kGuard), ""});
+    for (const std::string_view other : {kGuard, kQualifiedNames}) all.push_back({std::string(other), ""});
     return all;
 }
 

@@ -100,6 +100,10 @@ Shape shape_of(const Scenario& scenario) {
     Shape shape;
     shape.members = scenario.members;
     shape.dcs = scenario.dcs;
+    if (scenario.last_may_not_lead) {
+        shape.tags.resize(static_cast<std::size_t>(shape.members));
+        shape.tags.back()["nofailover"] = true;
+    }
     if (const auto ttl = scalar_int(scenario.dcs.at("ttl"))) shape.ttl = seconds(*ttl);
     shape.description = fmt::format("scenario {}, {} members, {}", scenario.name, scenario.members,
                                     to_text(Json(scenario.dcs)));
@@ -171,7 +175,11 @@ Run::Run(const RunOptions& options)
             });
     };
     for (const auto& name : split(options.without, ','))
-        if (name == "guard") world_.guard_fences = false;
+        if (name == kGuard) world_.guard_fences = false;
+    if (options.without == kQualifiedNames) {
+        settings_.tags.resize(static_cast<std::size_t>(shape_.members));
+        for (JsonObject& tags : settings_.tags) tags["plain_application_name"] = true;
+    }
     if (options.scenario) {
         world_.pre_promote = options.scenario->pre_promote;
         world_.slow_checkpoint = options.scenario->slow_checkpoint;
@@ -243,6 +251,7 @@ const char* Run::restless() const {
     }
     for (const auto& member : members_) {
         const Server& server = member->server();
+        if (server.needs_a_restart()) return "a postmaster or a replay hangs";
         if (&server == &first) continue;
         if (!server.standby()) return "a member is no running standby";
         if (!server.streaming()) return "a standby does not stream";

@@ -13,6 +13,10 @@
 
 namespace pgherd::sim {
 
+// These are no rules, but rules rely on them, so they are switched off like one.
+inline constexpr std::string_view kGuard = "guard";
+inline constexpr std::string_view kQualifiedNames = "qualified-names";
+
 struct RunOptions {
     std::uint64_t seed = 1;
     int members = 0;       // 0: from the seed, 2 to 5

@@ -69,6 +69,10 @@ Status read_line(Scenario& scenario, const Words& words) {
     if (what == "members") return take(number(words), scenario.members);
     if (what == "seed") return take(number(words), scenario.seed);
     if (what == "set") return set(scenario, words);
+    if (what == "nofailover") {
+        scenario.last_may_not_lead = true;
+        return {};
+    }
     if (what == "pre-promote") return take(duration(words), scenario.pre_promote);
     if (what == "slow-checkpoint") return take(duration(words), scenario.slow_checkpoint);
     if (what == "when-promoting") return event(scenario, std::nullopt, Words(words.begin() + 1, words.end()));

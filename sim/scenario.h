@@ -6,6 +6,7 @@
 //     members 3                       # comments go to the end of the line
 //     seed 7
 //     set ttl 10                      # a key of the dynamic configuration, and its value in JSON
+//     nofailover                      # the last member has this tag
 //     pre-promote 500ms               # how long the user's pre_promote takes
 //     slow-checkpoint 20s
 //     at 12.5 cut first store         # seconds after the cluster was at rest
@@ -37,6 +38,7 @@ struct Scenario {
     int members = 3;
     std::uint64_t seed = 1;
     JsonObject dcs;
+    bool last_may_not_lead = false;
     Duration pre_promote = std::chrono::microseconds(100);
     Duration slow_checkpoint{};
     Duration until{};

@@ -64,7 +64,9 @@ Server* Server::reachable(const Upstream& upstream) const {
     Server* server = world_.at(upstream.host);
     if (server == nullptr || server == this || !world_.network.both_ways(member_, server->member_))
         return nullptr;
-    return server->process_ == Process::running && !server->ending_ ? server : nullptr;
+    const bool answers =
+        server->process_ == Process::running && !server->ending_ && !server->postmaster_hangs();
+    return answers ? server : nullptr;
 }
 
 // --- coming up
@@ -158,6 +160,11 @@ void Server::promote(Timeline claimed, Done<void> done) {
     if (!allowed) return later(milliseconds(5), [this, allowed] { finish(allowed); });
     world_.witness.promoting(*this);
     as_primary_ = true;
+    if (needs_a_restart())
+        return later(seconds(60), [this] {
+            finish(fail(ErrorCode::timeout, "the promotion does not end", Certainty::maybe_done));
+        });
+    end_readers();
     ++connecting_;
     disk_.flushed = disk_.wal.size();  // the receiver flushes when it ends
     close_receiver();
@@ -212,7 +219,7 @@ void Server::shut_down(StopMode mode, const std::optional<MemberName>& successor
         return later(milliseconds(1), [this] { finish({}); });
     }
     if (ending_) return;  // gone() finishes the operation
-    if (mode == StopMode::immediate || process_ == Process::starting)
+    if (mode == StopMode::immediate || process_ == Process::starting || needs_a_restart())
         return end_all(world_.dice.between(milliseconds(2), milliseconds(40)), true, std::nullopt);
     later(std::max(deadline - world_.clock.now(), Duration{}), [this] {
         if (process_ == Process::stopping && !ending_) end_all(milliseconds(20), true, std::nullopt);
@@ -249,7 +256,7 @@ void Server::leave_stragglers(const MemberName& successor, std::size_t place) {
     const auto has_everything = [&](const StreamPtr& stream) { return stream->confirmed >= place; };
     if (std::ranges::none_of(sending_, has_everything)) return;
     for (const auto& stream : std::vector(sending_))
-        if (!has_everything(stream) && stream->receiver->name() != successor.text()) close_sender(stream);
+        if (!has_everything(stream) && stream->application_name != successor.text()) close_sender(stream);
 }
 
 void Server::shut_down_primary() {
@@ -298,6 +305,9 @@ void Server::gone(bool told) {
     process_ = Process::stopped;
     ending_ = flush_planned_ = replay_planned_ = receive_flush_planned_ = waiting_for_senders_ = false;
     checkpoint_under_way_.reset();
+    replay_obstacle_.reset();
+    hangs_since_.reset();
+    stranger_.clear();
     crashed_ = !told;
     disk_.wal.truncate(disk_.flushed);
     close_sessions();
@@ -326,6 +336,9 @@ void Server::follow(const Upstream& upstream, Done<void> done) {
     if (!begin("follow", done)) return;
     if (as_primary_)
         return later(milliseconds(2), [this] { finish(fail(ErrorCode::conflict, "this is a primary")); });
+    if (needs_a_restart())
+        return later(seconds(2), [this] { finish(fail(ErrorCode::timeout, "the setting is not read")); });
+    if (upstream.none()) end_readers();
     later(world_.dice.about(milliseconds(20)), [this, upstream] {
         if (as_primary_) return finish(fail(ErrorCode::conflict, "this is a primary"));
         disk_.upstream = upstream;
@@ -384,7 +397,7 @@ void Server::start_as_it_was() {
 void Server::reload(Done<void> done) {
     if (!begin("reload", done)) return;
     later(world_.dice.about(milliseconds(10)), [this] {
-        if (process_ == Process::running) use_sync_names(configured_sync_names_);
+        if (process_ == Process::running && !postmaster_hangs()) use_sync_names(configured_sync_names_);
         finish({});
     });
 }
@@ -403,13 +416,14 @@ void Server::checkpoint(Done<void> done) {
 void Server::set_sync_names(std::string names, Done<Lsn> done) {
     world_.trace.note(member_, "set sync names", 0, [&] { return "'" + names + "'"; });
     configured_sync_names_ = names;
-    world_.clock.after(world_.dice.about(milliseconds(8)),
-                       [this, names = std::move(names), run = run_, done = std::move(done)]() mutable {
-                           if (run != run_ || process_ != Process::running)
-                               return done(fail("the server is not running"));
-                           use_sync_names(names);
-                           done(disk_.wal.end());
-                       });
+    world_.clock.after(world_.dice.about(milliseconds(8)), [this, names = std::move(names), run = run_,
+                                                            done = std::move(done)]() mutable {
+        if (run != run_ || process_ != Process::running) return done(fail("the server is not running"));
+        if (postmaster_hangs() || configured_sync_names_ != names)
+            return done(fail(ErrorCode::timeout, "the setting is not taken over", Certainty::maybe_done));
+        use_sync_names(names);
+        done(disk_.wal.end());
+    });
 }
 
 void Server::sync_slots(std::set<std::string> wanted, Done<void> done) {

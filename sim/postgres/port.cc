@@ -51,7 +51,8 @@ void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, 
     auto answer = gate_->through(std::move(done));
     const Server* server = world_.at(upstream.host);
     const int here = server_.member();
-    if (server == nullptr || !world_.network.both_ways(here, server->member())) {
+    if (server == nullptr || server->postmaster_hangs() ||
+        !world_.network.both_ways(here, server->member())) {
         return world_.clock.after(deadline - world_.clock.now(), [answer = std::move(answer)]() mutable {
             answer(fail(ErrorCode::timeout, "the server does not answer"));
         });
@@ -61,6 +62,16 @@ void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, 
             return answer(fail(ErrorCode::unavailable, "connection refused"));
         answer(server->history());
     });
+}
+
+void PostgresPort::hurry_replay(Done<void> done) {
+    server_.end_readers();
+    world_.clock.after(milliseconds(5), [answer = gate_->through(std::move(done))]() mutable { answer({}); });
+}
+
+void PostgresPort::archive_remaining_wal(Done<void> done) {
+    world_.clock.after(milliseconds(50),
+                       [answer = gate_->through(std::move(done))]() mutable { answer({}); });
 }
 
 void PostgresPort::pre_promote(Done<void> done) {

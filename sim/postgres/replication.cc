@@ -16,13 +16,14 @@ using std::chrono::seconds;
 void Server::connect_soon(Duration delay) {
     if (process_ == Process::stopped || !recovery_ || reads_own_wal_ || disk_.upstream.none()) return;
     later(delay, [this, attempt = ++connecting_] {
-        if (attempt == connecting_ && !streaming()) connect();
+        if (attempt == connecting_ && !streaming() && !needs_a_restart()) connect();
     });
 }
 
 // Why PostgreSQL would not stream to `standby`; null: it would. Judged by timelines and LSNs alone.
 const char* Server::refusal(const Server& standby, const std::string& slot) const {
     if (process_ != Process::running || ending_) return "not running";
+    if (postmaster_hangs()) return "no answer";
     if (standby.disk_.system_id != disk_.system_id) return "other system identifier";
     if (!slot.empty() && !disk_.slots.contains(slot)) return "no such slot";
     if (!slot.empty() &&
@@ -67,13 +68,13 @@ void Server::connect() {
         stream->sender = upstream;
         stream->receiver = this;
         stream->slot = slot;
+        stream->application_name = application_name();
         stream->sent = stream->confirmed = disk_.wal.size();
         stream->sender_heard = stream->receiver_heard = world_.clock.now();
         receiving_ = stream;
         has_received_ = true;
         world_.trace.note(member_, "streaming", static_cast<std::uint64_t>(upstream->member_),
                           [&] { return "from " + upstream->name(); });
-        if (events_) events_(PostgresEvent::receiver_changed);
         upstream->accept(stream);
     });
 }
@@ -158,6 +159,7 @@ void Server::replay_soon() {
 
 // Only now and then does it write pages, and to pg_control that it needs this WAL from now on.
 void Server::replay() {
+    if (replay_obstacle_) return;
     for (; replayed_ < disk_.flushed; ++replayed_)
         if (disk_.wal[replayed_].checkpoint)
             checkpoint_replayed_ = {disk_.wal[replayed_].timeline, disk_.wal.end_at(replayed_)};
@@ -198,7 +200,6 @@ void Server::close_receiver() {
             stream->sender->close_sender(stream);
     });
     if (process_ == Process::stopped) return;
-    if (events_) events_(PostgresEvent::receiver_changed);
     connect_soon(world_.dice.between(milliseconds(100), milliseconds(1000)));
 }
 

@@ -25,6 +25,10 @@ Server* World::at(std::string_view host) const {
 
 Server::Server(World& world, int member) : world_(world), member_(member) {}
 
+std::string Server::application_name() const {
+    return disk_.upstream.application_name.empty() ? name() : disk_.upstream.application_name;
+}
+
 bool Server::commit(int client, std::uint64_t value) {
     if (!writable()) return false;
     append(value, false, disk_.wal.timeline());
@@ -89,8 +93,9 @@ std::size_t Server::sync_place() const {
     std::vector<std::size_t> places;
     for (std::size_t i = 0; i < sync_names_.names.size(); ++i) {
         for (const auto& stream : sending_)
-            if (stream->caught_up && sync_names_.matches(i, stream->receiver->name()))
+            if (stream->caught_up && sync_names_.matches(i, stream->application_name))
                 places.push_back(stream->confirmed);
+        if (!stranger_.empty() && sync_names_.matches(i, stranger_)) places.push_back(disk_.flushed);
         if (!sync_names_.any && places.size() >= sync_names_.count) break;
     }
     if (places.size() < sync_names_.count) return 0;
@@ -257,8 +262,8 @@ PostgresState Server::observe(bool guard_only) const {
         out.standby_configured = out.unregistered = out.half_rewound = false;
     }
     if (!disk_.upstream.none())
-        out.primary_conninfo = fmt::format("user=replicator host={} port={} application_name={}",
-                                           disk_.upstream.host, disk_.upstream.port, name());
+        out.primary_conninfo = fmt::format("user=replicator host={} port={} application_name='{}'",
+                                           disk_.upstream.host, disk_.upstream.port, application_name());
     if (guard_only || hang_ == Hang::mute || process_ != Process::running) return out;
 
     out.in_recovery = recovery_;
@@ -282,7 +287,7 @@ PostgresState Server::observe(bool guard_only) const {
     for (const auto& stream : sending_) {
         ReplicationRow row;
         row.usename = "replicator";
-        row.application_name = stream->receiver->name();
+        row.application_name = stream->application_name;
         row.client_addr = host_of(stream->receiver->member());
         row.state = stream->caught_up ? "streaming" : "catchup";
         row.sync_state = "async";
@@ -303,6 +308,7 @@ PostgresState Server::observe(bool guard_only) const {
         state.restart_lsn = wal.end_at(disk_.flushed);
         out.slots.push_back(std::move(state));
     }
+    show_what_users_do(out);
     out.synchronous_standby_names = sync_names_in_force_;
     out.server_version = 150000;
     out.system_id = disk_.system_id;

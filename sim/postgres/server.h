@@ -90,6 +90,7 @@ struct Stream {
     Server* sender = nullptr;
     Server* receiver = nullptr;
     std::string slot;
+    std::string application_name;
     bool sender_open = true;
     bool receiver_open = true;
     bool caught_up = false;  // only then it counts as synchronous
@@ -186,6 +187,17 @@ class Server {
     }
     void network_changed();
 
+    // --- what users do to it (users.cc). All of this ends with its processes.
+    // Replay stands still. A promotion ends readers, but not what is `unknown`.
+    void hold_replay(ReplayObstacle why);
+    void end_readers();
+    // Open sessions and streams go on. Nobody can connect, and no signal but the last one is heard.
+    void hang_postmaster();
+    bool postmaster_hangs() const { return hangs_since_.has_value(); }
+    bool needs_a_restart() const { return postmaster_hangs() || replay_obstacle_ == ReplayObstacle::unknown; }
+    // A receiver that is no member confirms everything at once under this name. Empty: it has gone.
+    void let_stranger_receive(std::string name);
+
   private:
     using Run = std::uint64_t;
     struct Waiter {
@@ -222,6 +234,9 @@ class Server {
     Duration recovery_time();
     void fence(bool asked);
     void use_sync_names(const std::string& names);
+
+    std::string application_name() const;
+    void show_what_users_do(PostgresState& out) const;
 
     // the data directory (data_directory.cc)
     Status may_fill() const;
@@ -289,6 +304,11 @@ class Server {
     std::optional<Instant> armed_until_;
     Timer guard_timer_;
     Postgres::Events events_;
+
+    std::optional<ReplayObstacle> replay_obstacle_;
+    Instant held_since_;
+    std::optional<Instant> hangs_since_;
+    std::string stranger_;
 
     bool busy_ = false;
     Done<void> done_;

@@ -1,5 +1,8 @@
 """A cluster of two members that follows another cluster."""
+import contextlib
+import shutil
 import subprocess
+import tempfile
 
 import pytest
 
@@ -15,7 +18,7 @@ def clusters():
     try:
         remote.start()
         host = {"host": "127.0.0.1", "port": remote["r"].port}
-        ours = Cluster(store="sqlite", names=("a", "b"), dcs={"standby_cluster": host})
+        ours = Cluster(store="sqlite", names=("a", "b"), dcs={"standby_cluster": host, "synchronous_mode": True, "pgherd": {}})
         yield remote, ours
     finally:
         if ours:
@@ -65,6 +68,8 @@ def test_a_standby_cluster_of_two(clusters):
     follower = next(member for member in ours.members if member is not leader)
     wait_for("the follower's slot to be used", lambda: leader.sql("SELECT active FROM pg_replication_slots") == "t", 30)
 
+    assert primary.sql("SELECT application_name FROM pg_stat_replication") == f"{leader.name}@standby-cluster-test"
+
     # A planned change of the leader, without a stop of PostgreSQL.
     before = leader.postmaster
     ctl(ours, "switchover", "--force")
@@ -97,3 +102,31 @@ def test_a_standby_cluster_of_two(clusters):
             wait_for("the remote cluster's rows", lambda m=member: m.sql("SELECT string_agg(n::text, ',' ORDER BY n) FROM t") == "1,3", 60)
         except AssertionError as error:
             raise AssertionError(f"{member.name}: {error}\n{ours.story()}") from None
+
+
+def test_a_demoted_cluster_follows_its_successor_through_the_archive():
+    with contextlib.ExitStack() as stack:
+        archive = stack.enter_context(tempfile.TemporaryDirectory())
+        shutil.chown(archive, "postgres")
+        settings = {"postgresql": {"parameters": {"archive_mode": "on", "archive_command": f"cp %p {archive}/new && mv {archive}/new {archive}/%f",
+                                                  "wal_retrieve_retry_interval": "200ms"}}}
+        from_archive = {"host": None, "port": None, "restore_command": f"cp {archive}/%f %p"}
+        first = stack.enter_context(contextlib.closing(Cluster(store="sqlite", names="a", scope="first", dcs=settings))).start()["a"]
+        second = stack.enter_context(contextlib.closing(Cluster(
+            store="sqlite", names="b", scope="second", dcs={**settings, "standby_cluster": {"host": "127.0.0.1", "port": first.port}})))["b"]
+        second.start()
+        wait_for("the second cluster to stream", lambda: streams_from(second, first.port))
+        assert second.request("PATCH", "/config", {"standby_cluster": from_archive})[0] == 200
+        wait_for("it to read the archive", lambda: second.status().get("replication_state") == "in archive recovery")
+
+        first.sql("CREATE TABLE t AS SELECT 1 AS n")
+        assert first.request("PATCH", "/config", {"standby_cluster": from_archive})[0] == 200
+        wait_for("the first cluster to be a standby", lambda: first.sql("SELECT pg_is_in_recovery()") == "t")
+        end = first.sql("SELECT pg_last_wal_replay_lsn()")
+        wait_for("the second one to have all of its WAL", lambda: second.sql(f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t", 30)
+
+        assert second.request("PATCH", "/config", {"standby_cluster": None})[0] == 200
+        wait_for("the promotion", lambda: second.sql("SELECT pg_is_in_recovery()") == "f")
+        second.sql("INSERT INTO t VALUES (2)")
+        second.sql("SELECT pg_switch_wal()")
+        wait_for("the row of the successor", lambda: first.sql("SELECT sum(n) FROM t") == "3", 30)

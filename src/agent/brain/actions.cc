@@ -99,6 +99,12 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                     postgres.checkpoint(std::move(done));
                 });
             },
+            [&](const ha::ArchiveRemainingWal&) {
+                instance_.run(Operation::archive, rule, [](Postgres& postgres, Done<void> done) {
+                    postgres.archive_remaining_wal(std::move(done));
+                });
+            },
+            [&](const ha::HurryReplay&) { instance_.hurry_replay(); },
             [&](const ha::Restart& restart) { this->restart(restart.as_primary, rule); },
             [&](const ha::Reinitialize&) { reinitialize(rule); },
             [&](const ha::CopySlots&) { slots_.copy(upstream(state_.seen.cluster->leader->name), rule); },
@@ -145,6 +151,7 @@ void Agent::ask_peers(const std::vector<MemberName>& members, Duration limit) {
     if (!view) return;
     bool as_candidate =
         !instance_.state().primary() && (view->unlocked() || view->led_by(state_.config.name));
+    if (as_candidate && view->unlocked()) instance_.observe();
     questions_.ask_peers(*view, members, limit, as_candidate);
 }
 
@@ -261,6 +268,7 @@ void Agent::stop(ha::StopKind kind, std::string_view rule) {
             std::min(deadline, std::max(state_.seen.lock_valid_until, ha::failsafe_until(state_.seen)));
     std::optional<MemberName> successor;
     if (kind == ha::StopKind::graceful) successor = memory_.handing_over_to.value_or(MemberName());
+    if (successor && !successor->empty()) successor = MemberName(naming().of(*successor));
     instance_.run(Operation::stop, rule, [mode, successor, deadline](Postgres& postgres, Done<void> done) {
         postgres.stop(mode, successor, deadline, std::move(done));
     });

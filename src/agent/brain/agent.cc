@@ -32,7 +32,8 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       // What is known of PostgreSQL here may be from before the leader has died.
       leader_watch_(ports.peers, ports.clock, ports.log, [this] { instance_.observe(); }),
       publisher_(config.name, mirror_, lease_, ports.clock),
-      slots_(state_, mirror_, instance_, ports.clock, ports.log) {
+      slots_(state_, mirror_, instance_, ports.clock, ports.log),
+      namesake_(ports.peers, ports.clock, [this] { changed(); }) {
     requests_.on_order = [this](JsonObject order) {
         if (ports_.events) ports_.events->order(std::move(order));
     };
@@ -107,10 +108,19 @@ void Agent::tick() {
     step();
 }
 
+bool Agent::has_its_name_alone() {
+    const auto view = mirror_.view();
+    if (!view) return true;
+    const auto alone = namesake_.is_alone(*view, state_.config);
+    if (!alone) on_exit_(alone.error().message);
+    return alone.value_or(false);
+}
+
 // One round: see, decide, act, tell. A round never waits. What takes time is only begun in it, and the end of
 // that is an event with a round of its own: a failover is some five rounds of the members that take part.
 void Agent::step() {
     // See: everything that a decision may depend on comes into one value, state_.seen.
+    if (!has_its_name_alone()) return schedule(std::nullopt);
     apply_config();
     requests_.step();
     observe();
@@ -162,6 +172,7 @@ void Agent::observe() {
     seen.following = following();
     seen.lacks_slots = !slots_.to_copy().empty();
     state_.uncopied_slots = slots_.uncopied();
+    seen.would_lose_slots = !state_.uncopied_slots.empty();
     seen.poolers_that_hold = requests_.poolers_that_hold();
     seen.asked = requests_.asked();
     seen.asked.to_end = ending_;
@@ -188,6 +199,7 @@ void Agent::observe_self() {
     const PostgresConfig& local = state_.config.postgres;
     const auto& control = state_.seen.pg.control;
     self.may_lead = state_.config.tags.may_lead() && !state_.standby_leaves();
+    self.qualifier = naming().cluster;
     self.priority = state_.config.tags.failover_priority.value_or(1);
     self.bootstrap_without_leader =
         std::ranges::any_of(local.create_replica_methods, &ReplicaMethod::no_leader);

@@ -18,6 +18,7 @@
 #include "agent/brain/kept_voters.h"
 #include "agent/brain/leader_watch.h"
 #include "agent/brain/lease.h"
+#include "agent/brain/namesake.h"
 #include "agent/brain/owed_reload.h"
 #include "agent/brain/publisher.h"
 #include "agent/brain/questions.h"
@@ -27,6 +28,7 @@
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
 #include "agent/brain/takeover_clock.h"
+#include "agent/syncrep/receivers.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/ports/peers.h"
 #include "cluster/ports/postgres.h"
@@ -81,6 +83,7 @@ class Agent {
     void changed();
     void step();
     void tick();
+    bool has_its_name_alone();
     void observe();
     void observe_self();
     void observe_sync_record();
@@ -123,9 +126,12 @@ class Agent {
     void notice_standbys();
     void call_back();
     void end_agent();
+    Duration question_limit() const;
+    // --- whom PostgreSQL follows (upstream.cc)
+    syncrep::Naming naming() const;
     Upstream upstream(const MemberName& member) const;
     std::optional<MemberName> following() const;
-    Duration question_limit() const;
+    bool follows_as_it_should(const Member& member) const;
 
     AgentState state_;
     PostgresConfig own_postgres_;  // the section of the member's own file
@@ -141,6 +147,7 @@ class Agent {
     LeaderWatch leader_watch_;
     Publisher publisher_;
     SlotKeeper slots_;
+    Namesake namesake_;
     TakeoverClock takeover_clock_;
     ha::Memory memory_;
     Timer timer_;

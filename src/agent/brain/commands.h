@@ -62,7 +62,7 @@ class Commands {
     // Something for the steward beside this agent to do.
     virtual void order(JsonObject order, Answer answer) = 0;
     // A candidate has asked for this member's state, and relies on the answer for a while.
-    virtual void asked_by_candidate() = 0;
+    virtual void asked_by_candidate(Then answer) = 0;
 };
 
 }  // namespace pgherd::agent

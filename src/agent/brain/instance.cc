@@ -38,10 +38,17 @@ void Instance::observe() {
     observing_ = true;
     observe_again_ = false;
     const Instant begin = clock_.now();
-    postgres_.observe(begin + 2s, scope_.bind([this, begin](Result<PostgresState> result) {
+    postgres_.observe(begin + 2s, scope_.bind([this, begin, waiting = std::exchange(await_next_look_, {})](
+                                                  Result<PostgresState> result) mutable {
         observations_.add(clock_.now() - begin);
         observation(std::move(result));
+        for (Then& done : waiting) done();
     }));
+}
+
+void Instance::observe_anew(Then done) {
+    await_next_look_.push_back(std::move(done));
+    observe();
 }
 
 void Instance::observation(Result<PostgresState> result) {
@@ -130,12 +137,13 @@ void Instance::set_sync_names(std::string names) {
     setting_sync_names_ = true;
     // The position that was noted for the earlier value does not hold for this one.
     sync_noted_.reset();
+    // From now on every configuration has it. One that is applied meanwhile must not bring the former back.
+    sync_names_ = names;
     postgres_.set_synchronous_standby_names(names, scope_.bind([this, names](Result<Lsn> noted) {
         setting_sync_names_ = false;
         if (noted) {
             log_.info("synchronous-standbys",
                       names.empty() ? "replication is asynchronous now" : "synchronous standbys: " + names);
-            sync_names_ = names;
             sync_noted_ = *noted;
             state_.synchronous_standby_names = names;
         } else {
@@ -144,6 +152,14 @@ void Instance::set_sync_names(std::string names) {
                          with_context(noted.error(), "cannot set synchronous_standby_names").message);
         }
         changed_();
+    }));
+}
+
+void Instance::hurry_replay() {
+    if (std::exchange(hurrying_, true)) return;
+    postgres_.hurry_replay(scope_.bind([this](const Status& result) {
+        hurrying_ = false;
+        if (!result) log_.warning("replay", with_context(result.error(), "cannot hurry the replay").message);
     }));
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "agent/ha/observation.h"
 #include "cluster/model/postgres_state.h"
@@ -25,6 +26,8 @@ class Instance {
 
     // Looks at PostgreSQL again. Calls while that is under way lead to one more look.
     void observe();
+    // Calls `done` when state() is from a look that has begun after this call.
+    void observe_anew(Then done);
     bool observed() const { return observed_; }
     const PostgresState& state() const { return state_; }
     const std::optional<ha::RunningOperation>& running() const { return running_; }
@@ -48,6 +51,7 @@ class Instance {
     // PostgreSQL is down, and was configured with this value of synchronous_standby_names.
     void will_start_with(const std::string& sync_names) { sync_names_ = sync_names; }
     void set_sync_names(std::string names);
+    void hurry_replay();
     Postgres::Progress progress_sink();
     Postgres& port() { return postgres_; }
 
@@ -65,6 +69,8 @@ class Instance {
     bool fenced_ = false;  // during the operation that is running
     bool observing_ = false;
     bool observe_again_ = false;
+    std::vector<Then> await_next_look_;
+    bool hurrying_ = false;
     std::optional<ha::RunningOperation> running_;
     std::optional<ha::FinishedOperation> finished_;
     std::optional<ha::FinishedOperation> ended_;  // becomes `finished_` with the next observation

@@ -23,6 +23,7 @@ MemberState member_state(const ha::Observation& seen) {
             case ha::Operation::stop: return MemberState::stopping;
             case ha::Operation::restart: return MemberState::restarting;
             case ha::Operation::rewind:
+            case ha::Operation::archive:
             case ha::Operation::quarantine: return MemberState::stopped;
             case ha::Operation::promote:
             case ha::Operation::follow:
@@ -111,6 +112,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.failsafe_votes = seen.config.failsafe_mode;
     member.handing_over = member.role == Role::primary && state.leads() && will_stop(state, memory);
     member.leaves_former_leaders = true;
+    member.qualifies_names = !config.tags.plain_application_name;
     if (memory.asks_leader) member.asks_leader = ha::question_to_leader(memory);
     if (state.leads())
         for (const auto& [name, other] : seen.cluster->members)

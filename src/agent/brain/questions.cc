@@ -68,6 +68,9 @@ void Questions::answered(std::uint64_t round, const PeerIdentity& asked, const R
     if (result) {
         answer.in_recovery = result->in_recovery;
         answer.position = result->position;
+        answer.replayed = result->replayed;
+        answer.replay_held = result->replay_held;
+        answer.lacks_slots = result->lacks_slots;
         answer.nofailover = result->nofailover;
         answer.priority = result->failover_priority;
         answer.watchdog_failed = result->watchdog_failed;

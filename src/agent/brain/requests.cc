@@ -321,9 +321,15 @@ void Requests::order(JsonObject order, Answer answer) {
     answer({202, "the steward is told"});
 }
 
-void Requests::asked_by_candidate() {
+// The last look at PostgreSQL may be from before the last commits that it has confirmed.
+void Requests::asked_by_candidate(Then answer) {
     if (!state_.bound_in_failsafe() && !state_.unsure_in_failsafe())
         voted_until_ = clock_.now() + ha::kVoteIsKept;
+    if (!state_.seen.pg.standby()) return answer();
+    instance_.observe_anew([this, answer = std::move(answer)]() mutable {
+        state_.seen.pg = instance_.state();
+        answer();
+    });
 }
 
 }  // namespace pgherd::agent

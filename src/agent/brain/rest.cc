@@ -131,13 +131,16 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     const auto& extra = state_.config.restapi.http_extra_headers;
     bool head = request.method == "HEAD" || request.method == "OPTIONS";
     if (head || request.method == "GET") {
-        if (request.path == "/patroni" && request.parameter("candidate")) commands_.asked_by_candidate();
-        HttpResponse response = read(state_, request);
-        if (head)
-            response.body.clear();
-        else if (!response.body.empty())
-            response.headers.insert(response.headers.end(), extra.begin(), extra.end());
-        return reply(std::move(response));
+        const bool by_candidate = request.path == "/patroni" && request.parameter("candidate");
+        Then respond = [this, head, extra, request = std::move(request), reply = std::move(reply)]() mutable {
+            HttpResponse response = read(state_, request);
+            if (head)
+                response.body.clear();
+            else if (!response.body.empty())
+                response.headers.insert(response.headers.end(), extra.begin(), extra.end());
+            reply(std::move(response));
+        };
+        return by_candidate ? commands_.asked_by_candidate(std::move(respond)) : respond();
     }
     Reply answer = [extra, reply = std::move(reply)](HttpResponse response) mutable {
         response.headers.insert(response.headers.end(), extra.begin(), extra.end());

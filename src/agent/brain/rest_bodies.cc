@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
+#include "agent/syncrep/receivers.h"
 #include "cluster/patroni/recollection.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/hash.h"
@@ -31,12 +32,20 @@ JsonObject xlog(const PostgresState& pg) {
             {"paused", pg.replay_paused}};
 }
 
-boost::json::array replication(const PostgresState& pg) {
+// Members appear under their own names, whichever they connect with.
+std::string receiver_name(const AgentState& state, const ReplicationRow& row) {
+    if (state.seen.cluster)
+        for (const auto& [name, member] : state.seen.cluster->members)
+            if (row.application_name == syncrep::qualified_name(name, state.config.scope)) return name.text();
+    return row.application_name;
+}
+
+boost::json::array replication(const AgentState& state) {
     boost::json::array rows;
-    for (const ReplicationRow& row : pg.replication)
+    for (const ReplicationRow& row : state.seen.pg.replication)
         rows.push_back(
             JsonObject{{"usename", row.usename},
-                       {"application_name", row.application_name},
+                       {"application_name", receiver_name(state, row)},
                        {"client_addr", row.client_addr.empty() ? Json(nullptr) : Json(row.client_addr)},
                        {"state", row.state},
                        {"sync_state", row.sync_state},
@@ -52,12 +61,15 @@ void add_server(JsonObject& body, const AgentState& state) {
     body["server_version"] = pg.server_version;
     body["xlog"] = xlog(pg);
     if (pg.reads_own_wal) body["reads_own_wal"] = true;
+    if (pg.replay_held && pg.replay_held != ReplayObstacle::delay) body["replay_stands_still"] = true;
+    if (!state.uncopied_slots.empty())
+        body["uncopied_slots"] = boost::json::array(state.uncopied_slots.begin(), state.uncopied_slots.end());
     if (is_sync_standby(state, false)) body["sync_standby"] = true;
     if (is_sync_standby(state, true)) body["quorum_standby"] = true;
     if (pg.timeline.known()) body["timeline"] = pg.timeline.value;
     if (!state.published.replication_state.empty())
         body["replication_state"] = state.published.replication_state;
-    if (!pg.replication.empty()) body["replication"] = replication(pg);
+    if (!pg.replication.empty()) body["replication"] = replication(state);
 }
 
 JsonObject as_json(const ScheduledRestart& restart) {

@@ -72,6 +72,7 @@ std::optional<CommandAnswer> Switchovers::lacks_synchronous(const FailoverReques
     const auto view = mirror_.view();
     if (request.leader.empty() || !view->config || view->config->synchronous_mode == SynchronousMode::off)
         return std::nullopt;
+    if (view->config->standby_cluster) return std::nullopt;  // it acknowledges no commits
     if (request.candidate.empty() && view->sync.standbys.empty())
         return CommandAnswer{412, "switchover is not possible: can not find sync_standby"};
     if (!request.candidate.empty() && !view->sync.contains(request.candidate))

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "agent/brain/agent.h"
-#include "agent/ha/slots.h"
 #include "agent/syncrep/syncrep.h"
 #include "cluster/patroni/agent_config.h"
 #include "cluster/spec/cluster_document.h"
@@ -24,16 +23,6 @@ namespace {
 // to hear of it and to answer. Nothing, unless stewards look after poolers.
 Duration pooler_patience(const Care& care) {
     return care.pooler.enabled ? care.pooler.drain + 1s : Duration::zero();
-}
-
-constexpr std::string_view kSomebodyElse = "(somebody else)";
-
-// Members go over to TLS one after the other, or leave it. A standby that follows its upstream in the former
-// way has to begin anew.
-bool encrypts_as_it_should(const AgentConfig& config, const Member& upstream, const std::string& conninfo) {
-    const auto mode = config.postgres.replication.options.find("sslmode");
-    if (!upstream.tls || mode == config.postgres.replication.options.end()) return true;
-    return conninfo.contains(fmt::format("sslmode='{}'", *upstream.tls ? mode->second : "prefer"));
 }
 
 }  // namespace
@@ -87,7 +76,8 @@ void Agent::configure_postgres(bool before_standby_starts) {
         SyncRecord record = view->sync;
         // A standby starts with what it will need if it is promoted, which then takes less time.
         if (before_standby_starts) record = syncrep::taken_over(std::move(record), self, config);
-        wanted.synchronous_standby_names = syncrep::render_names(syncrep::names_for(record, self, config));
+        wanted.synchronous_standby_names =
+            syncrep::setting_for(syncrep::names_for(record, self, config), naming());
         instance_.will_start_with(wanted.synchronous_standby_names);
     }
     ports_.postgres.configure(wanted);
@@ -112,49 +102,6 @@ void Agent::notice_standbys() {
     const bool more = !std::ranges::includes(streaming_, streaming);
     streaming_ = std::move(streaming);
     if (more && instance_.state().primary()) instance_.observe();
-}
-
-Upstream Agent::upstream(const MemberName& name) const {
-    const DynamicConfig& config = state_.seen.config;
-    if (name.empty()) {
-        const bool leads = led();
-        if (config.standby_cluster && (leads || state_.seen.initialize_mine))
-            return {{},
-                    config.standby_cluster->host,
-                    config.standby_cluster->port,
-                    config.standby_cluster->primary_slot_name};
-        return {};
-    }
-    const Member* member = mirror_.view() ? mirror_.view()->member(name) : nullptr;
-    if (!member) return {};
-    return {name, member->host(), member->port(), config.use_slots ? ha::slot_name(state_.config.name) : "",
-            member->tls.value_or(true)};
-}
-
-std::optional<MemberName> Agent::following() const {
-    const std::string& conninfo = state_.seen.pg.primary_conninfo;
-    const auto& remote = state_.seen.config.standby_cluster;
-    const bool from_archive = remote && remote->host.empty() && state_.leads();
-    if (conninfo.empty()) return from_archive ? std::nullopt : std::optional(MemberName());
-    std::string host, port = "5432";
-    for (const std::string& word : split(conninfo, ' ')) {
-        std::string_view text(word);
-        auto value = [&] { return std::string(text.substr(text.find('=') + 1)); };
-        if (text.starts_with("host=")) host = value();
-        if (text.starts_with("port=")) port = value();
-    }
-    std::erase(host, '\'');
-    std::erase(port, '\'');
-    if (mirror_.view())
-        for (const auto& [name, member] : mirror_.view()->members)
-            if (member.host() == host && std::to_string(member.port()) == port)
-                return encrypts_as_it_should(state_.config, member, conninfo) ? name
-                                                                              : MemberName(kSomebodyElse);
-    if (!remote) return std::nullopt;
-    // The leader of a standby cluster may still point to its predecessor, or to a former remote primary.
-    const bool as_wanted = remote->host == host && std::to_string(remote->port) == port &&
-                           (!pointed_to_ || *pointed_to_ == upstream({}));
-    return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));
 }
 
 void Agent::call_back() {

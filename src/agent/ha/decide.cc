@@ -94,7 +94,7 @@ std::vector<RuleInfo> describe() {
 
 bool is_operation(const Action& action) {
     return is_any<Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind, Quarantine,
-                  Checkpoint, Restart, Reinitialize, CopySlots, Reload>(action);
+                  Checkpoint, ArchiveRemainingWal, Restart, Reinitialize, CopySlots, Reload>(action);
 }
 
 std::span<const Table> tables() {
@@ -110,6 +110,7 @@ std::span<const Table> tables() {
          kSilenceRules},
         {"PostgreSQL starts or stops by itself", [](const Facts& f) { return f.starting || f.stopping; },
          kTransitionRules},
+        {"The name of this member", [](const Facts& f) { return f.down && !f.lock_recorded; }, kNameRules},
         {"A new cluster",
          [](const Facts& f) {
              return f.memory.bootstrapping || f.seen.pg.unregistered ||
@@ -122,6 +123,7 @@ std::span<const Table> tables() {
         {"The lock is recorded as ours", [](const Facts& f) { return f.lock_recorded; }, kOwnLockRules},
         {"We have the lock, PostgreSQL is down", [](const Facts& f) { return f.lock_recorded && f.down; },
          kRecoveryRules},
+        {"This standby is in trouble", [](const Facts& f) { return !f.may_write; }, kStandbyRules},
         {"Nobody leads", [](const Facts& f) { return f.unlocked; }, kUnlockedRules},
         {"Nobody leads: the race", [](const Facts& f) { return f.unlocked; }, kRaceRules},
         {"We lead", [](const Facts& f) { return f.lock_recorded; }, kLeaderRules},

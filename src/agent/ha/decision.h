@@ -80,6 +80,8 @@ struct Rewind {
 };
 struct Quarantine {};  // move the data directory aside
 struct Checkpoint {};
+struct ArchiveRemainingWal {};
+struct HurryReplay {};  // end what holds it up
 struct Restart {
     bool as_primary;
 };
@@ -104,8 +106,9 @@ using Action =
     std::variant<AcquireLock, TakeOverLock, RenewLock, ReleaseLock, TakeInitialize, WriteInitialize,
                  DropInitialize, WriteConfig, ClearRequest, WriteSync, ClaimTimeline, AskPeers, AskFailsafe,
                  AskUpstream, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind,
-                 Quarantine, Checkpoint, SetSynchronousStandbyNames, Restart, Reinitialize, CopySlots, Reload,
-                 RefuseRestart, RefuseReinitialize, GiveUpLease, FollowStore, EndAgent, Exit>;
+                 Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
+                 Restart, Reinitialize, CopySlots, Reload, RefuseRestart, RefuseReinitialize, GiveUpLease,
+                 FollowStore, EndAgent, Exit>;
 
 // An operation of PostgreSQL takes time, and there is only one at a time.
 bool is_operation(const Action& action);

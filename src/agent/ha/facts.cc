@@ -95,17 +95,19 @@ void derive_recovery(Facts& f) {
 void derive_synchronous(Facts& f) {
     if (!f.lock_held || f.standby_cluster) return;
     auto configured = f.seen.config.parameters.find("synchronous_standby_names");
-    syncrep::Input input{
-        .self = f.self(),
-        .config = &f.seen.config,
-        .record = &f.view.sync,
-        .record_uncertain = f.seen.sync_uncertain,
-        .members = &f.view.members,
-        .pg = &f.seen.pg,
-        .noted_lsn = f.seen.sync_noted_lsn,
-        .user_names = configured == f.seen.config.parameters.end() ? "" : configured->second};
+    syncrep::Input input{.self = f.self(),
+                         .config = &f.seen.config,
+                         .record = &f.view.sync,
+                         .record_uncertain = f.seen.sync_uncertain,
+                         .members = &f.view.members,
+                         .pg = &f.seen.pg,
+                         .noted_lsn = f.seen.sync_noted_lsn,
+                         .user_names = configured == f.seen.config.parameters.end() ? "" : configured->second,
+                         .naming = {f.seen.self.qualifier, &f.view.members}};
     if (f.standby) f.before_promotion = syncrep::before_promotion(input);
-    if (f.seen.pg.primary()) f.synchronous_step = syncrep::next_step(input);
+    if (!f.seen.pg.primary()) return;
+    f.synchronous_step = syncrep::next_step(input);
+    f.impersonated = syncrep::impersonated(input);
 }
 
 // Every leader changes one of these records before anything else.
@@ -165,6 +167,7 @@ std::string_view to_string(Operation operation) {
         case Operation::quarantine: return "quarantine";
         case Operation::restart: return "restart";
         case Operation::reload: return "reload";
+        case Operation::archive: return "archive";
         case Operation::checkpoint: return "checkpoint";
     }
     return "operation";
@@ -186,7 +189,9 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_race(f);
     derive_takeover(f);
     derive_request(f);
+    derive_fetch(f);
     derive_rejoin(f);
+    derive_stuck(f);
     derive_synchronous(f);
     derive_old_news(f);
     derive_timeline(f);

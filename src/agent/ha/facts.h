@@ -27,6 +27,10 @@ inline constexpr Duration kCatchUp = std::chrono::seconds(10);  // for a candida
 inline constexpr Duration kSlowAnswer = std::chrono::seconds(4);  // for a candidate that has not answered
 inline constexpr Duration kHandover = std::chrono::seconds(10);   // or ttl, if that is shorter
 
+inline constexpr Duration kBetterPlaced = std::chrono::seconds(3);  // what a better candidate gets to lead
+// Bytes that a standby has received and not replayed. A promotion replays this much in a second or so.
+inline constexpr std::uint64_t kReplayBacklog = 64 << 20;
+
 // What a disk needs to have left, in bytes. Below the first a member counts as full: PostgreSQL writes WAL in
 // pieces of 16 MB, and needs one or two of them to stop in order. It counts so until it has the second, and a
 // full primary hands over only to a member that has the third, so that neither begins anew at once.
@@ -49,8 +53,9 @@ struct RaceFacts {
     std::optional<MemberName> ahead;      // has more WAL than this member, and may lead
     std::optional<MemberName> preferred;  // has as much WAL and a higher priority
     std::optional<MemberName> missing;    // a former voter that may have more WAL
+    std::optional<MemberName> source;     // has more WAL and may not lead, so this member fetches from it
     bool votes_suffice = true;            // with quorum commit: no acknowledged commit is missing here
-    bool synchronous_set_allows = true;   // this member is in `sync`, or replication is asynchronous
+    bool synchronous_set_allows = true;   // this member has what `sync` promises, or there is none
     bool lags = false;                    // by more than maximum_lag_on_failover
     bool timeline_too_low = false;
     bool failsafe_forbids = false;        // a leader may go on without the store, and we would not know
@@ -67,6 +72,7 @@ struct RequestFacts {
     std::string clear_why;
     bool answered = false;             // the candidates were asked after the request was seen
     bool possible = false;             // one of them could take over
+    std::string obstacle;              // why not, if a candidate that has all WAL is unfit
     bool may_become_possible = false;  // a candidate lacks WAL or does not answer, but the request is new
     std::optional<MemberName> candidate_lives;  // nobody leads: the wanted member is there, wait for it
     bool wants_me = false;                      // nobody leads: this member is wanted
@@ -84,6 +90,12 @@ struct TakeoverFacts {
     bool has_left = false;            // this standby gets no WAL from that leader any more …
     bool recruited = false;           // … and so many voters that it can acknowledge nothing
     std::optional<MemberName> ahead;  // one of these voters has more WAL
+};
+
+// The standby here hangs, or its replay does, and only a restart can end that.
+struct StuckFacts {
+    bool hinders_promotion = false;
+    std::optional<Instant> restart_at;
 };
 
 // How this data directory and the leader's history go together. `diverged`: it has WAL that the leader lacks.
@@ -174,8 +186,10 @@ struct Facts {
     bool before_restore = false;                    // … and its data is from before the cluster was restored
     std::optional<syncrep::Step> before_promotion;  // for a standby that holds the lock
     std::optional<syncrep::Step> synchronous_step;  // for a leader that runs as a primary
+    std::vector<MemberName> impersonated;  // standbys under whose name somebody else is connected here
 
     RaceFacts race;
+    StuckFacts stuck;
     TakeoverFacts takeover;
     RequestFacts request;
     RejoinFacts rejoin;
@@ -199,7 +213,9 @@ void derive_memory(Facts& facts);
 void derive_race(Facts& facts);
 void derive_takeover(Facts& facts);
 void derive_request(Facts& facts);
+void derive_fetch(Facts& facts);
 void derive_rejoin(Facts& facts);
+void derive_stuck(Facts& facts);
 void derive_ending(Facts& facts);
 void derive_synchronous(Facts& facts);
 void derive_old_news(Facts& facts);
@@ -211,6 +227,8 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine);
 // A stopped server tells the timeline of its latest checkpoint. If it was promoted after that, only the claim
 // of its timeline number shows it.
 Timeline own_timeline(const Facts& facts);
+// Whether a standby would need long to replay what it has received.
+bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.
 bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
 

@@ -86,6 +86,7 @@ void note_finished(Facts& f) {
             return count_other(*finished, m);
         case Operation::follow: return count_other(*finished, m);
         case Operation::bootstrap: return count_bootstrap(*finished, m);
+        case Operation::archive: m.archived = true; return;
         case Operation::stop:
         case Operation::reload: return;
     }
@@ -99,6 +100,7 @@ void note_role(Facts& f) {
     if (found && control && control->timeline.known() && control->timeline < f.position.timeline)
         m.checkpoint_due = true;
     if (f.primary) m.was_primary = true;
+    if (f.primary) m.archived = false;
     if (f.seen.running && f.seen.running->operation == Operation::promote)
         m.claim_used = f.view.claim.modified;
     bool no_data = f.down && !f.data_valid && f.seen.pg.data != DataDirectory::unreadable;
@@ -114,7 +116,8 @@ void note_role(Facts& f) {
         m.led = f.may_write && f.lock_held;
     else
         m.led = f.may_write ? m.led || f.entitled : m.led && f.lock_held;
-    bool serves = f.seen.pg.in_recovery.has_value() && !f.seen.wal_stands_still;
+    bool serves = f.seen.pg.in_recovery.has_value() && !f.seen.wal_stands_still &&
+                  f.seen.pg.logins != Logins::unanswered;
     if ((f.primary && serves) || f.another_leads) m.unfit = false;
     bool mute = f.seen.pg.running() && !serves;
     if (!m.led || !mute)

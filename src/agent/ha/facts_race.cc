@@ -1,6 +1,6 @@
 // Who may take the lock: the comparison with the other members.
 #include <algorithm>
-#include <utility>
+#include <tuple>
 
 #include "agent/ha/facts.h"
 
@@ -28,11 +28,49 @@ bool ignored(const PeerAnswer& answer) {
     return !answer.reachable || answer.nofailover || answer.watchdog_failed;
 }
 
+// Members of the synchronous set have answered, and none of them may lead.
+bool only_bystanders_are_synchronous(const Facts& f) {
+    bool any = false;
+    for (const auto& [name, answer] : f.seen.peers.answers) {
+        if (!answer.reachable || !answer.in_recovery || !in_synchronous_set(f, name)) continue;
+        if (!ignored(answer)) return false;
+        any = any || f.view.sync.contains(name);
+    }
+    return any;
+}
+
+// Each standby in `sync` has every acknowledged commit. So has this member, if it has all WAL of one of them.
+bool has_all_of_a_bystander(const Facts& f) {
+    if (!f.race.asked_lately || !only_bystanders_are_synchronous(f) || !f.position.lsn.valid()) return false;
+    return std::ranges::any_of(f.seen.peers.answers, [&](const auto& entry) {
+        const auto& [name, answer] = entry;
+        return f.view.sync.contains(name) && answer.in_recovery && answer.position.lsn.valid() &&
+               !is_ahead(answer.position, f.position);
+    });
+}
+
+// Whether a member with as much WAL is the better leader. Patroni compares priorities alone, and must not
+// wait for this member while this one waits for it. So slots and replay count for a moment only.
+bool is_better_placed(const Facts& f, const PeerAnswer& answer) {
+    const PostgresState& pg = f.seen.pg;
+    const auto since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
+    const bool early = since && f.now < *since + kBetterPlaced;
+    const auto rank = [&](bool room, bool lacks_slots, bool backlog, int priority, bool held) {
+        return std::tuple(room, !(early && lacks_slots), !(early && backlog), priority, !(early && held));
+    };
+    const bool held_here = pg.replay_paused || (pg.replay_held && pg.replay_held != ReplayObstacle::delay);
+    return rank(has_room(answer, kLeastRoom), answer.lacks_slots,
+                has_backlog(answer.replayed, answer.position.lsn), answer.priority, answer.replay_held) >
+           rank(!f.memory.disk_full, f.seen.would_lose_slots, has_backlog(pg.replayed, pg.position),
+                f.seen.self.priority, held_here);
+}
+
 void choose_others(Facts& f) {
     for (const auto& [name, member] : f.view.members) {
         if (name == f.self()) continue;
-        bool matters = member.tags.may_lead() || member.role == Role::primary ||
-                       (f.synchronous && in_synchronous_set(f, name)) ||
+        // Without a synchronous set, any standby may be the one with the most WAL.
+        bool matters = member.tags.may_lead() || (!f.synchronous && member.running()) ||
+                       member.role == Role::primary || (f.synchronous && in_synchronous_set(f, name)) ||
                        std::ranges::count(f.seen.former_voters, name) > 0;
         if (matters) f.race.others.push_back(name);
     }
@@ -46,7 +84,9 @@ bool is_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) 
     if (ignored(answer) || !answer.in_recovery || !answer.position.lsn.valid() || !f.view.member(name))
         return false;
     if (!has_room(answer, kLeastRoom)) return false;
-    if (f.synchronous && !f.view.sync.contains(name)) return false;
+    // In a switchover nobody has to wait for WAL that is fetched.
+    const bool may_fetch = !f.view.failover && only_bystanders_are_synchronous(f);
+    if (f.synchronous && !f.view.sync.contains(name) && !may_fetch) return false;
     Lsn mine = f.seen.pg.position.valid() ? f.seen.pg.position : f.view.status.optime.value_or(Lsn{});
     std::int64_t limit = f.seen.config.maximum_lag_on_failover;
     return limit < 0 || bytes_between(answer.position.lsn, mine) <= std::uint64_t(limit);
@@ -112,11 +152,7 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
     if (ahead && !race.ahead && !leads_alone(f)) race.ahead = name;
     bool equal = answer.position.lsn == f.position.lsn && !f.primary;
     bool former_leader = f.view.sync.leader == f.self() && f.synchronous;
-    // Room on the disk counts before the priority, but never before data.
-    const auto rank = [](bool room, int priority) { return std::pair(room, priority); };
-    const bool better =
-        rank(has_room(answer, kLeastRoom), answer.priority) > rank(!f.memory.disk_full, f.seen.self.priority);
-    if (equal && !former_leader && better && !race.preferred) race.preferred = name;
+    if (equal && !former_leader && is_better_placed(f, answer) && !race.preferred) race.preferred = name;
 }
 
 // Whether a member may lead without the store, so that we do not see it. It does not if it says so itself, or
@@ -181,10 +217,13 @@ void count_votes(Facts& f) {
     if (!f.synchronous || !by_quorum(f)) return;
     const SyncRecord& sync = f.view.sync;
     int votes = sync.contains(f.self()) ? 0 : -1;
-    for (const auto& [name, answer] : f.seen.peers.answers)
+    for (const auto& [name, answer] : f.seen.peers.answers) {
+        // Who takes the lock before the lease ends fetches from the voters afterwards.
+        const bool fetched_later = f.takeover.misses_leader && ignored(answer);
         if (f.race.recent && sync.contains(name) && answer.reachable && answer.in_recovery &&
-            answer.position.lsn.valid() && !is_ahead(answer.position, f.position))
+            answer.position.lsn.valid() && (fetched_later || !is_ahead(answer.position, f.position)))
             ++votes;
+    }
     bool former_leader = sync.leader == f.self() && !f.race.ahead;
     f.race.votes_suffice = votes >= sync.quorum || former_leader;
 }
@@ -208,7 +247,7 @@ void judge_self(Facts& f) {
     RaceFacts& race = f.race;
     const DynamicConfig& config = f.seen.config;
     bool named = f.synchronous && !by_quorum(f);
-    race.synchronous_set_allows = !named || in_synchronous_set(f, f.self());
+    race.synchronous_set_allows = !named || in_synchronous_set(f, f.self()) || has_all_of_a_bystander(f);
     if (const auto& last = f.view.status.optime; last && config.maximum_lag_on_failover >= 0)
         race.lags = !f.primary &&
                     bytes_between(f.position.lsn, *last) > std::uint64_t(config.maximum_lag_on_failover);

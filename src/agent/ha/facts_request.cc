@@ -1,6 +1,8 @@
 // What an operator's request for another leader (`failover`) means for this member.
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "agent/ha/facts.h"
 
 namespace pgherd::ha {
@@ -46,6 +48,14 @@ void judge_sense(Facts& f) {
         clear("the candidate is not synchronous");
 }
 
+// What would hold up the promotion of a standby that has all WAL, or be lost by it. Empty: nothing.
+std::string_view obstacle_at(const PeerAnswer& answer) {
+    if (answer.replay_held) return "its replay stands still";
+    if (has_backlog(answer.replayed, answer.position.lsn)) return "it has much WAL left to replay";
+    if (answer.lacks_slots) return "it has no copy of a permanent logical slot yet";
+    return {};
+}
+
 void judge_candidates(Facts& f) {
     RequestFacts& request = f.request;
     const FailoverRequest& wanted = *request.wanted;
@@ -59,8 +69,12 @@ void judge_candidates(Facts& f) {
         if (!wanted.candidate.empty() && name != wanted.candidate) continue;
         bool lives = answer.reachable && answer.in_recovery && !answer.nofailover &&
                      !answer.watchdog_failed && f.view.member(name);
-        if (can_take_over(f, name, answer) || (forced && lives && answer.position.lsn.valid()))
+        const std::string_view obstacle = f.standby_cluster ? "" : obstacle_at(answer);
+        const bool close = can_take_over(f, name, answer);
+        if ((close && obstacle.empty()) || (forced && lives && answer.position.lsn.valid()))
             request.possible = true;
+        else if (close)
+            request.obstacle = fmt::format("{} is not fit to take over, as {}", name.text(), obstacle);
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);

@@ -32,6 +32,7 @@ enum class Operation {
     quarantine,
     restart,
     reload,
+    archive,
     checkpoint
 };
 std::string_view to_string(Operation operation);
@@ -57,6 +58,9 @@ struct PeerAnswer {
     bool reachable = false;
     bool in_recovery = true;
     WalPosition position;
+    Lsn replayed = {};  // see PeerStatus
+    bool replay_held = false;
+    bool lacks_slots = false;
     bool nofailover = false;
     int priority = 1;
     bool watchdog_failed = false;
@@ -111,6 +115,7 @@ struct UpstreamAnswer {
 // The configuration of this member.
 struct Self {
     MemberName name;
+    std::string qualifier;                  // see syncrep::Naming::cluster
     bool may_lead = true;                   // no tag forbids it
     bool may_bootstrap = true;              // there is a bootstrap section
     int priority = 1;                       // failover_priority
@@ -187,8 +192,9 @@ struct Observation {
     // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
     // primary of a standby cluster, or outside of one an address that no member has.
     std::optional<MemberName> following;
-    bool lacks_slots = false;     // the leader has permanent logical slots of which there is no copy here
-    bool watchdog_usable = true;  // false: the guard has refused a deadline not long ago
+    bool would_lose_slots = false;  // the leader has permanent logical slots without a usable copy here …
+    bool lacks_slots = false;       // … and it is time to copy them
+    bool watchdog_usable = true;    // false: the guard has refused a deadline not long ago
     // A write of `sync` may still arrive, although the record does not show it.
     bool sync_uncertain = false;
     // What such writes would make of the record.
@@ -221,7 +227,11 @@ struct Memory {
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back
     // PostgreSQL is the primary here, but answers nothing or writes no WAL.
     std::optional<Instant> mute_since;
-    bool disk_full = false;  // hardly any room is left here for data or WAL …
+    std::optional<Instant> stuck_since;  // the standby here hangs, or its replay does …
+    Lsn stuck_at;                        // … at this position
+    Lsn restarted_at;                    // where its replay stood when it was last restarted for that
+    bool archived = false;               // what PostgreSQL has left when it stopped
+    bool disk_full = false;              // hardly any room is left here for data or WAL …
     std::optional<Instant> disk_full_since;
     bool unfit = false;     // the primary here could not serve: another member shall lead
     int failed_starts = 0;  // in a row, like the others

@@ -51,6 +51,8 @@ extern const std::span<const Rule> kDataRules;
 extern const std::span<const Rule> kPauseRules;
 extern const std::span<const Rule> kOwnLockRules;
 extern const std::span<const Rule> kRecoveryRules;
+extern const std::span<const Rule> kNameRules;
+extern const std::span<const Rule> kStandbyRules;
 extern const std::span<const Rule> kUnlockedRules;
 extern const std::span<const Rule> kRaceRules;
 extern const std::span<const Rule> kLeaderRules;

@@ -64,6 +64,18 @@ constexpr Rule kLeader[] = {
          act(d, Stop{StopKind::immediate});
      }},
 
+    {"restart-a-hung-primary",
+     "For a long time the postmaster of this primary has let no client in, and nobody can take over. "
+     "PostgreSQL is killed, and then started again.",
+     "A primary that cannot serve", true,
+     [](const Facts& f) {
+         return f.unanswered && f.failover_known && f.seen.pg.logins == Logins::unanswered;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Stop{StopKind::immediate});
+     }},
+
     {"ask-who-could-serve",
      "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL. "
      "The other members are asked whether one of them can take over.",
@@ -133,7 +145,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"candidate-catches-up",
-     "A switchover is due, and the candidate has not answered yet, or lacks some of the primary's WAL. It is "
+     "A switchover is due, and the candidate has not answered yet, or has not received and replayed the "
+     "primary's WAL. It is "
      "asked again.",
      "A planned switchover", false,
      [](const Facts& f) { return request(f) && !f.request.possible && f.request.may_become_possible; },
@@ -145,7 +158,9 @@ constexpr Rule kLeader[] = {
     {"no-candidate", "A switchover is due, but nobody can take over. The request is deleted.",
      "Patroni: process_manual_failover_from_leader", false,
      [](const Facts& f) { return request(f) && !f.request.possible; },
-     [](const Facts& f, Decision& d) { clear_request(f, d, "nobody is fit to take over"); }},
+     [](const Facts& f, Decision& d) {
+         clear_request(f, d, f.request.obstacle.empty() ? "nobody is fit to take over" : f.request.obstacle);
+     }},
 
     {"switchover-in-a-standby-cluster",
      "A switchover is due in a standby cluster, and another member can take over. Nothing is written here, "
@@ -176,6 +191,21 @@ constexpr Rule kLeader[] = {
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          ask_peers_again(f, d);
+         wake_at(d, f.stop_at);
+         d.needs_operator = true;
+     }},
+
+    {"leading-beside-a-stranger",
+     "This member leads. A receiver that is no member uses the name of a standby, which cannot be "
+     "synchronous "
+     "until an administrator has renamed that receiver.",
+     "Who counts as a member", false, [](const Facts& f) { return !f.impersonated.empty(); },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "A WAL receiver that is no member is connected under the name of {0}, so {0} cannot be "
+             "synchronous. Find it in pg_stat_replication, and give it another application_name.",
+             f.impersonated.front().text());
+         keep_lock(f, d);
          wake_at(d, f.stop_at);
          d.needs_operator = true;
      }},
@@ -339,6 +369,19 @@ bool leads(const Facts& f) {
     return f.lock_held && f.primary && f.seen.store_ok;
 }
 
+// Where the request names nobody, readers are spared for as long as another standby may be taken, and a pause
+// is left alone.
+bool is_wanted_and_held(const Facts& f) {
+    const auto& held = f.seen.pg.replay_held;
+    const FailoverRequest* wanted = f.request.wanted;
+    if (!f.standby || !f.another_leads || f.standby_cluster || !f.seen.self.may_lead) return false;
+    if (!wanted || !f.request.due || f.request.too_late) return false;
+    if (wanted->candidate == f.self())
+        return f.seen.pg.replay_paused || (held && held != ReplayObstacle::delay);
+    return wanted->candidate.empty() && held == ReplayObstacle::readers &&
+           f.now >= f.memory.request_since.value_or(f.now) + kBetterPlaced;
+}
+
 constexpr Rule kDuties[] = {
     {"ask-who-hears-the-leader",
      "This member does not hear the leader. It asks the others whether they do, and the leader's PostgreSQL "
@@ -354,6 +397,23 @@ constexpr Rule kDuties[] = {
          act(d, std::move(ask));
          act(d, AskUpstream{f.leader, true});
      }},
+
+    {"hurry-the-replay",
+     "This standby may be promoted soon, and its replay stands still. What holds it up is ended.",
+     "A standby that cannot serve", false, is_wanted_and_held,
+     [](const Facts& f, Decision& d) {
+         act(d, HurryReplay{});
+         wake_at(d, f.now + kFlush);
+     }},
+
+    {"end-the-synchronous-set",
+     "This member leads a standby cluster, which acknowledges no commits. It empties the record of the "
+     "synchronous set, which would otherwise be outdated when the cluster is promoted.",
+     "Synchronous standbys", false,
+     [](const Facts& f) {
+         return f.lock_held && f.seen.store_ok && f.standby_cluster && f.standby && !f.view.sync.empty();
+     },
+     [](const Facts& f, Decision& d) { act(d, WriteSync{{.modified = f.view.sync.modified}}); }},
 
     {"failsafe-round",
      "The store has not answered for a third of the lease. The leader asks the other members whether it "

@@ -7,10 +7,15 @@ namespace pgherd::ha {
 
 namespace {
 
+bool is_to_archive(const Facts& f) {
+    return f.standby_cluster && f.clean && f.memory.was_primary && !f.memory.archived;
+}
+
 // Whether the lock should go to another member, if one is ready. That is so after a failed start. It is also
 // so when all processes of this member have died (`led` is lost then): a standby serves sooner than a crash
 // recovery.
 bool gives_up(const Facts& f) {
+    if (is_to_archive(f)) return false;
     if (!f.memory.led || f.memory.unfit) return true;
     // It was to hand over because its disk is full, and could not even stop in order.
     if (f.memory.disk_full && f.memory.handing_over_to) return true;
@@ -139,6 +144,15 @@ constexpr Rule kRecovery[] = {
          keep_lock(f, d);
          if (gives_up(f)) ask_peers_again(f, d);
          wake_at(d, *f.memory.retry_after);
+     }},
+
+    {"archive-before-following",
+     "The cluster has become a standby cluster, and its primary has stopped in order. Its last WAL file is "
+     "archived, so that a successor that reads the archive gets everything.",
+     "Patroni: demote", false, is_to_archive,
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, ArchiveRemainingWal{});
      }},
 
     {"ask-the-remote-primary",

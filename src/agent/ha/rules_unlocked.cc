@@ -24,6 +24,18 @@ void stay_out_because(const Facts& f, Decision& d, const MemberName& peer, std::
     stay_out_for_now(f, d);
 }
 
+// What this member lacks, it may get from one that must not lead.
+void stay_out_or_fetch(const Facts& f, Decision& d) {
+    const bool bystanders = std::ranges::any_of(f.race.others, [&](const MemberName& name) {
+        const Member* member = f.view.member(name);
+        return member && !member->tags.may_lead();
+    });
+    if (bystanders) return stay_out_for_now(f, d);
+    stay_out(f, d);
+}
+
+constexpr Duration kFetchAgain = std::chrono::milliseconds(50);
+
 // An operator has asked for a failover to this member, whatever it costs.
 bool forced_to_lead(const Facts& f) {
     return f.request.wants_me && f.request.wanted->leader.empty();
@@ -95,11 +107,27 @@ constexpr Rule kRace[] = {
          if (f.memory.handover_released) wake_at(d, *f.memory.handover_released + chance(f));
      }},
 
+    {"stuck-standby-waits",
+     "The replay of this standby stands still, so a promotion would not end. This member does not take the "
+     "lock before it goes on or PostgreSQL was restarted.",
+     "A standby that cannot serve", false, [](const Facts& f) { return f.stuck.hinders_promotion; },
+     [](const Facts& f, Decision& d) { wake_at(d, *f.stuck.restart_at); }},
+
+    {"fetch-from-a-member-that-may-not-lead",
+     "A member that may not lead has more WAL. This member fetches it from there first.",
+     "Who may take the lock", true, [](const Facts& f) { return f.race.source && !forced_to_lead(f); },
+     [](const Facts& f, Decision& d) {
+         say(d, "This member fetches the last WAL from {}, which may not lead.", f.race.source->text());
+         if (f.seen.following != f.race.source && !f.backed_off) act(d, Follow{*f.race.source});
+         ask_peers_again(f, d);
+         wake_at(d, f.now + kFetchAgain);
+     }},
+
     {"only-the-synchronous-set-may-lead",
      "Replication is synchronous, and this member is not in the synchronous set. It may lack commits, so it "
      "does not take the lock.",
-     "Synchronous standbys", true, [](const Facts& f) { return !f.race.synchronous_set_allows; }, stay_out,
-     "won-on-an-old-picture"},
+     "Synchronous standbys", true, [](const Facts& f) { return !f.race.synchronous_set_allows; },
+     stay_out_or_fetch, "won-on-an-old-picture"},
 
     {"reads-its-own-wal",
      "PostgreSQL was started here a moment ago and still reads the WAL that it has. This member does not "
@@ -110,7 +138,7 @@ constexpr Rule kRace[] = {
     {"lags-behind-the-last-leader",
      "This member lacks more of the last leader's WAL than maximum_lag_on_failover allows.",
      "Who may take the lock", false, [](const Facts& f) { return f.race.lags && !f.request.ignores_lag; },
-     stay_out},
+     stay_out_or_fetch},
 
     {"timeline-is-too-low", "The cluster has been on a higher timeline than this member.",
      "Patroni: is_healthiest_node", false,
@@ -158,8 +186,8 @@ constexpr Rule kRace[] = {
      [](const Facts& f, Decision& d) { stay_out_because(f, d, *f.race.ahead, "has more WAL"); }},
 
     {"preferred-peer-goes-first",
-     "Another member has as much WAL and a higher priority, or room on its disk while this one has none. It "
-     "goes first.",
+     "Another member has as much WAL and is better placed: by room on its disk, copies of the logical slots, "
+     "what is left to replay, or its priority. It goes first.",
      "Patroni: is_healthiest_node", false,
      [](const Facts& f) { return f.race.preferred && !f.request.wants_me; },
      [](const Facts& f, Decision& d) {

@@ -8,25 +8,32 @@ namespace pgherd::syncrep {
 
 namespace {
 
-const Member* find_member(const Input& input, std::string_view application) {
-    for (const auto& [name, member] : *input.members)
-        if (iequals(name.text(), application)) return &member;
-    return nullptr;
+using Rows = std::vector<const ReplicationRow*>;
+
+// The receivers with this member's name. One that reports no flushed position confirms nothing.
+Rows rows_of(const Input& input, const MemberName& name) {
+    const std::string application = input.naming.of(name);
+    Rows rows;
+    for (const ReplicationRow& row : input.pg->replication)
+        if (row.flush_lsn.valid() && iequals(row.application_name, application)) rows.push_back(&row);
+    return rows;
 }
 
-bool connected(const Input& input, const MemberName& name) {
-    return std::ranges::any_of(input.pg->replication, [&](const ReplicationRow& row) {
-        return iequals(row.application_name, name.text());
+// A standby replays, which pg_receivewal does not, and it has one connection. Only without a slot can its
+// former one linger beside it, which does no harm while a commit waits for one confirmation.
+bool has_a_stranger(const Input& input, const Rows& rows) {
+    const bool may_linger = !input.config->use_slots && input.config->synchronous_node_count <= 1;
+    return std::ranges::any_of(rows, [&](const ReplicationRow* row) {
+        const bool lingers = may_linger && row->client_addr == rows.front()->client_addr;
+        return !row->replay_lsn.valid() || (rows.size() > 1 && !lingers);
     });
 }
 
-bool suitable(const Input& input, const ReplicationRow& row, const Member* member) {
-    if (!member || member->name == input.self || row.state != "streaming" || !row.flush_lsn.valid())
-        return false;
-    if (!member->running() || !member->tags.may_sync()) return false;
+bool suitable(const Input& input, const Member& member) {
+    if (member.name == input.self || !member.running() || !member.tags.may_sync()) return false;
     // It will soon stream from another standby, and stop acknowledging commits here.
-    const MemberName& source = member->tags.replicatefrom;
-    return source.empty() || source == input.self || !connected(input, source);
+    const MemberName& source = member.tags.replicatefrom;
+    return source.empty() || source == input.self || rows_of(input, source).empty();
 }
 
 int standing(const ReplicationRow& row) {
@@ -35,6 +42,7 @@ int standing(const ReplicationRow& row) {
 }
 
 bool better(const Candidate& a, const Candidate& b) {
+    if (a.may_lead != b.may_lead) return a.may_lead;
     if (a.priority != b.priority) return a.priority > b.priority;
     if (a.standing != b.standing) return a.standing > b.standing;
     if (a.flushed != b.flushed) return a.flushed > b.flushed;
@@ -46,25 +54,32 @@ Lsn acknowledged(const Input& input, const MemberName& name) {
     const auto setting = input.config->parameters.find("synchronous_commit");
     const std::string wanted = setting == input.config->parameters.end() ? "on" : to_lower(setting->second);
     Lsn reached;
-    for (const ReplicationRow& row : input.pg->replication)
-        if (iequals(row.application_name, name.text()))
-            reached = std::max(reached, wanted == "remote_apply"   ? row.replay_lsn
-                                        : wanted == "remote_write" ? row.write_lsn
-                                                                   : row.flush_lsn);
+    for (const ReplicationRow* row : rows_of(input, name))
+        reached = std::max(reached, wanted == "remote_apply"   ? row->replay_lsn
+                                    : wanted == "remote_write" ? row->write_lsn
+                                                               : row->flush_lsn);
     return reached;
 }
 
 }  // namespace
 
+std::vector<MemberName> impersonated(const Input& input) {
+    std::vector<MemberName> found;
+    if (input.config->synchronous_mode == SynchronousMode::off) return found;
+    for (const auto& [name, member] : *input.members)
+        if (suitable(input, member) && has_a_stranger(input, rows_of(input, name))) found.push_back(name);
+    return found;
+}
+
 std::vector<Candidate> candidates(const Input& input) {
     std::vector<Candidate> found;
-    for (const ReplicationRow& row : input.pg->replication) {
-        const Member* member = find_member(input, row.application_name);
-        if (!suitable(input, row, member)) continue;
-        bool twice =
-            std::ranges::any_of(found, [&](const Candidate& other) { return other.name == member->name; });
-        if (twice) continue;
-        found.push_back({member->name, member->tags.sync_priority.value_or(1), standing(row), row.flush_lsn});
+    for (const auto& [name, member] : *input.members) {
+        const Rows rows = rows_of(input, name);
+        if (rows.empty() || !suitable(input, member) || has_a_stranger(input, rows)) continue;
+        const ReplicationRow& row = *std::ranges::max(rows, {}, &ReplicationRow::flush_lsn);
+        if (row.state != "streaming") continue;
+        found.push_back({name, member.tags.may_lead(), member.tags.sync_priority.value_or(1), standing(row),
+                         row.flush_lsn});
     }
     if (const std::int64_t limit = input.config->maximum_lag_on_syncnode; limit > 0) {
         Lsn best;

@@ -8,7 +8,8 @@
 namespace pgherd::syncrep {
 
 struct Candidate {
-    MemberName name;  // as the member calls itself; pg_stat_replication may differ in case
+    MemberName name;
+    bool may_lead = true;  // otherwise a failover has to fetch its WAL first
     int priority = 1;
     int standing = 0;  // 2: counts already, 1: potential, 0: asynchronous
     Lsn flushed;

@@ -4,6 +4,7 @@
 
 #include "agent/syncrep/candidates.h"
 #include "lib/base/assert.h"
+#include "lib/base/text.h"
 
 namespace pgherd::syncrep {
 
@@ -35,6 +36,27 @@ SwapRecord swap(const Input& input, Names standbys, int quorum = 0) {
                        .modified = input.record->modified}};
 }
 
+// The members that a setting waits for.
+SyncNames members_in(const Input& input, std::string_view setting) {
+    Names known = input.record->standbys;
+    for (const auto& [name, member] : *input.members) known.push_back(name);
+    SyncNames parsed = parse_names(setting);
+    for (MemberName& name : parsed.names) {
+        const auto member = std::ranges::find_if(known, [&](const MemberName& one) {
+            return iequals(name.text(), qualified_name(one, input.naming.cluster));
+        });
+        if (member != known.end()) name = *member;
+    }
+    std::ranges::sort(parsed.names);
+    return parsed;
+}
+
+// Whether PostgreSQL waits for these members, under the names that they use now.
+bool is_set(const Input& input, const SyncNames& members) {
+    return parse_names(input.pg->synchronous_standby_names) ==
+           parse_names(setting_for(members, input.naming));
+}
+
 // Whether every group of voters that may elect a new leader has a member with each acknowledged commit.
 bool keeps_promise(const SyncNames& names, const Names& voters, int quorum) {
     const bool nothing_is_acknowledged = names.names == Names{MemberName(kPlaceholder)};
@@ -45,18 +67,18 @@ bool keeps_promise(const SyncNames& names, const Names& voters, int quorum) {
 // No step may break what holds before it. A record that somebody else has written may be wrong already.
 void check_step(const Input& input, const Step& step) {
     const SyncRecord& record = *input.record;
-    const SyncNames now = parse_names(input.pg->synchronous_standby_names);
+    const SyncNames now = members_in(input, input.pg->synchronous_standby_names);
     if (record.leader != input.self || !keeps_promise(now, record.standbys, record.quorum)) return;
     if (const auto* names = std::get_if<SetNames>(&step))
-        PGHERD_ASSERT(keeps_promise(parse_names(names->names), record.standbys, record.quorum),
+        PGHERD_ASSERT(keeps_promise(members_in(input, names->names), record.standbys, record.quorum),
                       "PostgreSQL must not acknowledge what a member of the record lacks");
     if (const auto* swap = std::get_if<SwapRecord>(&step))
         PGHERD_ASSERT(keeps_promise(now, swap->record.standbys, swap->record.quorum),
                       "the record must not name a standby that may lack a commit");
 }
 
-SetNames set(SyncNames names) {
-    return {render_names(names)};
+SetNames set(const Input& input, SyncNames members) {
+    return {setting_for(std::move(members), input.naming)};
 }
 
 SyncNames all_of(Names names) {
@@ -98,11 +120,11 @@ Step step_off(const Input& input) {
 }
 
 // Strict mode, and no standby streams: the record stays as it is, and no commit is acknowledged.
-Step step_strict(const SyncNames& now, const Names& recorded) {
+Step step_strict(const Input& input, const SyncNames& now, const Names& recorded) {
     if (!recorded.empty() && intersect(recorded, now.names) == recorded) return Wait{};
     SyncNames placeholder = all_of({MemberName(kPlaceholder)});
     if (now == placeholder) return Wait{};
-    return set(placeholder);
+    return set(input, placeholder);
 }
 
 // The mode `on`: each standby in the record has every acknowledged commit.
@@ -110,20 +132,20 @@ Step step_on(const Input& input) {
     const SyncRecord& record = *input.record;
     auto best = candidates(input);
     Names wanted = wanted_names(best, std::size_t(std::max(1, input.config->synchronous_node_count)));
-    SyncNames now = parse_names(input.pg->synchronous_standby_names);
+    SyncNames now = members_in(input, input.pg->synchronous_standby_names);
     // If PostgreSQL waits for only some of the names, none of them is sure to have a commit.
     Names in_force = now.count == size(now.names) ? now.names : Names{};
 
     if (record.leader != input.self || record.quorum != 0) return swap(input, {});
     if (wanted.empty() && input.config->synchronous_mode_strict) {
         Names kept = intersect(record.standbys, in_force);
-        return kept == record.standbys ? step_strict(now, record.standbys) : swap(input, kept);
+        return kept == record.standbys ? step_strict(input, now, record.standbys) : swap(input, kept);
     }
     Names kept = intersect(intersect(record.standbys, wanted), in_force);
     if (kept != record.standbys) return swap(input, kept);
-    if (now != all_of(wanted)) return set(all_of(wanted));
+    if (!is_set(input, all_of(wanted))) return set(input, all_of(wanted));
     if (kept == wanted) return Done{};
-    if (!input.noted_lsn) return set(all_of(wanted));
+    if (!input.noted_lsn) return set(input, all_of(wanted));
     Names confirmed = unite(kept, caught_up(input, best, wanted));
     if (confirmed != kept) return swap(input, confirmed);
     return CatchUp{};
@@ -135,7 +157,7 @@ Step step_on(const Input& input) {
 struct Quorum {
     const Input& input;
     const SyncRecord& record = *input.record;
-    SyncNames now = parse_names(input.pg->synchronous_standby_names);
+    SyncNames now = members_in(input, input.pg->synchronous_standby_names);
     std::vector<Candidate> best = candidates(input);
     Names wanted = wanted_names(best, best.size());
     int count = std::min(std::max(1, input.config->synchronous_node_count), size(wanted));
@@ -153,19 +175,19 @@ struct Quorum {
     Step next() const {
         if (record.leader != input.self) return swap(input, {});
         if (wanted.empty()) {
-            if (input.config->synchronous_mode_strict) return step_strict(now, record.standbys);
+            if (input.config->synchronous_mode_strict) return step_strict(input, now, record.standbys);
             if (!record.standbys.empty()) return swap(input, {});
-            return now == SyncNames{} ? Step{Done{}} : Step{set({})};
+            return now == SyncNames{} ? Step{Done{}} : Step{set(input, {})};
         }
         SyncNames target = any_of(count, wanted);
-        if (now != target) {
+        if (!is_set(input, target)) {
             bool safe =
                 record.standbys.empty() || count + record.quorum >= size(unite(record.standbys, wanted));
-            return safe ? Step{set(target)} : Step{loosen()};
+            return safe ? Step{set(input, target)} : Step{loosen()};
         }
         int quorum = size(wanted) - count;
         if (record.standbys == wanted && record.quorum == quorum) return Done{};
-        if (!input.noted_lsn) return set(target);
+        if (!input.noted_lsn) return set(input, target);
         if (size(caught_up(input, best, wanted)) < count) return CatchUp{};
         return swap(input, wanted, quorum);
     }
@@ -183,6 +205,12 @@ SyncNames names_for(const SyncRecord& record, const MemberName& self, const Dyna
     bool strict = config.synchronous_mode != SynchronousMode::off && config.synchronous_mode_strict;
     if (names == SyncNames{} && strict) return all_of({MemberName(kPlaceholder)});
     return names;
+}
+
+std::string setting_for(SyncNames members, const Naming& naming) {
+    for (MemberName& name : members.names)
+        if (name.text() != kPlaceholder) name = MemberName(naming.of(name));
+    return render_names(members);
 }
 
 SyncRecord taken_over(SyncRecord record, const MemberName& self, const DynamicConfig& config) {
@@ -223,7 +251,7 @@ std::optional<Step> before_promotion(const Input& input) {
     // This must be in force before the first commit, or one could be acknowledged that the others in the
     // record lack.
     SyncNames target = names_for(record, input.self, *input.config);
-    if (parse_names(input.pg->synchronous_standby_names) != target) return set(target);
+    if (!is_set(input, target)) return set(input, target);
     return std::nullopt;
 }
 

@@ -18,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include "agent/syncrep/receivers.h"
 #include "cluster/model/cluster.h"
 #include "cluster/model/postgres_state.h"
 #include "lib/base/lsn.h"
@@ -46,6 +47,7 @@ struct Input {
     // must be set again before a standby counts as caught up.
     std::optional<Lsn> noted_lsn;
     std::string user_names;  // what users have configured, for the time when synchronous mode is off
+    Naming naming = {};
 };
 
 struct Done {};      // the set is as it should be
@@ -64,8 +66,14 @@ using Step = std::variant<Done, Wait, CatchUp, SwapRecord, SetNames>;
 // nothing is acknowledged that the members of the record lack.
 SyncNames names_for(const SyncRecord& record, const MemberName& self, const DynamicConfig& config);
 
+// The setting for these members, with the names under which they connect.
+std::string setting_for(SyncNames members, const Naming& naming);
+
 // The record as a new leader takes it over from its predecessor, before its promotion.
 SyncRecord taken_over(SyncRecord record, const MemberName& self, const DynamicConfig& config);
+
+// Members under whose name somebody else receives WAL, too. They cannot be synchronous meanwhile.
+std::vector<MemberName> impersonated(const Input& input);
 
 // The next step of a leader that runs as a primary.
 Step next_step(const Input& input);

@@ -48,6 +48,7 @@ struct Tags {
     bool clonefrom = false;
     bool noloadbalance = false;
     bool nostream = false;
+    bool plain_application_name = false;  // see Member::qualifies_names
     MemberName replicatefrom;
     JsonObject all;
 

@@ -49,6 +49,12 @@ void read_identity(const Section& root, AgentConfig& config) {
         if (text->find('/') != std::string::npos)
             return root.mistake(key, fmt::format("\"{}\" must not contain \"/\"", *text));
     }
+    // The record of the synchronous standbys is a list with commas, and "*" is any standby to PostgreSQL.
+    if (name.contains(',') || name == "*" || trim(name) != name)
+        return root.mistake("name",
+                            fmt::format("\"{}\" must not contain a comma, begin or end with a space, or "
+                                        "be \"*\"",
+                                        name));
     config.name = MemberName(std::move(name));
     while (config.namespace_.starts_with('/')) config.namespace_.erase(0, 1);
     while (config.namespace_.ends_with('/')) config.namespace_.pop_back();

@@ -68,6 +68,10 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     status.position.lsn = status.in_recovery
                               ? std::max(lsn_in(*wal, "received_location"), lsn_in(*wal, "replayed_location"))
                               : lsn_in(*wal, "location");
+    status.replayed = lsn_in(*wal, "replayed_location");
+    Section(*wal, "xlog", ignored).read("paused", status.replay_held);
+    section.read("replay_stands_still", status.replay_held);
+    status.lacks_slots = object.contains("uncopied_slots");
     bool reads_own_wal = false;
     section.read("reads_own_wal", reads_own_wal);
     if (reads_own_wal) status.position.lsn = Lsn();

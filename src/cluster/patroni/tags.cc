@@ -30,6 +30,7 @@ Tags read_tags(const Section& section) {
     section.read("clonefrom", tags.clonefrom);
     section.read("noloadbalance", tags.noloadbalance);
     section.read("nostream", tags.nostream);
+    section.read("plain_application_name", tags.plain_application_name);
     std::string replicatefrom;
     section.read("replicatefrom", replicatefrom);
     tags.replicatefrom = MemberName(std::move(replicatefrom));

@@ -241,6 +241,8 @@ Parameters file_parameters(const RenderInput& input) {
     result["recovery_target_timeline"] = "latest";
     if (input.standby && !input.upstream.none()) {
         auto conninfo = replication_conninfo(input.agent, input.upstream);
+        if (const std::string& name = input.upstream.application_name; !name.empty())
+            conninfo["application_name"] = name;
         if (input.copies_slots) conninfo["dbname"] = "postgres";
         result["primary_conninfo"] = conninfo_text(conninfo);
         result["primary_slot_name"] = input.upstream.slot;

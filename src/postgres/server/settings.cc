@@ -142,6 +142,8 @@ Async<void> Instance::learn_upstream() {
     if (const auto host = upstream.find("host"); host != upstream.end()) spec.upstream.host = host->second;
     if (const auto port = upstream.find("port"); port != upstream.end())
         spec.upstream.port = static_cast<std::uint16_t>(parse_uint(port->second).value_or(5432));
+    if (const auto name = upstream.find("application_name"); name != upstream.end())
+        spec.upstream.application_name = name->second;
     spec_ = std::move(spec);
     co_return Status{};
 }

@@ -95,6 +95,8 @@ struct ShowAction {
     std::string operator()(const Rewind& a) const { return fmt::format("Rewind({})", a.source.text()); }
     std::string operator()(const Quarantine&) const { return "Quarantine"; }
     std::string operator()(const Checkpoint&) const { return "Checkpoint"; }
+    std::string operator()(const ArchiveRemainingWal&) const { return "ArchiveRemainingWal"; }
+    std::string operator()(const HurryReplay&) const { return "HurryReplay"; }
     std::string operator()(const SetSynchronousStandbyNames& a) const {
         return fmt::format("SetNames({})", a.names);
     }
@@ -126,6 +128,9 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"was_primary", show(m.was_primary)},
             {"recovering_since", show(m.recovering_since)},
             {"mute_since", show(m.mute_since)},
+            {"stuck_since", show(m.stuck_since)},
+            {"restarted_at", to_string(m.restarted_at)},
+            {"archived", show(m.archived)},
             {"unfit", show(m.unfit)},
             {"disk_full", show(m.disk_full)},
             {"failed_starts", show(m.failed_starts)},

@@ -65,7 +65,9 @@ struct Judge {
 
     void needs_the_lock() const {
         if (find<Promote>(decision) || find<StartPrimary>(decision)) EXPECT_TRUE(lock_held()) << text();
-        if (find<Rewind>(decision) || find<Follow>(decision)) EXPECT_FALSE(world.view.unlocked()) << text();
+        if (find<Rewind>(decision)) EXPECT_FALSE(world.view.unlocked()) << text();
+        if (const auto* follow = find<Follow>(decision); follow && world.view.unlocked())
+            EXPECT_TRUE(seen.peers.answers.at(follow->upstream).in_recovery) << text();
         if (find<WriteSync>(decision) || find<SetSynchronousStandbyNames>(decision))
             EXPECT_TRUE(lock_held()) << text();
         if (find<ReleaseLock>(decision)) EXPECT_FALSE(seen.pg.primary() || seen.running) << text();

@@ -134,6 +134,7 @@ inline void set_self(World& w, const std::vector<std::string>& words) {
            {"keep_failed", [&](auto&) { self.remove_data_on_rewind_failure = false; }},
            {"keep_diverged", [&](auto&) { self.remove_data_on_divergence = false; }},
            {"former_voters", [&](auto& v) { w.seen.former_voters = names(v); }},
+           {"qualifier", [&](auto& v) { self.qualifier = v; }},
            {"no_watchdog", [&](auto&) { w.seen.watchdog_usable = false; }},
            {"priority", [&](auto& v) { self.priority = std::stoi(v); }}})
         .apply(words);
@@ -200,6 +201,7 @@ inline void set_member(World& w, std::vector<std::string> words) {
            {"stopped", [&](auto&) { m.state = MemberState::stopped; }},
            {"start_failed", [&](auto&) { m.state = MemberState::start_failed; }},
            {"patroni", [&](auto&) { m.failsafe_votes = m.leaves_former_leaders = false; }},
+           {"qualifies", [&](auto&) { m.qualifies_names = true; }},
            {"pooler", [&](auto&) { m.proxy_url = "postgres://pooler"; }},
            {"no_data", [&](auto&) { m.role = Role::uninitialized; }},
            {"replica", [&](auto&) { m.role = Role::replica; }},
@@ -350,6 +352,19 @@ inline void set_postgres(World& w, const std::vector<std::string>& words) {
            {"room", [&](auto& v) { pg.room = std::stoull(v) << 20; }},  // megabytes
            {"unregistered", [&](auto&) { pg.unregistered = true; }},
            {"lacks_slots", [&](auto&) { w.seen.lacks_slots = true; }},
+           {"would_lose_slots", [&](auto&) { w.seen.would_lose_slots = true; }},
+           {"replayed", [&](auto& v) { pg.replayed = lsn(v); }},
+           {"locked_out", [&](auto&) { pg.troubles["accounts"] = "why"; }},
+           {"hangs", [&](auto&) { pg.logins = Logins::unanswered; }},
+           {"held",
+            [&](auto& v) {
+                pg.replayed = Lsn{0x800};
+                pg.replay_held = pick<ReplayObstacle>(v, {{"readers", ReplayObstacle::readers},
+                                                          {"paused", ReplayObstacle::paused},
+                                                          {"low_limits", ReplayObstacle::low_limits},
+                                                          {"unknown", ReplayObstacle::unknown}});
+                pg.replay_paused = v == "paused";
+            }},
            {"half_rewound", [&](auto&) { pg.half_rewound = true; }},
            {"standby_signal", [&](auto&) { pg.standby_configured = true; }},
            {"checkpoint",
@@ -384,8 +399,10 @@ inline void set_postgres(World& w, const std::vector<std::string>& words) {
            {"streams_to",
             [&](auto& v) {
                 for (auto& name : names(v))
-                    pg.replication.push_back(
-                        {.application_name = name.text(), .state = "streaming", .flush_lsn = pg.position});
+                    pg.replication.push_back({.application_name = name.text(),
+                                              .state = "streaming",
+                                              .flush_lsn = pg.position,
+                                              .replay_lsn = pg.position});
             }}})
         .apply(words);
 }
@@ -431,6 +448,9 @@ inline void set_answer(World& w, std::vector<std::string> words) {
            {"nofailover", [&](auto&) { answer.nofailover = true; }},
            {"watchdog_failed", [&](auto&) { answer.watchdog_failed = true; }},
            {"room", [&](auto& v) { answer.room = std::stoull(v) << 20; }},  // megabytes
+           {"replayed", [&](auto& v) { answer.replayed = lsn(v); }},
+           {"held", [&](auto&) { answer.replay_held = true; }},
+           {"lacks_slots", [&](auto&) { answer.lacks_slots = true; }},
            {"bound", [&](auto&) { answer.failsafe_bound = true; }},
            {"unsure", [&](auto&) { answer.failsafe_unsure = true; }},
            {"misses", [&](auto&) { answer.misses = Revision(7); }},
@@ -500,6 +520,13 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
            {"recovering", [&](auto& v) { m.recovering_since = instant(v); }},
            {"mute", [&](auto& v) { m.mute_since = instant(v); }},
            {"left", [&](auto& v) { m.left = Revision(std::stoll(v)); }},
+           {"stuck",
+            [&](auto& v) {
+                m.stuck_since = instant(v);
+                m.stuck_at = w.seen.pg.replayed;
+            }},
+           {"restarted_at", [&](auto& v) { m.restarted_at = lsn(v); }},
+           {"archived", [&](auto&) { m.archived = true; }},
            {"unfit", [&](auto&) { m.unfit = true; }},
            {"disk_full", [&](auto&) { m.disk_full = true; }},
            {"led_until_the_end", [&](auto&) { m.led_until_the_end = true; }},

@@ -57,7 +57,8 @@ struct Model {
             pg.replication.push_back({.application_name = name.text(),
                                       .state = "streaming",
                                       .sync_state = "async",
-                                      .flush_lsn = flushed.at(name)});
+                                      .flush_lsn = flushed.at(name),
+                                      .replay_lsn = flushed.at(name)});
         return pg;
     }
 

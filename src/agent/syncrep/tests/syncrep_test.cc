@@ -26,8 +26,11 @@ struct Cluster {
         }
     }
     void streams(const char* name, std::uint64_t flushed, const char* state = "async") {
-        pg.replication.push_back(
-            {.application_name = name, .state = "streaming", .sync_state = state, .flush_lsn = Lsn{flushed}});
+        pg.replication.push_back({.application_name = name,
+                                  .state = "streaming",
+                                  .sync_state = state,
+                                  .flush_lsn = Lsn{flushed},
+                                  .replay_lsn = Lsn{flushed}});
     }
     Input input() const {
         return {.self = MemberName("a"),
@@ -59,6 +62,37 @@ TEST(SynchronousSet, NamesAStandbyInPostgresBeforeTheRecord) {
     cluster.pg.replication[0].flush_lsn = Lsn{1000};
     EXPECT_EQ(std::get<SwapRecord>(cluster.next()).record.standbys, list({"b"}));
     cluster.record.standbys = list({"b"});
+    EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
+}
+
+TEST(SynchronousSet, KeepsAMemberThatGoesOverToItsQualifiedName) {
+    Cluster cluster;
+    cluster.record.standbys = list({"b"});
+    cluster.pg.synchronous_standby_names = "b";
+    cluster.members[MemberName("b")].qualifies_names = true;
+    cluster.streams("b@shop", 1000);
+    Input input = cluster.input();
+    input.naming = {"shop", &cluster.members};
+    EXPECT_EQ(std::get<SetNames>(next_step(input)).names, "\"b@shop\"");
+    cluster.pg.synchronous_standby_names = "\"b@shop\"";
+    EXPECT_TRUE(std::holds_alternative<Done>(next_step(input)));
+}
+
+TEST(SynchronousSet, TakesNoReceiverThatDoesNotReplay) {
+    Cluster cluster;
+    cluster.streams("b", 1000);
+    cluster.pg.replication[0].replay_lsn = {};
+    EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
+    EXPECT_EQ(impersonated(cluster.input()), list({"b"}));
+}
+
+TEST(SynchronousSet, CountsNoStandbyTwiceWhoseFormerConnectionLingers) {
+    Cluster cluster;
+    cluster.config.use_slots = false;
+    cluster.streams("b", 900);
+    cluster.streams("b", 1000);
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
+    cluster.config.synchronous_node_count = 2;
     EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
 }
 

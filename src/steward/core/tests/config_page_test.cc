@@ -89,6 +89,7 @@ Defaults member_defaults() {
         {"tags.clonefrom", shown(agent.tags.clonefrom)},
         {"tags.noloadbalance", shown(agent.tags.noloadbalance)},
         {"tags.nostream", shown(agent.tags.nostream)},
+        {"tags.plain_application_name", shown(agent.tags.plain_application_name)},
         {"tags.replicatefrom", shown(agent.tags.replicatefrom.text())},
         {"watchdog.mode", shown(agent.watchdog.mode)},
         {"watchdog.device", shown(agent.watchdog.device)},

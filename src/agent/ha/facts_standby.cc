@@ -1,0 +1,88 @@
+// What keeps a standby from serving or from leading, and can be mended: it is stuck, or it lacks WAL that
+// only a member has which may not lead.
+#include <utility>
+
+#include "agent/ha/facts.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// One record can take long to replay, and a restart replays everything since the last restartpoint again.
+constexpr Duration kLongestRecord = std::chrono::seconds(60);
+
+// The leader lets it in and shares its history, but it does not even try: the process that replays also
+// starts the one that receives.
+bool could_stream(const Facts& f) {
+    return !f.seen.pg.streaming() && !f.seen.pg.replay_paused && !f.rejoin.upstream.empty() &&
+           f.rejoin.history == History::shared;
+}
+
+// The leader has put the agent's account right, but that arrives only by replication. An agent that cannot
+// log in points its server to the leader by starting it.
+bool is_locked_out(const Facts& f) {
+    return !f.seen.pg.in_recovery && f.seen.pg.troubles.contains("accounts") && f.another_leads &&
+           f.memory.restarted_for != f.view.leader->modified;
+}
+
+// How long the standby may be like this before it is restarted. Nothing: a restart would not help.
+std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
+    const PostgresState& pg = f.seen.pg;
+    if (!pg.running() || f.may_write) return std::nullopt;
+    if (pg.logins == Logins::unanswered) return needed ? Duration{} : kUnanswered;
+    if (is_locked_out(f)) return kUnanswered;
+    if (!f.standby || pg.replayed == f.memory.restarted_at) return std::nullopt;
+    if (!pg.replay_held) return could_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
+    switch (*pg.replay_held) {
+        case ReplayObstacle::low_limits: return Duration{};
+        case ReplayObstacle::unknown: return needed ? kUnanswered : kLongestRecord;
+        case ReplayObstacle::restore_command: return kLongestRecord;
+        case ReplayObstacle::readers:
+        case ReplayObstacle::paused:
+        case ReplayObstacle::delay: break;
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool has_backlog(Lsn replayed, Lsn received) {
+    return replayed.valid() && bytes_between(replayed, received) > kReplayBacklog;
+}
+
+void derive_stuck(Facts& f) {
+    const bool needed = f.unlocked || f.lock_recorded || f.takeover.leader_is_gone;
+    auto& since = f.memory.stuck_since;
+    const auto patience = patience_with_standby(f, needed);
+    if (!patience) return since.reset();
+    const bool has_moved = std::exchange(f.memory.stuck_at, f.seen.pg.replayed) != f.seen.pg.replayed;
+    if (!since || (has_moved && f.seen.pg.logins != Logins::unanswered)) since = f.now;
+    f.stuck.restart_at = *since + *patience;
+    // A promotion ends a restore_command by itself.
+    f.stuck.hinders_promotion =
+        f.seen.pg.logins == Logins::unanswered || f.seen.pg.replay_held != ReplayObstacle::restore_command;
+}
+
+// With synchronous replication this member fetches for as long as it cannot lead without. Otherwise clients
+// wait for it, so it gets only a moment. A standby that still streams from somebody else is left with that
+// one, which may be a leader that goes on without the store.
+void derive_fetch(Facts& f) {
+    RaceFacts& race = f.race;
+    if (!f.unlocked || !f.standby || !f.position.lsn.valid() || !race.recent || race.ahead || race.primary)
+        return;
+    const bool needed = !race.synchronous_set_allows || !race.votes_suffice || race.lags || race.missing;
+    const bool early = !f.synchronous && f.now < f.memory.unlocked_since.value_or(f.now) + kBetterPlaced;
+    if (!needed && !early) return;
+    WalPosition most = f.position;
+    for (const auto& [name, answer] : f.seen.peers.answers) {
+        const bool counts = !f.synchronous || f.view.sync.contains(name);
+        const bool free = !f.seen.pg.streaming() || f.seen.following == name;
+        const bool never_leads = answer.nofailover || answer.watchdog_failed;
+        if (!counts || !free || !never_leads || !answer.in_recovery || !is_ahead(answer.position, most))
+            continue;
+        race.source = name;
+        most = answer.position;
+    }
+}
+
+}  // namespace pgherd::ha

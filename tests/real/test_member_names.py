@@ -1,0 +1,122 @@
+"""Only members confirm commits, whatever they and other receivers of WAL are called."""
+import contextlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from herdtest import paths, processes
+from herdtest.cluster import Cluster
+from herdtest.member import PASSWORDS
+from herdtest.waiting import wait_for
+
+NAMES = {"a": "DB-1.Example.COM", "b": "db-2." + "a-very-long-subdomain." * 3 + "example.com", "c": "knoten-\u00e4"}
+
+
+def rename(member, name):
+    with open(member.config_file) as file:
+        config = json.load(file)
+    member.write_configuration({**config, "name": name})
+
+
+def voters(cluster):
+    return sum(bool(status.get("quorum_standby")) for status in cluster.statuses().values())
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with contextlib.closing(Cluster(store="sqlite", names="abcd", dcs={"synchronous_mode": "quorum"})) as cluster:
+        cluster.spare = cluster.members.pop()
+        for member in cluster.members:
+            rename(member, NAMES[member.name])
+        cluster["a"].start()
+        cluster.wait_leader().sql("create table t (n int)")
+        cluster["b"].start()
+        cluster["c"].start()
+        yield cluster
+
+
+@pytest.fixture
+def leader(cluster):
+    wait_for("two voters", lambda: voters(cluster) == 2, 60)
+    return cluster["a"]
+
+
+@contextlib.contextmanager
+def stranger(leader, name, directory):
+    """Confirms all WAL at once under this name."""
+    source = f"host=127.0.0.1 port={leader.port} user=replicator application_name='{name}'"
+    process = subprocess.Popen([os.path.join(paths.postgres_bin(), "pg_receivewal"), "--synchronous", "-D", directory, "-d", source],
+                               env={**os.environ, "PGPASSWORD": PASSWORDS["replicator"]})
+    try:
+        wait_for("it to receive", lambda: leader.sql("select count(flush_lsn) from pg_stat_replication where replay_lsn is null") == "1")
+        yield
+    finally:
+        process.kill()
+        process.wait()
+
+
+def test_members_appear_under_their_own_names(leader):
+    assert {row["application_name"] for row in leader.status()["replication"]} == {NAMES["b"], NAMES["c"]}
+
+
+def test_a_stranger_with_the_name_of_a_member_confirms_nothing(leader, tmp_path):
+    senders = [processes.Pid(pid) for pid in leader.sql("select pid from pg_stat_replication").split()]
+    try:
+        for sender in senders:
+            processes.send(sender, signal.SIGSTOP)
+        with stranger(leader, NAMES["c"], tmp_path), pytest.raises(subprocess.TimeoutExpired):
+            leader.sql("insert into t values (1)", timeout=1)
+    finally:
+        for sender in senders:
+            processes.send(sender, signal.SIGCONT)
+
+
+def test_a_stranger_that_copies_the_very_name_of_a_standby_is_reported_and_not_counted(cluster, leader, tmp_path):
+    name = leader.sql("select min(application_name) from pg_stat_replication")
+    with stranger(leader, name, tmp_path):
+        wait_for("the name to leave the set", lambda: name not in leader.sql("show synchronous_standby_names"), 10)
+        assert "no member" in leader.status()["needs_operator"]
+        assert voters(cluster) == 1
+    wait_for("the trouble to end", lambda: "needs_operator" not in leader.status(), 10)
+
+
+def test_a_candidate_hears_of_the_last_commit_that_a_standby_has_confirmed(cluster, leader):
+    for _ in range(5):
+        before = int(leader.sql("select pg_current_wal_insert_lsn() - '0/0'"))
+        leader.sql("insert into t values (1)")
+        told = [json.loads(cluster[name].request("GET", "/patroni?candidate=yes")[1]) for name in "bc"]
+        assert max(answer["xlog"]["received_location"] for answer in told) > before
+
+
+def test_another_change_of_the_configuration_does_not_bring_former_standby_names_back(leader):
+    for count in (2, 1, 2, 1):
+        for change in ({"synchronous_node_count": count}, {"postgresql": {"parameters": {"work_mem": f"{count + 4}MB"}}}):
+            assert leader.request("PATCH", "/config", change)[0] == 200
+        wait_for("the new setting", lambda wanted=f"ANY {count} ": leader.sql("show synchronous_standby_names").startswith(wanted), 8)
+
+
+def test_a_name_that_postgres_would_confuse_is_refused(cluster, leader):
+    rename(cluster.spare, NAMES["a"].replace("-", "."))
+    with contextlib.closing(cluster.spare):
+        cluster.spare.start()
+        assert "Rename" in wait_for("the refusal", lambda: cluster.spare.status().get("needs_operator"), 10)
+        assert not os.path.exists(cluster.spare.data_dir)
+
+
+def test_a_second_agent_with_the_name_of_the_leader_does_not_take_its_lock(cluster, leader):
+    spare = cluster.spare
+    rename(spare, NAMES["a"])
+    subprocess.run([os.path.join(paths.postgres_bin(), "pg_basebackup"), "-D", spare.data_dir, "-c", "fast", "--no-sync", "-h", "127.0.0.1",
+                    "-p", str(leader.port), "-U", "replicator"], env={**os.environ, "PGPASSWORD": PASSWORDS["replicator"]}, check=True)
+    subprocess.run(["chown", "-R", "postgres:", spare.data_dir], check=True)
+    before = leader.postmaster
+    with contextlib.closing(spare):
+        spare.start()
+        wait_for("the refusal", lambda: "already runs at" in spare.log(), 10)
+        assert not os.path.exists(os.path.join(spare.data_dir, "postmaster.pid"))
+    shutil.rmtree(spare.data_dir)
+    assert cluster.leader() is leader and leader.postmaster == before
