@@ -191,6 +191,7 @@ void Agent::observe() {
     state_.operation_took = instance_.took();
     state_.renewals = lease_.renewals();
     state_.observations = instance_.observations();
+    state_.commits.see(seen.pg, seen.now);
     takeover_clock_.see(state_);
 }
 

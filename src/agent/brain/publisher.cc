@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/own_health.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -132,6 +133,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     // made one.
     if (member.role == Role::primary && (memory.checkpoint_due || !pg.primary()))
         member.checkpoint_after_promote = false;
+    health::note_ailment(member, own_ailment(state, member));
     return member;
 }
 

@@ -9,6 +9,7 @@
 #include "agent/ha/decision.h"
 #include "agent/ha/failsafe.h"
 #include "agent/ha/observation.h"
+#include "agent/health/commit_watch.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/model/cluster.h"
 #include "cluster/model/recollection.h"
@@ -45,6 +46,7 @@ struct AgentState {
     std::map<std::string, Histogram> takeovers;        // by this member, each of their phases
     Histogram renewals;                                // of the lease, by the store
     Histogram observations;                            // of PostgreSQL
+    health::CommitWatch commits;
     // What the steward beside this agent has last told of itself. The agent only shows it.
     JsonObject steward_duties;
     std::string steward_metrics;

@@ -20,7 +20,7 @@ MemberSeen parse_member_seen(const JsonObject& object) {
             .port = static_cast<std::uint16_t>(number_in(object, "port", 5432)),
             .api_url = text_in(object, "api_url"),
             .lag = parse_lag(object),
-            .no_load_balance = tags.noloadbalance,
+            .no_load_balance = tags.noloadbalance || flag_in(object, "turns_clients_away"),
             .offers_tls = !object.contains("tls") || flag_in(object, "tls"),
             .may_lead = tags.may_lead(),
             .pending_restart = flag_in(object, "pending_restart")};

@@ -1,0 +1,84 @@
+#include "agent/brain/own_health.h"
+
+#include <string>
+
+#include "lib/json/section.h"
+
+namespace pgherd::agent {
+namespace {
+
+using health::Ailment;
+
+// A parameter of PostgreSQL that the configuration switches on or off. The member's own file wins.
+std::optional<bool> configured_switch(const AgentState& state, const std::string& name) {
+    for (const auto* parameters : {&state.config.postgres.parameters, &state.seen.config.parameters})
+        if (const auto found = parameters->find(name); found != parameters->end())
+            return found->second == "local" ? false : scalar_bool(Json(found->second));
+    return std::nullopt;
+}
+
+Ailment ailment_of_replay(const PostgresState& pg) {
+    if (pg.replay_held == ReplayObstacle::low_limits) return Ailment::replay_limits;
+    if (pg.replay_paused) return Ailment::replay_paused;
+    if (!pg.replay_held) return Ailment::none;
+    switch (*pg.replay_held) {
+        case ReplayObstacle::readers: return Ailment::replay_blocked;
+        case ReplayObstacle::paused: return Ailment::replay_paused;
+        case ReplayObstacle::restore_command: return Ailment::replay_restore_command;
+        // A primary that has died may have sent half a record. That is no reason to turn readers away.
+        case ReplayObstacle::unknown: return pg.streaming() ? Ailment::replay_stalled : Ailment::none;
+        case ReplayObstacle::low_limits:
+        case ReplayObstacle::delay: break;
+    }
+    return Ailment::none;
+}
+
+Ailment ailment_of_writes(const AgentState& state) {
+    if (state.commits.waiting() && configured_switch(state, "synchronous_commit") != false)
+        return Ailment::commits_wait;
+    return configured_switch(state, "default_transaction_read_only") == true ? Ailment::read_only
+                                                                             : Ailment::none;
+}
+
+void add_sentence(std::string& text, const std::string& sentence) {
+    if (!text.empty()) text += text.ends_with('.') ? " " : "; ";
+    text += sentence;
+}
+
+}  // namespace
+
+Ailment own_ailment(const AgentState& state, const Member& member) {
+    const PostgresState& pg = state.seen.pg;
+    if (!member.running()) return Ailment::none;
+    if (pg.logins == Logins::unanswered) return Ailment::hangs;
+    if (pg.logins == Logins::refused || !pg.running()) return Ailment::refuses_logins;
+    const bool promotes = state.seen.running && state.seen.running->operation == ha::Operation::promote;
+    if (!pg.primary() && (promotes || (pg.standby() && member.role == Role::primary)))
+        return Ailment::not_promoted;
+    const Ailment at_work = pg.standby()   ? ailment_of_replay(pg)
+                            : pg.primary() ? ailment_of_writes(state)
+                                           : Ailment::none;
+    if (at_work != Ailment::none) return at_work;
+    if (pg.logins == Logins::used_up) return Ailment::connections_used_up;
+    return pg.in_recovery ? Ailment::none : Ailment::hangs;
+}
+
+Troubles own_troubles(const AgentState& state) {
+    Troubles all = state.seen.pg.troubles;
+    for (const auto& [topic, text] : state.troubles) add_sentence(all[topic], text);
+    if (state.decision.needs_operator) add_sentence(all["agent"], state.decision.text);
+    return all;
+}
+
+std::string in_one_text(const Troubles& troubles) {
+    std::string text;
+    for (const auto& [topic, sentence] : troubles) add_sentence(text, sentence);
+    return text;
+}
+
+std::vector<health::Problem> cluster_problems(const AgentState& state) {
+    if (!state.seen.store_ok || !state.seen.cluster) return {health::lacks_store(state.config.name)};
+    return health::judge(*state.seen.cluster);
+}
+
+}  // namespace pgherd::agent
