@@ -13,6 +13,7 @@
 #include "postgres/server/identity.h"
 #include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
+#include "steward/core/own_login.h"
 #include "steward/policy/render_exporters.h"
 
 namespace pgherd::steward {
@@ -165,17 +166,13 @@ Async<bool> MetricsDuty::prepare_role(const Care& care) {
     PGHERD_CO_TRY(const auto server, co_await tools_.connect("postgres", deadline));
     const std::string role = quote_identifier(postgres::kMonitorRole);
     const std::string name = quote_literal(postgres::kMonitorRole);
-    PGHERD_CO_TRY(
-        const sql::Table found,
-        co_await server->query("SELECT pg_has_role(oid, 'pg_monitor', 'member') AS monitors FROM pg_roles "
-                               "WHERE rolname = " +
-                                   name,
-                               deadline));
+    PGHERD_CO_TRY(const sql::Table found,
+                  co_await server->query("SELECT FROM pg_roles WHERE rolname = " + name, deadline));
     if (found.rows.empty())
         PGHERD_CO_CHECK(
             co_await server->query(fmt::format("CREATE ROLE {} LOGIN IN ROLE pg_monitor", role), deadline));
-    else if (found.at(0, "monitors") != "t")
-        PGHERD_CO_CHECK(co_await server->query(fmt::format("GRANT pg_monitor TO {}", role), deadline));
+    PGHERD_CO_CHECK(co_await keep_login(*server, tools_.log, std::string(postgres::kMonitorRole),
+                                        "pg_monitor", deadline));
     // It tells which queries take the time, if the server has loaded it.
     PGHERD_CO_TRY(const sql::Table statements,
                   co_await server->query(
