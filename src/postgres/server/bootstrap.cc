@@ -11,6 +11,7 @@
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/server/account_faults.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/sql/own_session.h"
@@ -39,17 +40,6 @@ std::string create_or_alter(const std::string& user, const std::string& attribut
         "{2}{3}; "
         "ELSE CREATE ROLE {1} WITH {2}{3}; END IF; END $pgherd$",
         quote_literal(user), name, attributes, password);
-}
-
-// The functions that pg_rewind calls on the source (PostgreSQL documentation, pg_rewind).
-std::string rewind_grants(const std::string& user) {
-    std::string sql;
-    for (const char* function :
-         {"pg_ls_dir(text, boolean, boolean)", "pg_stat_file(text, boolean)", "pg_read_binary_file(text)",
-          "pg_read_binary_file(text, bigint, bigint, boolean)"})
-        sql +=
-            fmt::format("GRANT EXECUTE ON FUNCTION pg_catalog.{} TO {};", function, quote_identifier(user));
-    return sql;
 }
 
 }  // namespace
@@ -142,7 +132,7 @@ Async<void> Instance::create_users() {
     const PostgresConfig& postgres = config_.postgres;
     const auto encrypted = [&](const Credentials& user) -> Result<std::string> {
         if (user.password.empty()) return std::string();
-        return session->encrypt_password(user.username, user.password);
+        return configured_verifier(*session, user.username, user.password);
     };
     std::vector<std::string> statements;
     PGHERD_CO_TRY(const std::string superuser, encrypted(postgres.superuser));
@@ -157,7 +147,7 @@ Async<void> Instance::create_users() {
         PGHERD_CO_TRY(const std::string password, encrypted(rewind));
         if (rewind.username != postgres.replication.username)
             statements.push_back(create_or_alter(rewind.username, "LOGIN", password));
-        statements.push_back(rewind_grants(rewind.username));
+        statements.push_back(rewind_grant(rewind.username));
     }
     for (const auto& statement : statements) {
         auto done = co_await session->query(statement, deadline);

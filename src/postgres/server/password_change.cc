@@ -38,7 +38,8 @@ Async<void> Instance::change_passwords(Connection& session, bool streaming, Inst
                                    deadline));
         if (!scram_accepts(stored.at(0, "rolpassword"), user->password)) {
             if (!may_be_primary_) continue;
-            PGHERD_CO_TRY(const std::string secret, session.encrypt_password(user->username, user->password));
+            PGHERD_CO_TRY(const std::string secret,
+                          configured_verifier(session, user->username, user->password));
             PGHERD_CO_CHECK(co_await session.query(
                 fmt::format("ALTER ROLE {} PASSWORD '{}'", quote_identifier(user->username), secret),
                 deadline));

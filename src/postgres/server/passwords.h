@@ -7,6 +7,9 @@
 //
 // Former passwords are kept in PostgreSQL's password file, where libpq reads them. There they outlive a
 // restart of the agent.
+//
+// A password that a member sets from its configuration has a mark in its salt. By it a new primary whose file
+// is still the old one tells a rotation from a change by SQL, which it would undo (own_accounts.h).
 #pragma once
 
 #include <map>
@@ -14,11 +17,25 @@
 #include <string_view>
 
 #include "cluster/model/agent_config.h"
+#include "lib/base/result.h"
+
+namespace pgherd::sql {
+class Connection;
+}
 
 namespace pgherd::postgres {
 
 // Reads what password_file() writes: user to password.
 std::map<std::string, std::string> read_password_file(std::string_view text);
+
+// A SCRAM verifier with the mark. Fails for a password with other than ASCII characters.
+Result<std::string> marked_verifier(std::string_view password);
+// The same, but for such a password libpq makes one without the mark.
+Result<std::string> configured_verifier(sql::Connection& session, const std::string& user,
+                                        const std::string& password);
+// `stored` is a value of pg_authid.rolpassword.
+bool is_from_a_configuration(std::string_view stored);
+bool md5_accepts(std::string_view stored, const std::string& user, const std::string& password);
 
 class FormerPasswords {
   public:
