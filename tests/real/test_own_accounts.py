@@ -30,7 +30,7 @@ def cluster():
 
 def psql(member, user, password, statement, more=""):
     dsn = f"host=127.0.0.1 port={member.port} user={user} password={password} dbname=postgres {more}"
-    done = subprocess.run(["psql", "-XAtqw", dsn, "-c", statement], capture_output=True, text=True, timeout=20)
+    done = subprocess.run(["psql", "-XAtqw", dsn, "-c", statement], capture_output=True, text=True, timeout=20, check=False)
     if done.returncode:
         raise ValueError(done.stderr)
     return done.stdout.strip()
@@ -109,6 +109,16 @@ def test_all_members_start_with_passwords_that_are_refused(cluster):
         for member in [*standbys, leader]:
             member.kill_all()
     cluster.start()
+    wait_until_well(cluster)
+
+
+@pytest.mark.long
+def test_a_leader_that_is_locked_out_hands_over_and_comes_back(cluster):
+    leader = wait_until_well(cluster)
+    with unseen_by(cluster, leader) as brain:
+        change_everywhere(leader, "alter role postgres nologin")
+        processes.send(brain, signal.SIGKILL)
+    cluster.wait_leader(leader, 60)
     wait_until_well(cluster)
 
 
