@@ -54,7 +54,9 @@ void derive_stuck(Facts& f) {
     const bool needed = f.unlocked || f.lock_recorded || f.takeover.leader_is_gone;
     auto& since = f.memory.stuck_since;
     const auto patience = patience_with_standby(f, needed);
-    if (!patience) return since.reset();
+    const bool unseen = f.seen.pg.running() && !f.seen.pg.in_recovery;  // one look may go unanswered
+    if (!patience && !unseen) since.reset();
+    if (!patience) return;
     const bool has_moved = std::exchange(f.memory.stuck_at, f.seen.pg.replayed) != f.seen.pg.replayed;
     if (!since || (has_moved && f.seen.pg.logins != Logins::unanswered)) since = f.now;
     f.stuck.restart_at = *since + *patience;
