@@ -48,6 +48,27 @@ spec:
         severity: critical
       annotations:
         summary: Nobody takes writes in {{ $labels.scope }}.
+    - alert: PgherdNoWrites
+      expr: max by (scope) (pgherd_cluster_problems{kind="no_writes"}) > 0
+      for: 1m
+      labels:
+        severity: critical
+      annotations:
+        summary: Clients of {{ $labels.scope }} cannot write.
+    - alert: PgherdNotWhole
+      expr: max by (scope) (pgherd_cluster_problems{kind=~"member_down|member_gone"}) > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A member of {{ $labels.scope }} is missing or serves no clients.
+    - alert: PgherdNoSuccessor
+      expr: max by (scope) (pgherd_cluster_problems{kind="no_successor"}) > 0
+      for: 2m
+      labels:
+        severity: critical
+      annotations:
+        summary: No member of {{ $labels.scope }} could take over from the leader.
     - alert: PgherdSeveralPrimaries
       expr: sum by (scope) (patroni_primary and on (scope, name) patroni_postgres_running == 1) > 1
       for: 30s
@@ -75,7 +96,7 @@ spec:
       labels:
         severity: critical
       annotations:
-        summary: '{{ $labels.name }} cannot go on by itself.'
+        summary: '{{ $labels.name }} needs an administrator.'
     - alert: PgherdLeaderFlaps
       expr: changes(max by (scope) (patroni_postgres_timeline)[1h:30s]) >= 3
       labels:
@@ -112,6 +133,13 @@ spec:
         severity: warning
       annotations:
         summary: '{{ $labels.name }} gets no WAL.'
+    - alert: PgherdReplayStandsStill
+      expr: max by (scope) (pgherd_cluster_problems{kind="replay"}) > 0
+      for: 2m
+      labels:
+        severity: warning
+      annotations:
+        summary: A standby of {{ $labels.scope }} does not replay the WAL that it has.
     - alert: PgherdStandbyLagsBytes
       expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () (patroni_xlog_replayed_location and patroni_replica == 1) > 256 * 1024 ^ 2
       for: 5m

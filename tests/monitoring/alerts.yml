@@ -3,6 +3,15 @@
 PgherdNoPrimary:
   fires: {patroni_primary: 1x180, patroni_standby_leader: '0x180', patroni_postgres_running: '0x180'}
   quiet: {patroni_primary: '0x180', patroni_standby_leader: 1x180, patroni_postgres_running: 1x180}
+PgherdNoWrites:
+  fires: {'pgherd_cluster_problems{kind="no_writes"}': 1x180}
+  quiet: {'pgherd_cluster_problems{kind="no_writes"}': '0x180', 'pgherd_cluster_problems{kind="replay"}': 1x180}
+PgherdNotWhole:
+  fires: {'pgherd_cluster_problems{kind="member_gone"}': 1x180}
+  quiet: {'pgherd_cluster_problems{kind="member_gone"}': '0x180', 'pgherd_cluster_problems{kind="paused"}': 1x180}
+PgherdNoSuccessor:
+  fires: {'pgherd_cluster_problems{kind="no_successor"}': 1x180}
+  quiet: {'pgherd_cluster_problems{kind="no_successor"}': '0x180', 'pgherd_cluster_problems{kind="replay"}': 1x180}
 PgherdSeveralPrimaries:
   fires: {patroni_primary: 1x180, 'patroni_primary{name="b"}': 1x180, patroni_postgres_running: 1x180, 'patroni_postgres_running{name="b"}': 1x180}
   quiet: {patroni_primary: 1x180, 'patroni_primary{name="b"}': '0x180', patroni_postgres_running: 1x180, 'patroni_postgres_running{name="b"}': 1x180}
@@ -31,6 +40,9 @@ PgherdRestartPending:
 PgherdStandbyDoesNotFollow:
   fires: {patroni_replica: 1x180, patroni_postgres_running: 1x180, patroni_postgres_streaming: '0x180', patroni_postgres_in_archive_recovery: '0x180'}
   quiet: {patroni_replica: 1x180, patroni_postgres_running: 1x180, patroni_postgres_streaming: '0x180', patroni_postgres_in_archive_recovery: 1x180}
+PgherdReplayStandsStill:
+  fires: {'pgherd_cluster_problems{kind="replay"}': 1x180}
+  quiet: {'pgherd_cluster_problems{kind="replay"}': '0x180', 'pgherd_cluster_problems{kind="paused"}': 1x180}
 PgherdStandbyLagsBytes:
   fires: {patroni_xlog_location: 9000000000x180, 'patroni_xlog_replayed_location{name="b"}': 8000000000x180, 'patroni_replica{name="b"}': 1x180}
   quiet: {patroni_xlog_location: 9000000000x180, 'patroni_xlog_replayed_location{name="b"}': 8990000000x180, 'patroni_replica{name="b"}': 1x180}

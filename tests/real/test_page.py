@@ -86,3 +86,13 @@ def test_everything_has_a_name_for_those_who_cannot_see_it(cluster, browser):
     actors = [node for node in tree if node["role"]["value"] in ("button", "link", "textbox", "combobox") and not node.get("ignored")]
     assert len(actors) >= 3 and all(node["name"]["value"] for node in actors)
     assert browser.run("document.documentElement.lang") == "en"
+
+
+def test_a_problem_of_another_member_is_shown_until_it_is_over(cluster, browser):
+    leader, standby = cluster.wait_healthy(), cluster.standbys()[0]
+    look(browser, leader)
+    standby.sql("select pg_wal_replay_pause()")
+    wait_for("the problem", lambda: f"Replay is paused on {standby.name}" in browser.text("#problems"), 20)
+    assert browser.run("document.querySelector('#state').dataset.mood") == "busy"
+    standby.sql("select pg_wal_replay_resume()")
+    wait_for("its end", lambda: browser.run("document.querySelector('#attention').hidden"), 20)

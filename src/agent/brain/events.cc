@@ -6,6 +6,7 @@
 #include <set>
 
 #include "agent/brain/event_types.h"
+#include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
 #include "lib/base/assert.h"
 #include "lib/json/json.h"
@@ -41,10 +42,21 @@ Json value_of(const JsonObject& object, std::string_view key) {
     return value ? *value : Json(nullptr);
 }
 
+boost::json::array problem_list(const AgentState& state) {
+    boost::json::array list;
+    for (const auto& [kind, member, sentence] : cluster_problems(state))
+        list.push_back(JsonObject{{"kind", Json(to_string(kind))},
+                                  {"member", member.empty() ? Json(nullptr) : Json(member.text())},
+                                  {"text", sentence}});
+    return list;
+}
+
 }  // namespace
 
 void Events::show(const AgentState& state) {
-    if (state.seen.cluster == shown_ && stale_ == !state.seen.store_ok) return;
+    Troubles troubles = own_troubles(state);
+    if (state.seen.cluster == shown_ && stale_ == !state.seen.store_ok && troubles == troubles_) return;
+    troubles_ = std::move(troubles);
     shown_ = state.seen.cluster;
     stale_ = !state.seen.store_ok;
     time_ = to_iso(state.seen.wall);
@@ -54,6 +66,8 @@ void Events::show(const AgentState& state) {
     now["handing_over"] = handing_over();
     now["config"] = config_body(state).value_or(JsonObject());
     now["stale"] = stale_;
+    now["problems"] = problem_list(state);
+    now["troubles"] = object_of(troubles_);
     now["decision"] = value_of(snapshot_, "decision");
     const std::string before = ring_.last_id();
     compare(now);
@@ -86,6 +100,8 @@ void Events::compare(const JsonObject& now) {
     for (const auto& [name, member] : before.members)
         if (!after.members.contains(name)) add("member_gone", Json(name));
     if (after.positions != before.positions) add("positions", after.positions, EventRing::Keep::latest);
+    for (const std::string_view key : {"problems", "troubles"})
+        if (Json value = value_of(now, key); value != value_of(snapshot_, key)) add(key, std::move(value));
 }
 
 void Events::decided(const ha::Decision& decision, const AgentState& state) {

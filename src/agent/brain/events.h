@@ -40,6 +40,7 @@ class Events {
     EventRing ring_;
     std::shared_ptr<const ClusterView> shown_;
     bool stale_ = true;
+    Troubles troubles_;
     std::string time_;     // of the latest event
     JsonObject snapshot_;  // how everything is after it
 };

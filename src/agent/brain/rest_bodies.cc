@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
+#include "agent/brain/own_health.h"
 #include "agent/syncrep/receivers.h"
 #include "cluster/patroni/recollection.h"
 #include "cluster/patroni/records.h"
@@ -89,12 +90,6 @@ JsonObject as_json(const std::map<std::string, PendingRestartReason>& reasons) {
     return body;
 }
 
-JsonObject as_json(const std::map<std::string, std::string>& texts) {
-    JsonObject body;
-    for (const auto& [name, value] : texts) body[name] = value;
-    return body;
-}
-
 void add_cluster_state(JsonObject& body, const AgentState& state) {
     if (state.paused()) body["pause"] = true;
     if (!state.seen.cluster || state.seen.cluster->unlocked()) body["cluster_unlocked"] = true;
@@ -120,14 +115,25 @@ void add_agent(JsonObject& body, const AgentState& state) {
     }
     if (state.settings_due) body["settings_due"] = true;
     if (!state.seen.pg.not_in_force.empty())
-        body["parameters_not_in_force"] = as_json(state.seen.pg.not_in_force);
+        body["parameters_not_in_force"] = object_of(state.seen.pg.not_in_force);
     if (state.scheduled_restart) body["scheduled_restart"] = as_json(*state.scheduled_restart);
     if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
     if (state.seen.pg.room) body["room"] = *state.seen.pg.room;
-    if (state.decision.needs_operator) body["needs_operator"] = state.decision.text;
     body["patroni"] = JsonObject{{"version", text(kPatroniVersion)},
                                  {"scope", state.config.scope},
                                  {"name", state.config.name.text()}};
+}
+
+void add_health(JsonObject& body, const AgentState& state) {
+    if (!state.seen.store_ok) body["store_unreachable"] = true;
+    if (const auto ailment = own_ailment(state); ailment != health::Ailment::none) {
+        body["ailment"] = text(to_string(ailment));
+        body["ailment_text"] = describe(ailment, state.config.name);
+    }
+    const Troubles troubles = own_troubles(state);
+    if (troubles.empty()) return;
+    body["needs_operator"] = in_one_text(troubles);
+    body["troubles"] = object_of(troubles);
 }
 
 // --- GET /cluster
@@ -157,6 +163,9 @@ JsonObject cluster_member(const AgentState& state, const ClusterView& view, cons
     if (member.scheduled_restart) body["scheduled_restart"] = as_json(*member.scheduled_restart);
     if (!member.tags.all.empty()) body["tags"] = member.tags.all;
     if (member.tls) body["tls"] = *member.tls;
+    const auto ailment = health::ailment_in(member);
+    if (ailment != health::Ailment::none) body["ailment"] = text(to_string(ailment));
+    if (turns_clients_away(ailment)) body["turns_clients_away"] = true;
     if (view.led_by(member.name)) return body;
     add_position(body, "receive_", member.receive_lsn, listing.receive_lag);
     add_position(body, "replay_", member.replay_lsn, listing.replay_lag);
@@ -165,6 +174,12 @@ JsonObject cluster_member(const AgentState& state, const ClusterView& view, cons
 }
 
 }  // namespace
+
+JsonObject object_of(const std::map<std::string, std::string>& texts) {
+    JsonObject body;
+    for (const auto& [name, value] : texts) body[name] = value;
+    return body;
+}
 
 bool answers(const AgentState& state) {
     return state.seen.pg.running() && state.seen.pg.in_recovery.has_value();
@@ -202,7 +217,9 @@ std::string mark_of(const AgentState& state) {
             const Listing listing = list_member(*view, state.seen.config, member);
             shown += fmt::format("{}: {} {}\n", name.text(), view->led_by(name), listing.state);
         }
-    if (state.decision.needs_operator) shown += state.decision.text + "\n";
+    shown += fmt::format("ailment: {}\n", to_string(own_ailment(state)));
+    for (const auto& [topic, sentence] : own_troubles(state))
+        shown += fmt::format("{}: {}\n", topic, sentence);
     for (const auto& [name, duty] : state.steward_duties)
         if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
             shown += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
@@ -216,6 +233,7 @@ JsonObject patroni_body(const AgentState& state) {
     JsonObject body{{"state", text(state_text(state))}, {"role", text(to_string(state.published.role))}};
     if (answers(state)) add_server(body, state);
     add_cluster_state(body, state);
+    add_health(body, state);
     add_agent(body, state);
     return body;
 }

@@ -16,6 +16,8 @@ JsonObject cluster_body(const AgentState& state);
 std::optional<JsonObject> config_body(const AgentState& state);
 std::optional<JsonObject> failsafe_body(const AgentState& state);
 
+JsonObject object_of(const std::map<std::string, std::string>& texts);
+
 // The state of the member, or "unknown" when PostgreSQL runs but does not answer.
 std::string_view state_text(const AgentState& state);
 // PostgreSQL runs and answers.

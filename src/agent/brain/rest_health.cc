@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
 #include "agent/brain/rest_routes.h"
 #include "lib/base/text.h"
@@ -13,6 +14,8 @@
 
 namespace pgherd::agent {
 namespace {
+
+using health::Ailment;
 
 constexpr int kYes = 200;
 constexpr int kNo = 503;
@@ -23,6 +26,7 @@ struct Health {
     bool primary = false;
     bool standby_leader = false;
     bool leader = false;
+    bool leader_reads = false;  // it leads and serves readers, as it does during its promotion too
     bool replica = false;
     bool running = false;
     bool knows_cluster = false;
@@ -75,6 +79,15 @@ Health look(const AgentState& state, const HttpRequest& request) {
             state.standby_cluster() && (role == Role::replica || role == Role::standby_leader);
         health.replica = health.replica && !state.standby_cluster();
     }
+    // Unlike Patroni, the lock alone is not enough: a client must get what it comes for.
+    const Ailment ailment = own_ailment(state);
+    const bool serves = state.published.running() && !turns_clients_away(ailment);
+    health.leader_reads =
+        (health.primary || health.standby_leader) && (serves || ailment == Ailment::not_promoted);
+    health.primary = health.primary && serves && role == Role::primary;
+    health.standby_leader = health.standby_leader && serves;
+    health.replica = health.replica && serves;
+    health.running = health.running && ailment != Ailment::hangs && ailment != Ailment::refuses_logins;
     return health;
 }
 
@@ -88,7 +101,7 @@ bool writable(const Health& h) {
     return h.primary;
 }
 bool leader_of_either_kind(const Health& h) {
-    return h.primary || h.standby_leader;
+    return h.leader_reads;
 }
 bool standby_leader(const Health& h) {
     return h.standby_leader;
@@ -163,8 +176,15 @@ int liveness_status(const AgentState& state) {
 }
 
 int readiness_status(const AgentState& state, const HttpRequest& request) {
-    if (state.serves_as_leader()) return kYes;
     const PostgresState& pg = state.seen.pg;
+    if (pg.running() && pg.logins == Logins::unanswered) return kNo;
+    // A leader stays ready through its promotion and its restarts. The label of its role keeps clients away
+    // meanwhile, and Kubernetes would notice only seconds later that it is ready again.
+    if (state.serves_as_leader()) return kYes;
+    const bool by_received = request.parameter("mode") == "write";
+    if (const auto ailment = own_ailment(state);
+        turns_clients_away(ailment) && !(by_received && stops_replay(ailment)))
+        return kNo;
     if (!answers(state) || state.published.state != MemberState::running ||
         state.published.replication_state != "streaming")
         return kNo;
@@ -172,7 +192,7 @@ int readiness_status(const AgentState& state, const HttpRequest& request) {
                        state.seen.now < state.seen.failsafe_leader_until ||
                        (pg.receiver && pg.receiver->latest_end.valid());
     std::int64_t allowed = lag_parameter(request, state.seen.config.maximum_lag_on_failover);
-    Lsn position = request.parameter("mode") == "write" ? std::max(pg.received, pg.replayed) : pg.replayed;
+    Lsn position = by_received ? std::max(pg.received, pg.replayed) : pg.replayed;
     bool close = allowed < 0 || lag_behind_leader(state, position) <= std::uint64_t(allowed);
     return can_measure && close ? kYes : kNo;
 }

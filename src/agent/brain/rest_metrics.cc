@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
 #include "lib/base/text.h"
 #include "lib/metrics/exposition.h"
@@ -86,7 +87,11 @@ void add_own(Exposition& out, const AgentState& state) {
     out.sample(
         fmt::format("{:.3f}", state.leads() ? seconds(state.seen.lock_valid_until - state.seen.now) : 0.0));
     out.flag("pgherd_store_reachable", state.seen.store_ok);
-    out.flag("pgherd_needs_operator", state.decision.needs_operator);
+    out.flag("pgherd_needs_operator", !own_troubles(state).empty());
+    out.family("pgherd_cluster_problems");
+    const auto problems = cluster_problems(state);
+    for (const health::Kind kind : health::kKindsInRecords)
+        out.sample(std::ranges::count(problems, kind, &health::Problem::kind), {{"kind", to_string(kind)}});
     out.flag("pgherd_synchronous_mode", state.seen.config.synchronous_mode != SynchronousMode::off);
     if (!state.rule_counts.empty()) {
         out.family("pgherd_decisions_total");

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/judgement.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -134,20 +135,29 @@ void Switchovers::write(FailoverRequest request, Answer answer) {
         });
 }
 
+std::optional<CommandAnswer> Switchovers::outcome_of_new_leader(const Waiting& waiting) const {
+    const auto view = mirror_.view();
+    const bool over = health::change_is_over(*view);
+    if (!over && clock_.now() < waiting.until) return std::nullopt;
+    const MemberName& wanted = waiting.request.candidate;
+    const bool planned = !waiting.request.leader.empty();
+    const std::string& leader = view->leader->name.text();
+    std::string done = fmt::format("{} over to \"{}\"", planned ? "Switched" : "Failed", leader);
+    const bool as_asked = wanted.empty() || view->led_by(wanted);
+    if (!as_asked) done += fmt::format(" instead of \"{}\"", wanted.text());
+    if (const auto problem = health::why_no_writes(*view))
+        return CommandAnswer{over ? 200 : 503,
+                             fmt::format("{}, but it takes no writes. {}", done, problem->text)};
+    if (!as_asked) return CommandAnswer{200, std::move(done)};
+    return CommandAnswer{
+        200, fmt::format("Successfully {} over to \"{}\"", planned ? "switched" : "failed", leader)};
+}
+
 // Gives nothing as long as the outcome is not known.
 std::optional<CommandAnswer> Switchovers::outcome(const Waiting& waiting) const {
     if (!waiting.written) return std::nullopt;
     auto view = mirror_.view();
-    const MemberName& wanted = waiting.request.candidate;
-    std::string_view past = waiting.request.leader.empty() ? "failed" : "switched";
-    if (!view->unlocked() && !view->led_by(waiting.old_leader)) {
-        const std::string& leader = view->leader->name.text();
-        if (wanted.empty() || view->led_by(wanted))
-            return CommandAnswer{200, fmt::format("Successfully {} over to \"{}\"", past, leader)};
-        return CommandAnswer{
-            200, fmt::format("{} over to \"{}\" instead of \"{}\"", past == "failed" ? "Failed" : "Switched",
-                             leader, wanted.text())};
-    }
+    if (!view->unlocked() && !view->led_by(waiting.old_leader)) return outcome_of_new_leader(waiting);
     bool still_there = mirror_.record(std::string(kFailover)) != nullptr;
     if (!still_there && view->led_by(waiting.old_leader))
         return CommandAnswer{503, fmt::format("{} failed{}", kind_in_capitals(waiting.request),

@@ -1,5 +1,6 @@
 // Switchovers and failovers that a user asks for. The wish becomes a record in the store, which the leader or
-// the candidate finds there, and the user gets an answer when the outcome is known.
+// the candidate finds there, and the user gets an answer when the outcome is known. It is a success only when
+// the new leader takes writes.
 #pragma once
 
 #include <list>
@@ -44,6 +45,7 @@ class Switchovers {
     bool synchronous_soon(const FailoverRequest& request) const;
     bool begin(Early& early);
     void write(FailoverRequest request, Answer answer);
+    std::optional<CommandAnswer> outcome_of_new_leader(const Waiting& waiting) const;
     std::optional<CommandAnswer> outcome(const Waiting& waiting) const;
 
     const AgentState& state_;

@@ -32,21 +32,24 @@ const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).
 
 // --- the state in one sentence
 const follows = member => member.role !== 'leader' && ['streaming', 'in archive recovery'].includes(member.state);
-const healthy = member => member.role.includes('leader') ? member.name === cluster.primary : follows(member);
+const healthy = member => !member.ailment && (member.role.includes('leader') ? member.name === cluster.primary : follows(member));
+const attention = () => [...cluster.problems.map(({text}) => text), ...Object.values(cluster.troubles).map(text => `${here ?? 'This member'}: ${text}`)];
 
 function sentence() {
   if (!connected) return ['bad', 'This agent does not answer.', 'The page goes on by itself as soon as it does. Another member may know more.'];
   if (cluster.stale) return ['bad', 'This agent has lost the store.', 'What is shown here may be old. Another member may know more.'];
-  const rest = cluster.members.filter(member => !healthy(member)).map(member => `${member.name} is ${member.state}`);
+  const rest = cluster.members.filter(member => !healthy(member) && !member.ailment).map(member => `${member.name} is ${member.state}`);
   const paused = cluster.pause ? 'Paused: nobody takes over until somebody resumes. ' : '';
   if (!cluster.primary) {
     const since = without ? ` for ${ago((Date.now() - without) / 1000)}` : '';
     return ['bad', `Nobody takes writes${since}.`, paused + (cluster.leader ? `${cluster.leader} is becoming the primary.` : 'The members are choosing a new primary.')];
   }
   if (cluster.handing_over) return ['busy', `${cluster.handing_over} is about to hand over or to restart.`, paused];
+  const obstacle = cluster.problems.find(({kind}) => kind === 'no_writes');
+  if (obstacle) return ['bad', 'Nobody takes writes.', paused + obstacle.text];
   const standbys = cluster.members.filter(follows).length;
   const detail = rest.length ? `${list(rest)}.` : standbys ? `${['One standby follows', 'Both standbys follow'][standbys - 1] ?? `All ${standbys} standbys follow`}.` : 'There is no standby.';
-  return [rest.length || paused ? 'busy' : 'good', `${cluster.primary} takes writes.`, paused + detail];
+  return [rest.length || attention().length ? 'busy' : 'good', `${cluster.primary} takes writes.`, paused + detail];
 }
 
 function drawState() {
@@ -60,6 +63,12 @@ function drawState() {
   $('restart').disabled = !may || !own();
   $('pause').disabled = !may;
   $('pause').textContent = cluster?.pause ? 'Resume…' : 'Pause…';
+}
+
+function drawProblems() {
+  const texts = attention();
+  $('attention').hidden = !texts.length;
+  if ($('problems').textContent !== texts.join('')) $('problems').replaceChildren(...texts.map(text => make('li', {}, text)));
 }
 
 // --- the members
@@ -82,7 +91,7 @@ function memberCard(member) {
   const page = member.api_url?.replace(/[^/]*$/, 'ui').replace(/^https?:/, location.protocol);
   const name = member.name === here || !page ? make('span', {}, member.name) : make('a', {href: page, title: `The page of ${member.name}`}, member.name);
   const source = member.tags?.replicatefrom || cluster.leader;
-  const doing = primary ? 'takes writes' : follows(member) ? `${member.state === 'streaming' ? 'follows' : 'restores WAL, behind'} ${source ?? 'nobody'}` : member.state;
+  const doing = member.ailment ? member.ailment.replaceAll('_', ' ') : primary ? 'takes writes' : follows(member) ? `${member.state === 'streaming' ? 'follows' : 'restores WAL, behind'} ${source ?? 'nobody'}` : member.state;
   const facts = [`${member.host}:${member.port}`, member.timeline && `timeline ${member.timeline}`, member.pending_restart && 'waits for a restart'];
   const card = make('li', {className: primary ? 'primary' : ''},
     make('div', {className: 'name'}, name, make('span', {className: 'role'}, primary ? 'primary' : leads ? 'leader' : member.role.replace('_', ' '))),
@@ -175,7 +184,9 @@ function draw() {
   requestAnimationFrame(() => {
     drawing = false;
     drawState();
-    if (cluster) drawMembers();
+    if (!cluster) return;
+    drawProblems();
+    drawMembers();
   });
 }
 
@@ -208,6 +219,8 @@ const on = {
   },
   primary: primaryIs,
   handing_over(name) { cluster.handing_over = name; },
+  problems(problems) { cluster.problems = problems; },
+  troubles(troubles) { cluster.troubles = troubles; },
   stale(stale) { cluster.stale = stale; },
   config(config) { cluster.config = config; cluster.pause = config.pause; },
   member(member) {

@@ -51,7 +51,8 @@ struct Cluster {
     bool accounts_fail = false;                   // … and whether it fails to make the others
     std::map<std::string, std::string> troubles;  // what a duty of this unit's steward complains of
     std::string needs_operator;                   // why the agent cannot go on without a person
-    bool serves = false;                          // this member takes writes as the leader
+    std::string ailment;  // why its PostgreSQL runs, but does not serve clients as it should
+    bool serves = false;  // this member takes writes as the leader
     // By this the agent tells later whether anything has changed that a status depends on. Empty: the agent
     // is of an older build and cannot.
     std::string mark;

@@ -31,6 +31,7 @@ UnitStatus member_status(const Cluster& cluster, const Member& member, int units
     const Member* leader = cluster.leader();
     if (!leader || (leader == &member && !cluster.serves))
         return waiting("awaiting for primary endpoint to be ready");
+    if (!cluster.ailment.empty()) return waiting(cluster.ailment);
     if (leader != &member) return {"active", "Standby"};
     return {"active",
             std::ranges::count_if(cluster.members, &Member::runs) < units ? "Primary (degraded)" : "Primary"};

@@ -54,6 +54,7 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
         if (const auto version = number_in(*own, "server_version"); version > 0)
             cluster.version = fmt::format("{}.{}", version / kVersionUnit, version % kVersionUnit);
         cluster.needs_operator = text_in(*own, "needs_operator");
+        cluster.ailment = text_in(*own, "ailment_text");
     }
     if (auto configuration = get(fmt::format("{}/config", kAgent)))
         cluster.configuration = std::move(*configuration);

@@ -75,7 +75,8 @@ TEST_F(EventsTest, TellOnlyWhatHasChanged) {
         view.leader->name = MemberName("c2");
         view.members.erase(MemberName("c3"));
     });
-    EXPECT_EQ(types(events), (Types{"leader", "primary", "member", "member", "member_gone", "positions"}));
+    EXPECT_EQ(types(events),
+              (Types{"leader", "primary", "member", "member", "member_gone", "positions", "problems"}));
     EXPECT_EQ(events[0].data.at("leader"), "c2");
     EXPECT_TRUE(events[1].data.at("primary").is_null()) << "c2 leads, but is not promoted yet";
     EXPECT_EQ(events[2].data.at("member").at("role"), "replica");
@@ -96,10 +97,22 @@ TEST_F(EventsTest, TellWhoIsAboutToHandOverUntilAnotherMemberLeads) {
     EXPECT_EQ(events[0].data.at("handing_over"), "c1");
 
     events = after([](ClusterView& view) { view.leader.reset(); });
-    EXPECT_EQ(types(events), (Types{"leader", "primary", "member", "positions"})) << "it still is c1";
+    EXPECT_EQ(types(events), (Types{"leader", "primary", "member", "positions", "problems"}))
+        << "it still is c1";
     events = after([](ClusterView& view) { view.leader = LeaderRecord{MemberName("c2"), Revision(9), {}}; });
     ASSERT_EQ(types(events).at(0), "handing_over");
     EXPECT_TRUE(events[0].data.at("handing_over").is_null());
+}
+
+TEST_F(EventsTest, TellWhatNeedsAPersonAlsoWhileTheRecordsStayTheSame) {
+    state_.troubles["slots"] = "Act.";
+    events_.show(state_);
+    auto events = read(events_.next(last_));
+    ASSERT_EQ(types(events), Types{"troubles"});
+    EXPECT_EQ(to_text(events[0].data.at("troubles")), R"({"slots":"Act."})");
+    events = after([](ClusterView& view) { view.status.retain_slots = {"c4"}; });
+    ASSERT_EQ(types(events), Types{"problems"});
+    EXPECT_EQ(events[0].data.at("problems").at(0).at("kind"), "member_gone");
 }
 
 TEST_F(EventsTest, TellOfAScheduledSwitchover) {
@@ -123,7 +136,7 @@ TEST_F(EventsTest, TellThatTheStoreIsSilent) {
     state_.seen.store_ok = false;
     events_.show(state_);
     const auto events = read(events_.next(last_));
-    ASSERT_EQ(types(events), Types{"stale"});
+    ASSERT_EQ(types(events), (Types{"stale", "problems"}));
     EXPECT_EQ(events[0].data.at("stale"), true);
 }
 

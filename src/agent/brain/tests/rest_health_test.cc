@@ -1,7 +1,10 @@
 // Health checks: one table of paths against the kinds of member.
 #include <gtest/gtest.h>
 
+#include "agent/brain/publisher.h"
 #include "agent/brain/rest_bodies.h"
+#include "cluster/patroni/member_seen.h"
+#include "cluster/patroni/records.h"
 #include "lib/json/fields.h"
 #include "rest_state.h"
 
@@ -79,6 +82,118 @@ TEST(RestHealth, APrimaryWhoseLockHasRunOutIsNoPrimary) {
     EXPECT_EQ(api.status("/primary"), 503);
     EXPECT_EQ(api.status("/leader"), 503);
     EXPECT_EQ(api.status("/health"), 200);
+}
+
+TEST(RestHealth, ThePrimaryPassesOnlyWhileAClientCanConnectToAPrimary) {
+    struct Row {
+        const char* name;
+        void (*change)(AgentState&);
+        int primary, health, readiness;
+        const char* ailment;
+    };
+    const Row rows[] = {
+        {"waits for its promotion",
+         [](AgentState& s) {
+             s.published.role = Role::replica;
+             s.seen.pg.in_recovery = true;
+         },
+         503, 200, 200, ""},
+        {"is being promoted", [](AgentState& s) { s.seen.pg.in_recovery = true; }, 503, 200, 200,
+         "not_promoted"},
+        {"starts", [](AgentState& s) { s.published.state = MemberState::starting; }, 503, 503, 200, ""},
+        {"stops", [](AgentState& s) { s.published.state = MemberState::stopping; }, 503, 503, 200, ""},
+        {"recovers", [](AgentState& s) { s.seen.pg.logins = Logins::refused; }, 503, 503, 200,
+         "refuses_logins"},
+        {"hangs", [](AgentState& s) { s.seen.pg.logins = Logins::unanswered; }, 503, 503, 503, "hangs"},
+        {"is mute", [](AgentState& s) { s.seen.pg.in_recovery.reset(); }, 503, 503, 200, "hangs"},
+        {"is full", [](AgentState& s) { s.seen.pg.logins = Logins::used_up; }, 200, 200, 200,
+         "connections_used_up"},
+        {"has no room for its agent",
+         [](AgentState& s) {
+             s.seen.pg.logins = Logins::used_up;
+             s.seen.pg.in_recovery.reset();
+         },
+         200, 503, 200, "connections_used_up"},
+        {"waits for standbys",
+         [](AgentState& s) {
+             s.seen.pg.synchronous_standby_names = "ANY 2 (c2,c3)";
+             s.commits.see(s.seen.pg, kNow);
+         },
+         200, 200, 200, "commits_wait"},
+        {"is read-only",
+         [](AgentState& s) { s.seen.config.parameters["default_transaction_read_only"] = "on"; }, 200, 200,
+         200, "read_only"},
+    };
+    for (const Row& row : rows) {
+        SCOPED_TRACE(row.name);
+        Api api(primary());
+        row.change(api.state);
+        for (const char* path : {"/", "/primary", "/master", "/read-write"})
+            EXPECT_EQ(api.status(path), row.primary) << path;
+        const bool in_recovery = api.state.seen.pg.standby();
+        EXPECT_EQ(api.status("/read-only"), in_recovery ? 200 : row.primary);
+        EXPECT_EQ(api.status("/health"), row.health);
+        EXPECT_EQ(api.status("/readiness"), row.readiness);
+        EXPECT_EQ(api.status("/leader"), 200);
+        EXPECT_EQ(api.status("/liveness"), 200);
+        EXPECT_EQ(text_in(api.json("/patroni"), "ailment"), row.ailment);
+    }
+}
+
+TEST(RestHealth, AStandbyWhoseReplayStandsStillGetsNoReaders) {
+    using enum ReplayObstacle;
+    for (const ReplayObstacle obstacle : {readers, paused, low_limits, restore_command, unknown, delay}) {
+        SCOPED_TRACE(static_cast<int>(obstacle));
+        Api plain(replica()), sync(sync_replica(SynchronousMode::on)), leader(standby_leader());
+        for (Api* api : {&plain, &sync, &leader}) api->state.seen.pg.replay_held = obstacle;
+        const int expected = obstacle == delay ? 200 : 503;
+        for (const char* path : {"/replica", "/read-only", "/async", "/readiness"})
+            EXPECT_EQ(plain.status(path), expected) << path;
+        EXPECT_EQ(sync.status("/sync"), expected);
+        EXPECT_EQ(leader.status("/read-only"), expected);
+        EXPECT_EQ(leader.status("/readiness"), 200) << "a rollout must be able to go on";
+        for (const char* path : {"/health", "/liveness", "/readiness?mode=write"})
+            EXPECT_EQ(plain.status(path), 200) << path;
+    }
+}
+
+TEST(RestHealth, AStandbyWithoutAPrimaryStillServesReaders) {
+    Api api(replica());
+    api.state.seen.pg.receiver.reset();
+    api.state.published.replication_state = "";
+    api.state.seen.pg.replay_held = ReplayObstacle::unknown;  // half a record has arrived
+    EXPECT_EQ(api.status("/replica"), 200);
+}
+
+TEST(RestHealth, PoolersLearnFromTheRecordThatAStandbyIsUnfitForReaders) {
+    for (const bool held : {false, true}) {
+        AgentState standby = replica();
+        if (held) standby.seen.pg.replay_held = ReplayObstacle::readers;
+        ClusterView view = three_members();
+        const MemberName name("c2");
+        view.members[name] = *parse_member(name, write_member(describe_member(standby, {})));
+        Api api(primary());
+        show(api.state, view);
+        const JsonObject cluster = api.json("/cluster");
+        EXPECT_EQ(parse_member_seen(list_in(cluster, "members").at(1).as_object()).no_load_balance, held);
+        EXPECT_TRUE(api.ask("GET", "/metrics").body.contains(held ? "\"replay\"} 1" : "\"replay\"} 0"));
+    }
+}
+
+TEST(RestHealth, WhateverNeedsAPersonIsShownEverywhere) {
+    for (const std::string topic : {"agent", "accounts", "slots"}) {
+        Api api(primary());
+        const std::string mark = mark_of(api.state);
+        api.state.decision = {.text = "Act.", .needs_operator = topic == "agent"};
+        if (topic == "accounts") api.state.seen.pg.troubles[topic] = "Act.";
+        if (topic == "slots") api.state.troubles[topic] = "Act.";
+        const JsonObject body = api.json("/patroni");
+        EXPECT_EQ(text_in(body, "needs_operator"), "Act.");
+        EXPECT_EQ(object_or_empty(body, "troubles"), (JsonObject{{topic, "Act."}}));
+        EXPECT_TRUE(
+            api.ask("GET", "/metrics").body.contains(R"(pgherd_needs_operator{scope="demo",name="c1"} 1)"));
+        EXPECT_NE(mark_of(api.state), mark);
+    }
 }
 
 TEST(RestHealth, LagCountsReplayedBytesAndUnderstandsUnits) {
