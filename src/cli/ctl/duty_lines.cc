@@ -50,7 +50,7 @@ std::string duty_lines(const std::vector<DutySeen>& seen) {
         if (one.text.empty()) continue;
         if (std::ranges::find(duties, one.duty) == duties.end()) duties.push_back(one.duty);
         width = std::max(width, one.duty.size());
-        members.insert(one.member);
+        if (!one.member.empty()) members.insert(one.member);
     }
     std::string lines;
     for (const std::string& duty : duties) {
@@ -58,7 +58,8 @@ std::string duty_lines(const std::vector<DutySeen>& seen) {
         std::string title = duty;
         for (const Group& group : groups) {
             // What all say needs no name, nor what the others leave to one member.
-            const bool named = (groups.size() > 1 && group.members.size() < members.size()) || duty.empty();
+            const bool differs = groups.size() > 1 && group.members.size() < members.size();
+            const bool named = !group.first->member.empty() && (differs || duty.empty());
             lines += line(*group.first, fmt::format("{:<{}}", title, width + 2),
                           named ? fmt::format("{}: ", join(group.members, ", ")) : "");
             title.clear();

@@ -12,8 +12,8 @@ namespace pgherd::ctl {
 inline constexpr const char* kWell = "well";
 
 struct DutySeen {
-    std::string member;
-    std::string duty;  // empty = the member's steward says nothing at all
+    std::string member;  // empty = the text names whom it concerns
+    std::string duty;    // empty = the member's steward says nothing at all
     std::string state;
     std::string since;  // ISO 8601
     std::string text;

@@ -1,6 +1,9 @@
-// status: what each member's agent needs a person for, and what its steward says of databases, users, the
-// pooler, certificates, disks, …
+// status: whether the cluster is usable and whole, what each member's agent needs a person for, and what its
+// steward says of databases, users, the pooler, certificates, disks, …
 
+#include <algorithm>
+
+#include "agent/health/judgement.h"
 #include "cli/ctl/duty_lines.h"
 #include "cli/ctl/verb.h"
 #include "lib/base/text.h"
@@ -10,6 +13,7 @@ namespace pgherd::ctl {
 namespace {
 
 constexpr Duration kMemberPatience = std::chrono::seconds(3);  // for each member
+constexpr const char* kClusterDuty = "cluster";
 
 // "2026-01-02T03:04:05.678+00:00" without the fraction.
 std::string to_seconds(const std::string& time) {
@@ -35,51 +39,93 @@ std::vector<DutySeen> ask_steward(Context& context, const Member& member) {
     return rows;
 }
 
-// What the agent itself cannot mend, and parameters without which PostgreSQL runs. Nothing while the member
-// does not answer, which its steward's row tells.
-std::vector<DutySeen> ask_agent(Context& context, const Member& member) {
-    const std::string& name = member.name.text();
-    const auto answer = context.remote.call(
-        member, {.method = "GET", .path = "patroni", .body = "", .timeout = kMemberPatience});
-    const auto body = parse_json_object(answer ? answer->body : "");
-    if (!body) return {};
+Result<JsonObject> ask_agent(Context& context, const Member& member) {
+    PGHERD_TRY(const auto answer,
+               context.remote.call(
+                   member, {.method = "GET", .path = "patroni", .body = "", .timeout = kMemberPatience}));
+    if (auto body = parse_json_object(answer.body)) return body;
+    return fail(fmt::format("GET /patroni gives the status {}, and no JSON", answer.status));
+}
+
+// What the agent itself cannot mend, and parameters without which PostgreSQL runs.
+std::vector<DutySeen> agent_rows(const Member& member, const JsonObject& body) {
     std::vector<DutySeen> rows;
-    const auto add = [&](const char* duty, std::string text) {
-        rows.push_back({name, duty, "failing", "", std::move(text)});
+    const auto add = [&](std::string_view duty, std::string text) {
+        rows.push_back({member.name.text(), std::string(duty), "failing", "", std::move(text)});
     };
-    if (std::string why = text_in(*body, "needs_operator"); !why.empty()) add("agent", std::move(why));
-    for (const auto& [parameter, reason] : object_or_empty(*body, "parameters_not_in_force"))
-        add("parameters", fmt::format("PostgreSQL runs without {}: {}", std::string_view(parameter),
-                                      reason.is_string() ? std::string_view(reason.get_string()) : ""));
+    const JsonObject& topics = object_or_empty(body, "troubles");
+    for (const auto& [topic, sentence] : topics) add(topic, text_in(topics, topic));
+    // Earlier releases have no topics.
+    if (std::string why = text_in(body, "needs_operator"); topics.empty() && !why.empty())
+        add("agent", std::move(why));
+    const JsonObject& parameters = object_or_empty(body, "parameters_not_in_force");
+    for (const auto& [name, reason] : parameters)
+        add("parameters",
+            fmt::format("PostgreSQL runs without {}: {}", std::string_view(name), text_in(parameters, name)));
     return rows;
 }
 
-// Clusters without a section `pgherd` in their configuration, such as Patroni's, need no steward.
+// The judgement of the cluster. If only some members were asked, the part of it that concerns them.
+std::vector<DutySeen> cluster_rows(const ClusterView& view, const health::Reports& reports, bool whole) {
+    std::vector<DutySeen> rows;
+    for (auto& [kind, member, text] : health::judge(view, reports))
+        if (whole || reports.contains(member))
+            rows.push_back({member.text(), kClusterDuty, "failing", "", std::move(text)});
+    if (!rows.empty() || !whole) return rows;
+    const std::string& leader = view.leader->name.text();
+    const bool standby_cluster = view.config && view.config->standby_cluster;
+    const std::size_t standbys = view.members.size() - 1;
+    return {{leader, kClusterDuty, kWell, "",
+             fmt::format("{} {}, with {} standby{}", leader,
+                         standby_cluster ? "leads a standby cluster" : "takes writes", standbys,
+                         standbys == 1 ? "" : "s")}};
+}
+
+// Clusters without a section `pgherd` in their configuration, such as Patroni's, need no steward. The key
+// `failover` in it is for the agents.
 bool needs_stewards(const Loaded& loaded, const std::vector<DutySeen>& rows) {
     const Record* config = loaded.record("config");
     const auto document = parse_json_object(config ? config->value : "{}");
-    return (document && document->contains("pgherd")) ||
-           std::ranges::any_of(rows, [](const DutySeen& row) { return !row.duty.empty(); });
+    JsonObject care = document ? object_or_empty(*document, "pgherd") : JsonObject();
+    care.erase("failover");
+    return !care.empty() || std::ranges::any_of(rows, [](const DutySeen& row) { return !row.duty.empty(); });
 }
 
 Status status(Context& context, const std::vector<std::string>& names, Format format) {
     PGHERD_TRY(auto loaded, context.remote.load());
-    PGHERD_TRY(auto members, choose_members(context, loaded.view, {.names = names, .force = true}, "ask"));
-    std::vector<DutySeen> rows;
-    for (const Member* member : members) {
-        std::ranges::move(ask_steward(context, *member), std::back_inserter(rows));
-        std::ranges::move(ask_agent(context, *member), std::back_inserter(rows));
+    const bool whole = member_names(names, context.scope, loaded.view).empty();
+    std::vector<const Member*> members = members_with_role(loaded.view, RoleFilter::any);
+    if (!whole) {
+        PGHERD_TRY(members, choose_members(context, loaded.view, {.names = names, .force = true}, "ask"));
     }
+    health::Reports reports;
+    std::vector<DutySeen> of_stewards;
+    std::vector<DutySeen> of_agents;
+    for (const Member* member : members) {
+        const auto body = ask_agent(context, *member);
+        reports.emplace(member->name, body ? health::read_report(*body) : std::unexpected(body.error()));
+        if (!body) continue;
+        std::ranges::move(ask_steward(context, *member), std::back_inserter(of_stewards));
+        std::ranges::move(agent_rows(*member, *body), std::back_inserter(of_agents));
+    }
+    const bool needed = needs_stewards(loaded, of_stewards);
+    std::vector<DutySeen> rows = cluster_rows(loaded.view, reports, whole);
+    std::ranges::move(of_stewards, std::back_inserter(rows));
+    std::ranges::move(of_agents, std::back_inserter(rows));
     Table table{.caption = "", .columns = {{"Member"}, {"Duty"}, {"State"}, {"Since"}, {"Text"}}, .rows = {}};
-    const bool needed = needs_stewards(loaded, rows);
     std::size_t troubles = 0;
     for (const DutySeen& row : rows) {
         table.rows.push_back(
             {Json(row.member), Json(row.duty), Json(row.state), Json(row.since), Json(row.text)});
         troubles += row.state == kWell || (row.state == "none" && !needed) ? 0 : 1;
     }
+    // For people: the judgement names members itself, and a steward that nobody needs is not worth a line.
+    const std::size_t things = rows.size();
+    std::erase_if(rows, [&](const DutySeen& row) { return row.state == "none" && !needed; });
+    for (DutySeen& row : rows)
+        if (row.duty == kClusterDuty) row.member.clear();
     context.terminal.print(format == Format::pretty ? duty_lines(rows) : render(table, format, false));
-    if (troubles > 0) return fail(fmt::format("{} of {} things are not well", troubles, rows.size()));
+    if (troubles > 0) return fail(fmt::format("{} of {} things are not well", troubles, things));
     return {};
 }
 
@@ -93,7 +139,7 @@ void add_status(CommandLine& line) {
     auto options = std::make_shared<Options>();
     VerbLine verb = line.member_verb(
         "status",
-        "Show the health of databases, users, the pooler, certificates and disks; fails if any has a problem",
+        "Show the health of the cluster and of all that pgherd manages; fails unless it is usable and whole",
         options->names);
     verb.format("-f,--format", options->format);
     verb.examples(

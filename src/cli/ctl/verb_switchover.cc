@@ -1,6 +1,7 @@
 // switchover, failover: another leader, planned or not.
 #include <algorithm>
 
+#include "agent/health/judgement.h"
 #include "cli/ctl/verb.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
@@ -125,6 +126,19 @@ Status write_request(Context& context, const Loaded& loaded, const SwitchoverOpt
     return {};
 }
 
+// Patroni and earlier releases report success as soon as another member has the lock.
+Status wait_for_writes(Context& context) {
+    constexpr Duration kPause = std::chrono::milliseconds(200);
+    constexpr int kLooks = 150;
+    for (int look = 1;; ++look) {
+        PGHERD_TRY(const Loaded loaded, context.remote.load());
+        const auto problem = health::why_no_writes(loaded.view);
+        if (!problem) return {};
+        if (look == kLooks) return fail("the leader has changed, but takes no writes. " + problem->text);
+        context.remote.sleep(kPause);
+    }
+}
+
 // The answer comes when the new leader is there. The old one is just starting then, and a list would show it
 // as stopped.
 void wait_for_return(Context& context, const MemberName& old_leader) {
@@ -161,6 +175,7 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
     if (answer->status != 200 && answer->status != 202)
         return fail(fmt::format("{} failed: {} ({})", options.failover ? "Failover" : "Switchover",
                                 answer->body, answer->status));
+    if (answer->body.starts_with("Successfully")) PGHERD_CHECK(wait_for_writes(context));
     context.say("{} {}", to_iso_with_blank(wall_now()), answer->body);
     if (answer->status == 200 && !view.unlocked()) wait_for_return(context, view.leader->name);
     return {};

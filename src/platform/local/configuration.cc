@@ -108,7 +108,7 @@ Result<Passwords> read_password_files(const ClusterDocument& document, const std
 }
 
 Result<Configuration> configure(const Directory& directory, const ClusterDocument* document,
-                                const Passwords& given) {
+                                const Passwords& given, std::size_t members) {
     PGHERD_TRY(const auto store, IdleStore::open(directory));
     PGHERD_TRY(const std::optional<Record> record, store->config());
     JsonObject before = local_cluster_defaults().dynamic_config;
@@ -123,6 +123,8 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
         keep_backups(wanted, live);
         configuration.document = apply_document(wanted, before);
     }
+    // The configuration of a cluster from an earlier release stays as it is.
+    if (!record || before.contains("members")) configuration.document["members"] = members;
     if (record && configuration.document != before) {
         configuration.difference = configuration_difference(before, configuration.document);
         PGHERD_CHECK(store->replace(*record, configuration.document));

@@ -16,7 +16,8 @@ Result<Passwords> read_password_files(const ClusterDocument& document, const std
 
 // Brings the document into the cluster, whose members do not run now. Without a document, an existing cluster
 // stays as it is. Users without a password get one, in a file of the directory. Runs as the cluster's user.
+// `members`: how many there are, so that one that is missing does not go unnoticed.
 Result<Configuration> configure(const Directory& directory, const ClusterDocument* document,
-                                const Passwords& given);
+                                const Passwords& given, std::size_t members);
 
 }  // namespace pgherd::local

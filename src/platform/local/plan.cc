@@ -256,7 +256,8 @@ Result<std::string> carry_out(Plan& plan) {
         PGHERD_TRY(plan.lock, UpLock::take(plan.directory.lock(), myself));
     }
     PGHERD_TRY(const Configuration configuration,
-               configure(plan.directory, plan.document ? &*plan.document : nullptr, plan.passwords));
+               configure(plan.directory, plan.document ? &*plan.document : nullptr, plan.passwords,
+                         plan.description.members.size()));
     const Care care = read_care(configuration.document).value_or(Care{});
     plan.login = usual_login(care, configuration.passwords);
     plan.pooler = care.pooler.enabled && has_pooler();

@@ -31,13 +31,31 @@ class Verbs : public testing::Test {
         return remote.records.contains(key) ? remote.records[key].value : "(absent)";
     }
 
+    void promote_b() {
+        remote.put("leader", "b");
+        remote.put_member(
+            "b", R"("state":"running","role":"primary","conn_url":"postgres://10.0.0.2:5432/postgres")");
+    }
+    // Only the primary a and its standby b are left. `others` answers what is not GET /patroni.
+    void make_whole(const std::function<Result<HttpResponse>(const Member&)>& others) {
+        remote.records.erase("members/c");
+        remote.records.erase("members/d");
+        remote.answer = [this, others](const Member& member, const RestCall& call) {
+            if (call.path != "patroni") return others(member);
+            if (member.name == MemberName("b")) return answer(200, "{" + standby_says + "}");
+            return answer(200,
+                          R"({"state":"running","role":"primary","replication":[{"state":"streaming"}]})");
+        };
+    }
+
+    std::string standby_says = R"("state":"running","role":"replica","replication_state":"streaming")";
     FakeRemote remote;
     FakeTerminal terminal;
 };
 
 TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
     remote.answer = [&](const Member&, const RestCall&) {
-        remote.put("leader", "b");
+        promote_b();
         return answer(200, R"(Successfully switched over to "b")");
     };
     EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
@@ -49,7 +67,7 @@ TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
 
 TEST_F(Verbs, SwitchoverShowsTheListWhenTheOldLeaderIsBack) {
     remote.answer = [&](const Member&, const RestCall&) {
-        remote.put("leader", "b");
+        promote_b();
         remote.put_member("a", R"("state":"stopped","role":"replica")");
         return answer(200, R"(Successfully switched over to "b")");
     };
@@ -76,11 +94,11 @@ TEST_F(Verbs, AWatchedListWaitsForChangesOnAScreenAndForTheIntervalElsewhere) {
 
 TEST_F(Verbs, StatusShowsWhatStewardsSayAndFailsUnlessAllIsWell) {
     std::string state = "well";
-    remote.answer = [&](const Member& member, const RestCall&) {
+    make_whole([&](const Member& member) {
         if (member.name == MemberName("b")) return answer(503, "no steward has reported to this agent\n");
         return answer(200, R"({"disk":{"state":")" + state +
                                R"(","text":"90 % free","since":"2026-01-02T03:04:05.678901+00:00"}})");
-    };
+    });
     EXPECT_EQ(run({"status", "a", "--format", "json"}), 0) << terminal.complaints;
     EXPECT_TRUE(printed(R"("Duty":"disk","State":"well","Since":"2026-01-02T03:04:05+00:00")"))
         << terminal.printed;
@@ -91,8 +109,55 @@ TEST_F(Verbs, StatusShowsWhatStewardsSayAndFailsUnlessAllIsWell) {
 }
 
 TEST_F(Verbs, StatusMissesNoStewardWhereThereIsNothingToLookAfter) {
-    remote.answer = [](const Member&, const RestCall&) { return answer(404, "not found"); };
+    make_whole([](const Member&) { return answer(404, "not found"); });
     EXPECT_EQ(run({"status"}), 0) << terminal.complaints;
+    EXPECT_EQ(terminal.printed, "  cluster  a takes writes, with 1 standby\n");
+    remote.put("config", R"({"pgherd":{"failover":"lease"}})");
+    EXPECT_EQ(run({"status"}), 0) << terminal.complaints;
+    remote.put("config", R"({"pgherd":{"pooler":{"enabled":true}}})");
+    EXPECT_EQ(run({"status"}), 1);
+}
+
+TEST_F(Verbs, StatusFailsWhileAMemberIsDownUnlessOnlyOthersAreAskedFor) {
+    make_whole([](const Member&) { return answer(404, "not found"); });
+    standby_says = R"("state":"stopped","role":"replica")";
+    EXPECT_EQ(run({"status"}), 1);
+    EXPECT_TRUE(printed("! cluster  b does not run")) << terminal.printed;
+    EXPECT_TRUE(printed("!          Nobody could take over from a")) << terminal.printed;
+    EXPECT_EQ(run({"status", "b"}), 1);
+    EXPECT_EQ(run({"status", "a"}), 0) << terminal.printed;
+}
+
+TEST_F(Verbs, StatusFailsWithoutAnyMember) {
+    remote.records.clear();
+    EXPECT_EQ(run({"status"}), 1);
+    EXPECT_TRUE(printed("has no leader")) << terminal.printed;
+}
+
+TEST_F(Verbs, StatusShowsWhatNeedsAPersonByItsTopic) {
+    make_whole([](const Member&) { return answer(404, "not found"); });
+    standby_says += R"(,"needs_operator":"Do this. Do that.")";
+    EXPECT_EQ(run({"status"}), 1);
+    EXPECT_TRUE(printed("! agent    Do this. Do that.")) << terminal.printed;
+    terminal.printed.clear();
+    standby_says += R"(,"troubles":{"slots":"Do this.","store":"Do that."})";
+    EXPECT_EQ(run({"status"}), 1);
+    EXPECT_TRUE(printed("! slots    Do this.\n! store    Do that.\n")) << terminal.printed;
+    EXPECT_FALSE(printed("agent"));
+}
+
+TEST_F(Verbs, SwitchoverSaysSuccessfullyOnlyWhenTheNewLeaderIsPromoted) {
+    remote.answer = [&](const Member&, const RestCall&) {
+        remote.put("leader", "b");
+        return answer(200, R"(Successfully switched over to "b")");
+    };
+    EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 1);
+    EXPECT_FALSE(printed("Successfully"));
+    EXPECT_TRUE(terminal.complaints.contains("not promoted")) << terminal.complaints;
+    remote.put("leader", "a");
+    remote.slept = [&] { promote_b(); };
+    EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0);
+    EXPECT_TRUE(printed("Successfully"));
 }
 
 TEST_F(Verbs, AnOrderThatNoStewardHasTakenIsGivenAgainAndOneThatWasTakenIsNot) {
