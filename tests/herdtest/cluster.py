@@ -140,7 +140,7 @@ class Cluster:
             raise AssertionError(f"{error}\n{self.story()}") from None
 
     def wait_leader(self, other_than=None, deadline=30):
-        """A member answers /primary as soon as it has the lock. This also waits for the end of its promotion."""
+        """A member of Patroni or of an earlier release answers /primary as soon as it has the lock. This also waits for the end of its promotion."""
         def found():
             leader = self.leader()
             return leader if leader and leader is not other_than and "location" in leader.status()["xlog"] else None

@@ -1,8 +1,11 @@
 """What can happen to a member of a cluster. Each fault strikes when its context is entered, and ends when that is left."""
 import contextlib
+import http.client
 import signal
+import threading
 
 from . import processes
+from .waiting import wait_for
 
 
 @contextlib.contextmanager
@@ -85,13 +88,30 @@ def store_stopped(cluster, member):
         cluster.etcd.thaw()
 
 
+def ask_for_switchover(member, leader):
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        member.request("POST", "/switchover", {"leader": leader.name}, 20)
+
+
 @contextlib.contextmanager
 def switchover(cluster, member):
-    leader = cluster.leader()
-    if leader:
-        with contextlib.suppress(OSError):
-            member.request("POST", "/switchover", {"leader": leader.name}, 20)
+    if leader := cluster.leader():
+        ask_for_switchover(member, leader)
     yield
+
+
+@contextlib.contextmanager
+def switchover_begun(cluster, leader):
+    """It is entered when another member has the lock. The answer to the request comes only after the promotion."""
+    asking = threading.Thread(target=ask_for_switchover, args=[leader, leader])
+    asking.start()
+    try:
+        others = [member for member in cluster.members if member is not leader]
+        wait_for("the lock to change hands", lambda: not asking.is_alive() or any(member.request("GET", "/leader")[0] == 200 for member in others),
+                 30, every=0.002)
+        yield
+    finally:
+        asking.join()
 
 
 FAULTS = [postmaster_killed, brain_killed, everything_killed, brain_stopped, member_stopped, host_lost, cut_off, hears_nobody, heard_by_nobody,

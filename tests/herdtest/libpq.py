@@ -1,5 +1,6 @@
 """Connections through libpq itself, for tests that open thousands of them."""
 import ctypes
+import select
 
 OK = 0  # CONNECTION_OK
 TUPLES = 2  # PGRES_TUPLES_OK
@@ -7,6 +8,7 @@ TUPLES = 2  # PGRES_TUPLES_OK
 _library = ctypes.CDLL("libpq.so.5")
 for _name, _result, _arguments in [
         ("PQconnectdb", ctypes.c_void_p, [ctypes.c_char_p]), ("PQfinish", None, [ctypes.c_void_p]),
+        ("PQsocket", ctypes.c_int, [ctypes.c_void_p]),
         ("PQstatus", ctypes.c_int, [ctypes.c_void_p]), ("PQerrorMessage", ctypes.c_char_p, [ctypes.c_void_p]),
         ("PQexec", ctypes.c_void_p, [ctypes.c_void_p, ctypes.c_char_p]), ("PQresultStatus", ctypes.c_int, [ctypes.c_void_p]),
         ("PQgetvalue", ctypes.c_char_p, [ctypes.c_void_p, ctypes.c_int, ctypes.c_int]), ("PQclear", None, [ctypes.c_void_p])]:
@@ -40,6 +42,12 @@ class Connection:
             return _library.PQgetvalue(result, 0, 0).decode()
         finally:
             _library.PQclear(result)
+
+    def has_news(self):
+        """The server has sent something unasked. To an idle session it does so when it ends it."""
+        poll = select.poll()
+        poll.register(_library.PQsocket(self.handle), select.POLLIN)
+        return bool(poll.poll(0))
 
     def close(self):
         _library.PQfinish(self.handle)

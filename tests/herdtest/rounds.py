@@ -5,13 +5,14 @@ import time
 
 from . import faults, paths
 from .cluster import Cluster
-from .waiting import wait_for
+from .waiting import NOT_YET, wait_for
 
 TTL = 5
 
 
-def make_cluster(failover="quorum"):
-    return Cluster(dcs={"ttl": TTL, "synchronous_mode": "quorum", "failsafe_mode": True, "pgherd": {"failover": failover}})
+def make_cluster(failover="quorum", parameters=None):
+    return Cluster(dcs={"ttl": TTL, "synchronous_mode": "quorum", "failsafe_mode": True, "pgherd": {"failover": failover},
+                        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters or {}}})
 
 
 def check(report):
@@ -32,22 +33,44 @@ def wait_for_voters(cluster):
     wait_for("two voters", lambda: sum(bool(row.get("quorum_standby")) for row in cluster.statuses().values()) == 2, 60)
 
 
-def strike(cluster, dice, count):
-    """Up to `count` faults at a time, each on another member, and the first one often on the leader."""
+def draw(cluster, dice, count, kinds):
+    """Up to `count` faults, each for another member, and the first one often for the leader."""
     leader = cluster.wait_healthy(180)
     victims = dice.sample(cluster.members, len(cluster.members))
     if dice.random() < 0.7:
         victims.sort(key=lambda member: member is not leader)
-    chosen = [(dice.choice(faults.FAULTS), victim) for victim in victims[:dice.randint(1, count)]]
+    return [(dice.choice(kinds), victim) for victim in victims[:dice.randint(1, count)]]
+
+
+def inflict(cluster, dice, chosen, shortest=0):
+    """The faults strike one after the other, and end together at least `shortest` seconds later."""
+    leader = cluster.wait_healthy(180)
     writer = cluster.writes()
     time.sleep(dice.uniform(0.2, 1 + TTL))
+    told, repairs = [], []
     with contextlib.ExitStack() as under_way:
         for fault, victim in chosen:
-            with contextlib.suppress(OSError, ValueError):  # the first fault may have ended what the second one aims at
-                under_way.enter_context(fault(cluster, victim))
+            told.append(f"{fault.__name__}({victim.name})")
+            try:
+                repairs.append(under_way.enter_context(fault(cluster, victim)))
+            except (OSError, ValueError, subprocess.TimeoutExpired):  # the first fault may have ended what the second one aims at
+                told[-1] += " missed"
             time.sleep(dice.uniform(0, 1))
-        time.sleep(dice.uniform(0, 3 * TTL))
-    return finish(cluster, writer, leader, " + ".join(f"{fault.__name__}({victim.name})" for fault, victim in chosen))
+        time.sleep(dice.uniform(shortest, max(shortest, 3 * TTL)))
+    if repairs := [repair for repair in repairs if repair]:
+        wait_for(f"the repairs after {told}", lambda: all([tried(repair) for repair in repairs]) and cluster.healthy(), 180)
+    return finish(cluster, writer, leader, " + ".join(told))
+
+
+def tried(repair):
+    """One repair may be unable to do its work before another one has."""
+    with contextlib.suppress(*NOT_YET):
+        return repair()
+    return False
+
+
+def strike(cluster, dice, count):
+    return inflict(cluster, dice, draw(cluster, dice, count, faults.FAULTS))
 
 
 def finish(cluster, writer, leader, names):
@@ -76,7 +99,7 @@ def interrupt(cluster, dice):
     wait_for_voters(cluster)
     writer = cluster.writes()
     told = [f"switchover({leader.name})"]
-    with faults.switchover(cluster, leader):  # it is answered before the promotion
+    with faults.switchover_begun(cluster, leader):
         kill_some(cluster, dice, 0.05, told)
     if dice.random() < 0.5:
         kill_some(cluster, dice, 0.3, told)
