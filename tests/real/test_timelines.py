@@ -1,5 +1,6 @@
 """Two servers that are promoted by different hands at the same position give their timelines the same number. Then pg_rewind finds nothing to do,
 and a server keeps data that the other one never had. pgherd claims each number before it is used, so this cannot happen."""
+import concurrent.futures
 import os
 import shutil
 
@@ -80,10 +81,13 @@ def test_a_member_that_was_killed_in_its_promotion_follows_the_next_leader():
         trap = f"{unlucky.data_dir}/pg_wal/archive_status/00000002.history.ready"
         os.mkfifo(trap)
         shutil.chown(trap, "postgres")
-        assert first.request("POST", "/switchover", {"leader": first.name, "candidate": unlucky.name})[0] == 200
-        wait_for("the history file", lambda: os.path.exists(f"{unlucky.data_dir}/pg_wal/00000002.history"))
-        unlucky.kill_all()
-        os.unlink(trap)
+        with concurrent.futures.ThreadPoolExecutor() as background:
+            answer = background.submit(first.request, "POST", "/switchover", {"leader": first.name, "candidate": unlucky.name})
+            wait_for("the history file", lambda: os.path.exists(f"{unlucky.data_dir}/pg_wal/00000002.history"))
+            assert not answer.done() and unlucky.request("GET", "/primary")[0] == 503, "it takes no writes yet"
+            unlucky.kill_all()
+            os.unlink(trap)
+            assert "Successfully" not in answer.result()[1]
         cluster.wait_leader(other_than=unlucky).sql("create table later ()")
         unlucky.start()
         cluster.wait_healthy()
