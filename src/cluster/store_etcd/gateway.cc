@@ -23,6 +23,13 @@ std::string gateway_of_version(std::string_view body) {
     return minor && *minor == 3 ? "/v3beta" : "/v3";
 }
 
+// The beginning of an answer that is no JSON, fit for a line of the log.
+std::string gist(std::string_view body) {
+    std::string text(trim(body).substr(0, 300));
+    std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, ' ');
+    return text.empty() ? text : ": " + text;
+}
+
 }  // namespace
 
 struct Gateway::Call {
@@ -74,6 +81,25 @@ void Gateway::call(std::string path, std::string body, Repeat repeat, Instant de
     auto call =
         std::make_shared<Call>(Call{std::move(path), std::move(body), repeat, deadline, std::move(done)});
     loop_.post(scope_.bind([this, call] { attempt(call); }));
+}
+
+void Gateway::get(std::string path, Instant deadline, Done<std::string> done, std::size_t tried) {
+    const std::size_t endpoint = current_;
+    const Instant now = loop_.clock().now();
+    const Instant until = now + (deadline - now) / static_cast<std::int64_t>(endpoints_.size() - tried);
+    HttpHeaders login;
+    if (!username_.empty() && path.starts_with("/v2/"))
+        login.emplace_back("Authorization", "Basic " + base64_encode(username_ + ":" + password_));
+    auto on_answer = [this, path, deadline, tried, endpoint,
+                      done = std::move(done)](Result<HttpClientResponse> response) mutable {
+        if (response && response->status == 200) return done(std::move(response->body));
+        if (response)
+            return done(fail(fmt::format("etcd answers {}{}", response->status, gist(response->body))));
+        leave(endpoint);
+        if (tried + 1 == endpoints_.size()) return done(std::unexpected(std::move(response).error()));
+        get(std::move(path), deadline, std::move(done), tried + 1);
+    };
+    client_.request("GET", url(endpoint, path), std::move(login), {}, until, std::move(on_answer));
 }
 
 void Gateway::attempt(CallPtr call) {
@@ -153,7 +179,8 @@ void Gateway::refused(CallPtr call, std::size_t endpoint, const HttpClientRespon
     if (!failure && response.status == 404) return probe_version(std::move(call));
     const std::string where = to_string(endpoints_[endpoint]);
     if (!failure) {
-        Error error{ErrorCode::unavailable, fmt::format("etcd at {} answers {}", where, response.status),
+        Error error{ErrorCode::unavailable,
+                    fmt::format("etcd at {} answers {}{}", where, response.status, gist(response.body)),
                     Certainty::maybe_done};
         return failed(std::move(call), endpoint, std::move(error));
     }

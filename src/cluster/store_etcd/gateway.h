@@ -31,6 +31,8 @@ class Gateway {
 
     // `path` without the version: "/kv/range". Gives the body of a good answer.
     void call(std::string path, std::string body, Repeat repeat, Instant deadline, Done<JsonObject> done);
+    // A page beside the gateway, such as "/metrics", from the first endpoint that answers.
+    void get(std::string path, Instant deadline, Done<std::string> done, std::size_t tried = 0);
     // At the endpoint in use, with the token in use. An error of etcd's becomes an error of `on_end`, which
     // gets the end of the stream as an error as well.
     [[nodiscard]] std::unique_ptr<HttpStream> stream(const std::string& path, std::string body,

@@ -106,8 +106,9 @@ Failure failure_in(const JsonObject& object) {
 
 // Refused before anything was proposed to the cluster.
 bool certainly_not_done(std::string_view message) {
-    static constexpr std::array<std::string_view, 5> kRefusals{
-        "no leader", "proposal dropped", "too many requests", "not capable", "not a primary lessor"};
+    static constexpr std::array<std::string_view, 6> kRefusals{
+        "no leader",   "not supported for learner", "proposal dropped", "too many requests",
+        "not capable", "not a primary lessor"};
     for (const std::string_view refusal : kRefusals)
         if (message.find(refusal) != std::string_view::npos) return true;
     return false;
@@ -239,8 +240,16 @@ Verdict judge(const Failure& failure) {
             return result;
         case kNotFound: return verdict(ErrorCode::not_found);
         case kPermissionDenied: return verdict(ErrorCode::denied);
-        case kResourceExhausted: return verdict(ErrorCode::unavailable);
-        case kFailedPrecondition: return verdict(ErrorCode::conflict);
+        case kResourceExhausted:
+            if (!says("database space exceeded")) return verdict(ErrorCode::unavailable);
+            // The write that crosses the quota is applied, and refused all the same.
+            result = verdict(ErrorCode::failed, Certainty::maybe_done);
+            result.error.message += fmt::format(" (alarm NOSPACE: {})", kMakeRoom);
+            return result;
+        case kFailedPrecondition:
+            if (says("authentication is not enabled")) return verdict(ErrorCode::conflict);
+            result = verdict(ErrorCode::unavailable);  // from etcd 3.6 on a learner answers so
+            break;
         case kDeadlineExceeded: result = verdict(ErrorCode::timeout, Certainty::maybe_done); break;
         default:
             result =

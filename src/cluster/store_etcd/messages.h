@@ -37,6 +37,10 @@ struct Failure {
 // Nothing when the body is no report of etcd's (a proxy's page, another server).
 std::optional<Failure> parse_failure(std::string_view body);
 
+// What to do about the alarm NOSPACE.
+inline constexpr std::string_view kMakeRoom =
+    "run etcdctl compact REVISION, etcdctl defrag --cluster and etcdctl alarm disarm";
+
 // What the error means for the caller. After a time-out or a lost leader nobody knows whether etcd acted.
 struct Verdict {
     Error error;

@@ -75,7 +75,16 @@ TEST(EtcdMessages, ErrorsTellWhatMayHaveHappened) {
     EXPECT_EQ(judged(3, "etcdserver: authentication failed, invalid user ID or password").error.code,
               ErrorCode::denied);
     EXPECT_EQ(judged(7, "etcdserver: permission denied").error.code, ErrorCode::denied);
-    EXPECT_EQ(judged(8, "etcdserver: mvcc: database space exceeded").error.code, ErrorCode::unavailable);
+    EXPECT_EQ(judged(8, "etcdserver: too many requests").error.code, ErrorCode::unavailable);
+    const Error full = judged(8, "etcdserver: mvcc: database space exceeded").error;
+    EXPECT_EQ(full.code, ErrorCode::failed) << "a full etcd is not silent";
+    EXPECT_TRUE(full.maybe_done());
+    for (const int code : {9, 14}) {
+        const auto learner = judged(code, "etcdserver: rpc not supported for learner");
+        EXPECT_EQ(learner.error.code, ErrorCode::unavailable);
+        EXPECT_TRUE(learner.try_elsewhere && !learner.error.maybe_done());
+    }
+    EXPECT_EQ(judged(9, "etcdserver: authentication is not enabled").error.code, ErrorCode::conflict);
 }
 
 TEST(EtcdMessages, OnlyEtcdsOwnReportsAreUnderstoodAsSuch) {
