@@ -57,6 +57,13 @@ constexpr Verb kVerbs[] = {
     {"failover", 1, Effect::none, [](Director& d, const Names& n) { d.failover(n[0]); }},
     {"writes", 1, Effect::none, [](Director& d, const Names& n) { d.check_writes(n[0]); }},
     {"delete", 1, Effect::none, [](Director& d, const Names& n) { d.remove(n[0]); }},
+    {"snapshot", 0, Effect::none, [](Director& d, const Names&) { d.losses.snapshot(); }},
+    {"empty-store", 0, Effect::none, [](Director& d, const Names&) { d.losses.empty(); }},
+    {"restore-store", 1, Effect::none,
+     [](Director& d, const Names& n) { d.losses.restore(n[0] == "bumped"); }},
+    {"forget", 1, Effect::none, [](Director& d, const Names& n) { d.member(n[0]).keep_only(""); }},
+    {"older-file", 1, Effect::none, [](Director& d, const Names& n) { keep_names_only(d.member(n[0])); }},
+    {"calls-for-operator", 1, Effect::none, [](Director& d, const Names& n) { d.check_calls(n[0]); }},
     {"lose-disk", 1, Effect::disturbs,
      [](Director& d, const Names& n) {
          d.member(n[0]).change_disk([](Server& server) { server.lose_disk(); });
@@ -242,6 +249,11 @@ void Director::check_follows(const std::string& standby, const std::string& sour
         cluster_.judge.violation(
             "standbys follow whom they should",
             fmt::format("{} does not follow the {}: {}", server.name(), source, server.describe()));
+}
+
+void Director::check_calls(const std::string& name) {
+    if (!member(name).calls_for_operator())
+        cluster_.judge.violation("who cannot go on says so", member(name).server().name() + " keeps quiet");
 }
 
 void Director::check_ended(const std::string& name) {

@@ -11,6 +11,11 @@
 //     shut-down A               A's agent is told to end, with its PostgreSQL; `ended A`: it has, or it is a
 //                               violation
 //     delete KEY                somebody removes a record from the store by hand
+//     snapshot                  a backup of the store is made
+//     restore-store plain|bumped   the store goes back to it, with its revision or with a higher one
+//     empty-store               the store loses everything
+//     forget A, older-file A    A, which is off, was run by Patroni until now, or by an older pgherd
+//     calls-for-operator A      A says that it needs one, or it is a violation
 //     lose-disk A               A's disk is empty
 //     other-system A            the disk of another cluster is put into A
 //     foreign-directory A       A's data directory has become something that is no instance
@@ -30,14 +35,17 @@
 #include "sim/faults.h"
 #include "sim/scenario.h"
 #include "sim/store/sim_store.h"
+#include "sim/store_losses.h"
 
 namespace pgherd::sim {
 
 class Director {
   public:
     Director(Cluster cluster, Faults& faults, StoreServer& store, const Scenario& scenario)
-        : cluster_(cluster), faults_(faults), store_(store), scenario_(scenario) {}
+        : losses(cluster, store), cluster_(cluster), faults_(faults), store_(store), scenario_(scenario) {}
     void start();
+
+    StoreLosses losses;
 
     using Names = std::vector<std::string>;
     // What the verbs do.
@@ -50,6 +58,7 @@ class Director {
     void restart(const std::string& at);
     void reinitialize(const std::string& at);
     void restore(const std::string& at);
+    void check_calls(const std::string& name);
     void check_ended(const std::string& member);
     // An operator's failover to this member.
     void failover(const std::string& candidate);

@@ -117,7 +117,7 @@ void Faults::heal() {
     ++era_;
     until_ = cluster_.world.clock.now();
     cluster_.world.trace.note(Trace::kNobody, "everything heals");
-    cluster_.health = StoreHealth{};
+    cluster_.health = StoreHealth{.life = cluster_.health.life};
     cluster_.world.network.heal_everything();
     cluster_.judge.all_calm();
     for (const auto& machine : cluster_.members) {
@@ -179,8 +179,8 @@ void Faults::power_off(int i) {
 // Only a replica loses its disk, and only while the leader is well. No rule could survive more.
 bool Faults::may_lose_disk(int i) {
     const auto leader = cluster_.judge.leader();
-    return leader && *leader != i && member(*leader).server().primary() && member(*leader).on() &&
-           member(i).on() && !member(i).server().writable();
+    return leader && *leader != i && !cluster_.judge.store_is_lost() && member(*leader).server().primary() &&
+           member(*leader).on() && member(i).on() && !member(i).server().writable();
 }
 
 void Faults::lose_disk(int i) {

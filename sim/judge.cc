@@ -86,7 +86,17 @@ void Judge::seen(const Snapshot& snapshot) {
         const auto it = snapshot.records.find(key);
         return it == snapshot.records.end() ? nullptr : &it->second.value;
     };
-    if (const auto* config = value("config"); config != nullptr && *config != config_text_) {
+    const auto* era_text = value("era");
+    const EraRecord era = parse_era(era_text == nullptr ? "" : *era_text).value_or(EraRecord{});
+    if (era.lost) store_lost();
+    if (!era.lost && era.number > era_) store_lost_ = false;
+    if (!store_lost_) era_ = era.number;
+    const auto* config = value("config");
+    const bool in_force =
+        config != nullptr &&
+        (!store_lost_ || (era.lost && era.number > era_ &&
+                          snapshot.records.at("config").modified > snapshot.records.at("era").modified));
+    if (in_force && *config != config_text_) {
         config_text_ = *config;
         if (const auto document = parse_json_object(*config))
             if (const auto parsed = parse_dynamic_config(*document)) {
@@ -110,6 +120,7 @@ void Judge::seen(const Snapshot& snapshot) {
         wanted_candidate_ = request->candidate.text();
         wanted_by_force_ = request->leader.empty();
     }
+    if (store_lost_) return;
     const auto* sync = value("sync");
     const std::string sync_text = sync == nullptr ? "" : *sync;
     if (sync_text != sync_text_) {

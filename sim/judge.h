@@ -49,6 +49,10 @@ class Judge final : public Witness {
     void never_leads(int member) { never_lead_.insert(member); }
     // Somebody deletes the leader record by hand, and its leader can hear of it.
     void lock_deleted(bool heard);
+    // What the store says of the leader, the synchronous set and the settings means nothing, until the
+    // members have put it right. What was promised before still holds.
+    void store_lost() { store_lost_ = true; }
+    bool store_is_lost() const { return store_lost_; }
     // An operator was told that the cluster is back at an earlier moment, with the data of this server.
     void restored(const Server& server);
     // Called at the end of a run, when all is well. The leader must have everything that was promised.
@@ -106,6 +110,8 @@ class Judge final : public Witness {
     std::optional<SystemId> cluster_id_;  // of the cluster, as the store says
     SyncRecord sync_;
     std::string sync_text_, config_text_;
+    bool store_lost_ = false;
+    std::int64_t era_ = 0;
     bool pause_ = false;
     bool failsafe_ = false;
     bool sync_mode_ = false;

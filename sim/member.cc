@@ -65,19 +65,19 @@ struct Brain {
     PostgresPort postgres;
     SimPeers peers;
     TraceLog log;
-    agent::KeptVoters voters;
+    agent::KeptRecollection recollection;
     std::unique_ptr<SimPooler> pooler;  // may be missing
     std::unique_ptr<agent::Agent> agent;
 
     Brain(World& world, Server& server, const Duration& wall_error, int members, const Rest& rest,
-          std::string& kept_voters)
+          std::string& kept)
         : gate(std::make_shared<Gate>()),
           clock(world.clock, gate, wall_error),
           dice(world.dice.fork()),
           postgres(world, server, gate),
           peers(world.clock, world.network, server.member(), members, gate, rest),
           log(world.trace, server.member()),
-          voters("sim", kept_voters, [&kept_voters](const std::string& text) { kept_voters = text; }) {}
+          recollection(kept, [&kept](const std::string& text) { kept = text; }) {}
     ~Brain() { gate->close(); }
     Brain(const Brain&) = delete;
     Brain& operator=(const Brain&) = delete;
@@ -102,18 +102,36 @@ Duration Member::thinking_for() const {
     return thinking() ? world_.clock.now() - thinking_since_ : Duration{};
 }
 
+bool Member::calls_for_operator() const {
+    return thinking() && brain_->agent->state().decision.needs_operator;
+}
+
+Recollection Member::recalls() const {
+    return agent::KeptRecollection(kept_, {}).value();
+}
+
+void Member::keep_only(std::string text) {
+    kept_ = std::move(text);
+    kept_config_.clear();
+}
+
 void Member::start_brain() {
     if (brain_ || !on_ || !server_.guard_alive()) return;
     thinking_since_ = world_.clock.now();
     world_.trace.note(number_, "brain starts");
-    brain_ = std::make_unique<Brain>(world_, server_, wall_error_, settings_.members, rest_, kept_voters_);
+    brain_ = std::make_unique<Brain>(world_, server_, wall_error_, settings_.members, rest_, kept_);
     if (has_poolers(settings_))
         brain_->pooler = std::make_unique<SimPooler>(world_.clock, world_.network, Dice(brain_->dice).fork(),
                                                      number_, brain_->gate, rest_);
     store_.serve(brain_->gate);
-    agent::Ports ports{
-        brain_->clock, brain_->dice, store_,         brain_->postgres,
-        brain_->peers, brain_->log,  brain_->voters, brain_->pooler ? &brain_->pooler->events() : nullptr};
+    agent::Ports ports{brain_->clock,
+                       brain_->dice,
+                       store_,
+                       brain_->postgres,
+                       brain_->peers,
+                       brain_->log,
+                       brain_->recollection,
+                       brain_->pooler ? &brain_->pooler->events() : nullptr};
     auto exit = [this, life = life_, gate = brain_->gate](std::string why) {
         if (!gate->alive()) return;
         world_.trace.note(number_, "brain exits", 0, [&] { return why; });
@@ -124,8 +142,12 @@ void Member::start_brain() {
             if (life == life_) start_brain_soon(seconds(5));
         });
     };
-    brain_->agent = std::make_unique<agent::Agent>(config_of(number_, settings_), ports, std::move(exit),
-                                                   settings_.decide);
+    AgentConfig config = config_of(number_, settings_);
+    if (!kept_config_.empty() && server_.disk().directory == DataDirectory::valid)
+        config.bootstrap.dcs = kept_config_;
+    brain_->agent =
+        std::make_unique<agent::Agent>(std::move(config), ports, std::move(exit), settings_.decide);
+    if (server_.disk().standby_signal) brain_->agent->found_upstream(server_.disk().upstream);
     brain_->agent->start();
 }
 
@@ -138,6 +160,7 @@ void Member::start_brain_soon(Duration delay) {
 void Member::end_brain() {
     if (!brain_) return;
     brain_->gate->close();
+    kept_config_ = brain_->agent->state().seen.config.document;
     brain_->agent.reset();
     brain_.reset();
     server_.brain_died();

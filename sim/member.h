@@ -39,6 +39,12 @@ class Member {
     bool thinking() const;
     Duration thinking_for() const;
 
+    bool calls_for_operator() const;
+    Recollection recalls() const;
+    // While it is off: the disk is as another program has left it, with this text in place of the
+    // recollection.
+    void keep_only(std::string text);
+
     void start_brain();
     void kill_brain();  // the guard starts a new one
     void stop_brain();  // SIGSTOP
@@ -64,7 +70,8 @@ class Member {
     Rest rest_;
     Server server_;
     MemberStore store_;
-    std::string kept_voters_;  // a file beside the data directory
+    std::string kept_;        // the file beside the data directory with what it recalls of the store
+    JsonObject kept_config_;  // patroni.dynamic.json
     Duration wall_error_{};
     bool on_ = true;
     std::uint64_t life_ = 0;  // of the machine's processes

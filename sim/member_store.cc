@@ -1,6 +1,7 @@
 #include "sim/member_store.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/ports/pending.h"
 
@@ -17,7 +18,8 @@ void MemberStore::ask(bool write, Instant deadline, Done<T> done, Request reques
                           write ? Certainty::maybe_done : Certainty::not_done));
     });
     if (!reached()) return;
-    clock_.after(delay(), [this, write, call, request = std::move(request)]() mutable {
+    clock_.after(delay(), [this, write, call, life = health_.life, request = std::move(request)]() mutable {
+        if (life != health_.life) return;
         const auto refuse = [this, &call](ErrorCode code, const char* why) {
             clock_.after(network_.delay(), [this, call, code, why] {
                 if (network_.hears(member_, network_.store())) call->answer(fail(code, why));
@@ -110,6 +112,8 @@ class MemberStore::Feed final : public Watch, public std::enable_shared_from_thi
         if (ended_ || !latest_ || !connected() || stalled() || latest_ == delivered_) return;
         delivered_ = latest_;
         broken_ = false;
+        if (std::exchange(shown_, latest_->revision) > latest_->revision)
+            tell(fail(ErrorCode::conflict, "the store has gone back"));
         tell(latest_);
     }
     void tell(Result<SnapshotPtr> what) {
@@ -142,6 +146,7 @@ class MemberStore::Feed final : public Watch, public std::enable_shared_from_thi
     std::unique_ptr<Watch> watch_;
     SnapshotPtr latest_;
     SnapshotPtr delivered_;
+    Revision shown_;
     bool under_way_ = false;
     bool broken_ = false;
     bool ended_ = false;

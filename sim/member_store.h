@@ -24,6 +24,7 @@ struct StoreHealth {
     double late = 0;                           // chance that a request or its answer takes seconds
     double lost_answer = 0;                    // chance that an answer gets lost
     std::vector<Instant> watch_stalled_until;  // by member
+    int life = 0;                              // of its server: a restore ends all connections
     std::set<int> readers;                     // the members that it lets read only
 };
 

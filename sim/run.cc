@@ -14,6 +14,7 @@
 #include "sim/narrator.h"
 #include "sim/remote_primary.h"
 #include "sim/store/sim_store.h"
+#include "sim/store_losses.h"
 
 namespace pgherd::sim {
 
@@ -143,6 +144,7 @@ class Run {
     std::unique_ptr<RemotePrimary> remote_;  // of a standby cluster
     Clients clients_;
     Faults faults_;
+    StoreLosses losses_{{world_, judge_, health_, members_, shape_.ttl}, store_server_};
     std::optional<Director> director_;
 };
 
@@ -241,6 +243,7 @@ void Run::wait_for_cluster() {
 // Why the cluster is not at rest; null: it is.
 const char* Run::restless() const {
     const auto leader = judge_.leader();
+    if (judge_.store_is_lost()) return "the store has lost records";
     if (!leader) return "nobody leads";
     const Server& first = members_[static_cast<std::size_t>(*leader)]->server();
     if (judge_.standby_cluster()) {
@@ -280,6 +283,7 @@ void Run::live_on() {
             return judge_.violation(kRest, fmt::format("{} after {}{}", why == nullptr ? "still moving" : why,
                                                        to_text(clock_.now() - begin), state));
         }
+        if (clock_.now() - begin > seconds(40) + shape_.ttl) losses_.answer_calls(faults_);
         if (judge_.paused() && (clock_.now() - begin) / seconds(1) % 10 == 9)
             faults_.request(static_cast<int>(dice_.below(members_.size())), "PATCH", "/config",
                             {{"pause", nullptr}});
@@ -297,6 +301,7 @@ RunResult Run::go() {
             director_->start();
         else
             faults_.start(until);
+        if (!director_) losses_.strike_until(until, Dice(dice_).fork());
         run_until(until);
     }
     if (going()) live_on();

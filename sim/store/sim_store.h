@@ -31,6 +31,16 @@ class StoreServer {
     Result<Duration> keep(LeaseId lease);
     Status revoke(LeaseId lease);
 
+    // What a backup has: the records, and the leases on which they hang.
+    struct Backup {
+        Snapshot snapshot{Revision(1), {}};
+        std::map<LeaseId, Duration> leases;
+    };
+    Backup backup();
+    // As etcd does it: leases get their whole time again. The revision is that of the backup, unless it is
+    // `bumped` beyond all earlier ones.
+    void restore(const Backup& backup, bool bumped);
+
     // Called after every change, until the token is destroyed; must not call the server.
     [[nodiscard]] std::shared_ptr<void> on_change(std::function<void()> changed);
 

@@ -69,6 +69,21 @@ Status StoreServer::revoke(LeaseId lease) {
     return {};
 }
 
+StoreServer::Backup StoreServer::backup() {
+    Backup backup{*snapshot(), {}};
+    for (const auto& [id, lease] : leases_) backup.leases[id] = lease.ttl;
+    return backup;
+}
+
+void StoreServer::restore(const Backup& backup, bool bumped) {
+    records_ = backup.snapshot.records;
+    leases_.clear();
+    for (const auto& [id, ttl] : backup.leases) leases_[id] = {ttl, clock_.now() + ttl};
+    set_alarm();
+    revision_ = Revision(bumped ? revision_.value() + 1000 : backup.snapshot.revision.value() - 1);
+    raise();
+}
+
 std::shared_ptr<void> StoreServer::on_change(std::function<void()> changed) {
     auto listener = std::make_shared<std::function<void()>>(std::move(changed));
     listeners_.push_back(listener);

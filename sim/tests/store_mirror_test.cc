@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "agent/brain/store_trust.h"
 #include "sim/clock.h"
 #include "sim/tests/agent_testing.h"
 
@@ -15,12 +16,13 @@ using Texts = std::map<std::string, std::string>;
 class ToldStore final : public Store {
   public:
     Seen seen;
+    std::vector<std::string> written;
 
-    void show(std::int64_t revision, const Texts& records) {
+    void show(std::int64_t revision, std::int64_t modified, const Texts& records) {
         auto snapshot = std::make_shared<Snapshot>();
         snapshot->revision = Revision(revision);
         for (const auto& [key, value] : records)
-            snapshot->records[key] = {.value = value, .modified = Revision(1)};
+            snapshot->records[key] = {.value = value, .modified = Revision(modified)};
         seen(SnapshotPtr(std::move(snapshot)));
     }
 
@@ -29,43 +31,95 @@ class ToldStore final : public Store {
         return std::make_unique<Watch>();
     }
     void load(Instant, Done<SnapshotPtr>) override {}
-    void swap(Swap, Instant, Done<Revision>) override {}
+    void swap(Swap swap, Instant, Done<Revision>) override { written.push_back(swap.key); }
     void grant(Duration, Instant, Done<LeaseId>) override {}
     void keep(LeaseId, Instant, Done<Duration>) override {}
     void revoke(LeaseId, Instant, Done<void>) override {}
     std::string describe() const override { return "a store"; }
 };
 
-TEST(StoreMirror, BeginsAnewWithARestoredStoreUnlessThatBringsAFormerLeaderBack) {
-    const Texts known{{"leader", "a"}, {"sync", "a with b"}, {"members/a", "x"}};
-    const std::pair<Texts, bool> restored[] = {
-        {{}, true},
-        {{{"leader", "a"}, {"sync", "a with b"}, {"members/a", "older"}}, true},
-        {{{"leader", "b"}}, false},
-        {{{"leader", "a"}, {"sync", "a with c"}}, false},
-        {{{"leader", "a"}, {"timeline", "7"}}, false}};
-    for (const auto& [records, begins_anew] : restored) {
-        VirtualClock clock;
-        NotedLog log;
-        ToldStore store;
-        agent::StoreMirror mirror(store, clock, log, [] {});
-        bool anew = false;
-        mirror.on_new_history = [&](const std::string&) { anew = true; };
+struct Mirrored : testing::Test {
+    Mirrored() {
+        config.scope = "shop";
+        config.name = MemberName("a");
         mirror.start();
-        store.show(100, known);
-        store.seen(fail(ErrorCode::conflict, "the store has gone back"));
-        store.show(5, records);
-        EXPECT_EQ(anew, begins_anew);
-        EXPECT_EQ(mirror.record("leader")->value, "a");
-        EXPECT_EQ(log.lines.back().starts_with("store-is-from-before"), !begins_anew);
-        store.show(200, records);
-        EXPECT_EQ(mirror.record("leader")->value, "a") << "also when its revision has caught up";
-        store.show(201, {});
-        EXPECT_TRUE(anew) << "an operator has deleted the records";
-        mirror.follow_new_history();
-        store.show(4, {{"leader", "c"}});
-        EXPECT_EQ(mirror.record("leader")->value, "c");
+        store.show(100, 90, known);
+        trust.step(SystemId(7));
     }
+
+    const Texts known{{"initialize", "7"},
+                      {"config", "{}"},
+                      {"leader", "a"},
+                      {"sync", R"({"leader":"a","sync_standby":"b"})"}};
+    const Texts older{{"initialize", "7"},
+                      {"config", "{}"},
+                      {"leader", "b"},
+                      {"sync", R"({"leader":"b","sync_standby":"c"})"}};
+    VirtualClock clock;
+    NotedLog log;
+    ToldStore store;
+    AgentConfig config;
+    int breaks = 0;
+    agent::KeptRecollection kept{"", [](const std::string&) {}};
+    agent::StoreMirror mirror{store, clock, log, [] {}};
+    agent::StoreTrust trust{config, kept, mirror, clock, log, [this] { ++breaks; }};
+};
+
+TEST_F(Mirrored, ARestoredStoreDoesNotBringAFormerLeaderBack) {
+    store.seen(fail(ErrorCode::conflict, "the store has gone back"));
+    store.show(5, 4, older);
+    EXPECT_EQ(breaks, 1);
+    EXPECT_TRUE(mirror.view()->unlocked());
+    EXPECT_EQ(mirror.view()->sync.standbys, std::vector{MemberName("b")});
+    store.show(200, 199, older);
+    EXPECT_TRUE(trust.doubt() && mirror.view()->unlocked()) << "also when its revision has caught up";
+    trust.step(SystemId(7));
+    EXPECT_EQ(kept.value().leader, MemberName("a"));
+    EXPECT_EQ(store.written, std::vector<std::string>{"era"});
+}
+
+TEST_F(Mirrored, ABumpedRevisionHidesNothing) {
+    store.show(5000, 4, older);
+    EXPECT_TRUE(trust.doubt() && mirror.view()->unlocked());
+}
+
+TEST_F(Mirrored, TheDoubtEndsWithTheNextEra) {
+    store.show(101, 1, {});
+    EXPECT_TRUE(trust.doubt());
+    Texts right = older;
+    right["era"] = R"({"era":2,"lost":false,"system_id":"7"})";
+    store.show(110, 9, right);
+    EXPECT_FALSE(trust.doubt());
+    EXPECT_TRUE(mirror.view()->led_by(MemberName("b")));
+}
+
+TEST_F(Mirrored, APatroniThatLeadsAgainIsBelieved) {
+    store.show(101, 1, {});
+    Texts rewritten = older;
+    rewritten["members/b"] = R"({"state":"running","role":"primary","timeline":2})";
+    store.show(110, 9, rewritten);
+    EXPECT_FALSE(trust.doubt());
+}
+
+TEST_F(Mirrored, UpgradedDataInAnEmptyStoreIsANewCluster) {
+    store.show(101, 1, {});
+    trust.step(SystemId(8));
+    EXPECT_FALSE(trust.doubt());
+    EXPECT_TRUE(store.written.empty());
+}
+
+TEST_F(Mirrored, ACopyOfTheDiskRecallsNothingInAnotherCluster) {
+    config.scope = "copy-of-shop";
+    EXPECT_TRUE(trust.own().empty());
+}
+
+TEST_F(Mirrored, AMemberWhoseScopeIsMistypedStillRecalls) {
+    Texts records = known;
+    records["members/a"] = R"({"api_url":")" + config.restapi.url(false) + "\"}";
+    store.show(101, 90, records);
+    trust.step(SystemId(7));
+    config.scope = "shpo";
+    EXPECT_FALSE(trust.own().empty());
 }
 
 }  // namespace

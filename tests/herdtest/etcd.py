@@ -19,6 +19,7 @@ class Etcd:
         self.client_port, self.peer_port = client_port, peer_port
         self.endpoint = f"{host.address}:{client_port}"
         self.process = None
+        self.flags = []
 
     def start(self):
         os.makedirs(self.directory, exist_ok=True)
@@ -28,7 +29,7 @@ class Etcd:
             self.host.command([paths.etcd_binary(), "--name", "e", "--data-dir", os.path.join(self.directory, "data"),
                                "--listen-client-urls", client, "--advertise-client-urls", client,
                                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                               "--initial-cluster", f"e={peer}", "--logger", "zap", "--log-level", "warn"]),
+                               "--initial-cluster", f"e={peer}", "--logger", "zap", "--log-level", "warn", *self.flags]),
             stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         log.close()
         wait_for("etcd to answer", self.healthy, 30)
@@ -55,12 +56,45 @@ class Etcd:
         shutil.rmtree(os.path.join(self.directory, "data"))
         self.start()
 
-    def put_others_data(self):
-        """Raises the revision, as months of work do."""
+    def restart(self, *flags):
+        self.stop()
+        self.flags = flags
+        self.start()
+
+    def ctl(self, *words):
+        return subprocess.run(self.host.command(["etcdctl", "--endpoints", self.endpoint, *words]), check=True, timeout=30,
+                              capture_output=True, text=True, env={**os.environ, "ETCDCTL_API": "3"}).stdout
+
+    def snapshot(self):
+        self.ctl("snapshot", "save", os.path.join(self.directory, "snapshot"))
+
+    def restore(self):
+        """From the last snapshot."""
+        data, peer = os.path.join(self.directory, "data"), f"http://{self.host.address}:{self.peer_port}"
+        self.stop()
+        shutil.rmtree(data)
+        self.ctl("snapshot", "restore", os.path.join(self.directory, "snapshot"), "--data-dir", data, "--name", "e",
+                 "--initial-cluster", f"e={peer}", "--initial-advertise-peer-urls", peer)
+        self.start()
+
+    def request(self, method, path, body=None):
+        def ask():
+            request = urllib.request.Request(f"http://{self.endpoint}{path}", body and body.encode(), method=method)
+            with urllib.request.urlopen(request, timeout=10) as answer:
+                return answer.read().decode()
+        return self.host.call(ask)
+
+    def metric(self, name):
+        return next(float(line.split()[1]) for line in self.request("GET", "/metrics").splitlines() if line.startswith(f"{name} "))
+
+    def put_others_data(self, times=1000, size=0):
+        """Raises the revision, as months of work do. A full etcd refuses it."""
+        message = json.dumps({"key": "b3RoZXJz", "value": base64.b64encode(b"x" * size).decode()})
+
         def put():
             connection = http.client.HTTPConnection(self.host.address, self.client_port, timeout=10)
-            for _ in range(1000):
-                connection.request("POST", "/v3/kv/put", json.dumps({"key": "b3RoZXJz", "value": ""}))
+            for _ in range(times):
+                connection.request("POST", "/v3/kv/put", message)
                 connection.getresponse().read()
             connection.close()
         self.host.call(put)

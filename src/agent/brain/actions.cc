@@ -48,7 +48,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                 write("initialize", as_seen("initialize"), std::to_string(wanted.id.value()));
             },
             [&](const ha::DropInitialize&) { write("initialize", as_seen("initialize"), std::nullopt); },
-            [&](const ha::WriteConfig&) { write_config(); },
+            [&](const ha::WriteConfig&) { write("config", as_seen("config"), known_config()); },
             [&](const ha::ClearRequest& request) {
                 state_.request_refusal = decision.text;
                 write("failover", IfRevision{request.modified}, std::nullopt);
@@ -77,7 +77,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::Stop& stop) { this->stop(stop.kind, rule); },
             [&](const ha::Promote& wanted) { promote(wanted.timeline, rule); },
             [&](const ha::Follow& follow) {
-                pointed_to_ = upstream(follow.upstream);
+                point_to(upstream(follow.upstream));
                 instance_.run(Operation::follow, rule,
                               [to = *pointed_to_](Postgres& postgres, Done<void> done) {
                                   postgres.follow(to, std::move(done));
@@ -112,7 +112,8 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::RefuseRestart&) { requests_.refuse_restart(decision.text); },
             [&](const ha::RefuseReinitialize&) { requests_.refuse_reinitialize(decision.text); },
             [&](const ha::GiveUpLease&) { give_up_lease(); },
-            [&](const ha::FollowStore&) { follow_store(); },
+            [&](const ha::PutStoreRight& put) { trust_.put_right(known_config(), put.with_standbys); },
+            [&](const ha::ForgetCluster&) { trust_.end_doubt(); },
             [&](const ha::EndAgent&) { end_agent(); },
             [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },
             [&](const ha::Exit& exit) { exit_why_ = exit.why; },
@@ -149,6 +150,7 @@ void Agent::write_sync_record(const SyncRecord& record) {
 void Agent::ask_peers(const std::vector<MemberName>& members, Duration limit) {
     const auto& view = state_.seen.cluster;
     if (!view) return;
+    if (state_.seen.doubt) return questions_.ask_peers(*view, members, limit, false, trust_.best().members);
     bool as_candidate =
         !instance_.state().primary() && (view->unlocked() || view->led_by(state_.config.name));
     if (as_candidate && view->unlocked()) instance_.observe();
@@ -285,9 +287,13 @@ void Agent::end_agent() {
     ports_.postgres.finish_callback(ports_.clock.now() + 10s, std::move(done));
 }
 
+void Agent::point_to(const Upstream& upstream) {
+    pointed_to_ = former_upstream_ = upstream;
+}
+
 void Agent::start_postgres(const StartSpec& spec, std::string_view rule) {
     configure_postgres(spec.standby);
-    pointed_to_ = spec.upstream;
+    point_to(spec.upstream);
     Duration timeout = state_.seen.config.primary_start_timeout;
     if (timeout <= Duration::zero()) timeout = state_.config.postgres.pg_ctl_timeout;
     auto start = [this, spec, timeout](Postgres& postgres, Done<void> done) {
@@ -332,10 +338,10 @@ Expectation Agent::as_seen(const std::string& key) const {
     return record ? Expectation(IfRevision{record->modified}) : Expectation(IfAbsent{});
 }
 
-void Agent::write_config() {
+std::string Agent::known_config() const {
     JsonObject document = state_.seen.config.document;
     if (document.empty()) document = {{"ttl", 30}, {"loop_wait", 10}, {"retry_timeout", 10}};
-    write("config", IfAbsent{}, to_text(Json(document)));
+    return to_text(Json(document));
 }
 
 }  // namespace pgherd::agent

@@ -15,6 +15,12 @@ using namespace std::chrono_literals;
 
 namespace {
 constexpr Duration kTick = 1s;  // how often everything is looked at again, even if nothing happens
+
+std::optional<SystemId> data_system_id(const PostgresState& pg) {
+    if (pg.system_id && *pg.system_id != SystemId()) return pg.system_id;
+    if (pg.control && pg.control->system_id != SystemId()) return pg.control->system_id;
+    return std::nullopt;
+}
 }  // namespace
 
 Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::string)> on_exit,
@@ -25,6 +31,8 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       on_exit_(std::move(on_exit)),
       decide_(std::move(decide)),
       mirror_(ports.store, ports.clock, ports.log, [this] { changed(); }),
+      trust_(state_.config, ports.recollection, mirror_, ports.clock, ports.log,
+             [this] { forget_revisions(); }),
       lease_(config.name, ports.store, mirror_, ports.clock, ports.postgres, ports.log,
              [this] { changed(); }),
       instance_(ports.postgres, ports.clock, ports.log, [this] { changed(); }),
@@ -37,7 +45,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     requests_.on_order = [this](JsonObject order) {
         if (ports_.events) ports_.events->order(std::move(order));
     };
-    mirror_.on_new_history = [this](const std::string& what) { begin_anew(what); };
+    questions_.hear = [this](const Recollection& theirs) { return trust_.hear(theirs); };
     state_.config = std::move(config);
     own_postgres_ = state_.config.postgres;
     state_.started = ports_.clock.now();
@@ -49,37 +57,8 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     if (auto initial = parse_dynamic_config(state_.config.bootstrap.dcs)) state_.seen.config = *initial;
 }
 
-// A store that has lost the lock does not prove that nobody leads: the leader goes on until its lease would
-// have ended. So the leader begins anew at once, and all others do when that time is over. What a leader does
-// that has stepped down before is for the rules to say.
-void Agent::begin_anew(const std::string& what) {
-    if (begins_anew_ || state_.seen.store_forgot) return;
-    const Duration patience = led() && !stepped_down() ? Duration{} : state_.seen.config.ttl;
-    auto begin = [this, what] {
-        begins_anew_ = {};
-        if (!mirror_.has_new_history())
-            return;  // it was restored meanwhile, with records that nobody follows
-        if (led() && stepped_down())
-            state_.seen.store_forgot = true;
-        else
-            exit_why_ = what + ", as after a restore from a backup: the agent begins anew with what is there";
-        changed();
-    };
-    begins_anew_ = ports_.clock.call_at(ports_.clock.now() + patience, scope_.bind(std::move(begin)));
-}
-
 bool Agent::led() const {
     return mirror_.view() && mirror_.view()->led_by(state_.config.name);
-}
-
-bool Agent::stepped_down() const {
-    return !memory_.was_primary && ports_.clock.now() >= lease_.valid_until();
-}
-
-void Agent::follow_store() {
-    state_.seen.store_forgot = false;
-    lease_.forget_revisions();
-    mirror_.follow_new_history();
 }
 
 void Agent::start() {
@@ -121,6 +100,7 @@ bool Agent::has_its_name_alone() {
 void Agent::step() {
     // See: everything that a decision may depend on comes into one value, state_.seen.
     if (!has_its_name_alone()) return schedule(std::nullopt);
+    if (instance_.observed()) trust_.step(data_system_id(instance_.state()));
     apply_config();
     requests_.step();
     observe();
@@ -144,6 +124,7 @@ void Agent::step() {
     // Tell: the member's record in the store and the REST API show what has just been begun, too.
     observe();
     maintain();
+    note_store_trouble();
     state_.published = describe_member(state_, memory_);
     call_back();
     publisher_.publish(state_, slots_.positions());
@@ -181,6 +162,7 @@ void Agent::observe() {
     seen.peers = questions_.peers();
     seen.upstream = questions_.upstream();
     observe_self();
+    observe_trust();
     observe_leader();
     observe_sync_record();
     observe_failsafe();
@@ -233,9 +215,6 @@ void Agent::observe_sync_record() {
         seen.sync_uncertain = false;
         return;
     }
-    ports_.voters.see(*seen.cluster);
-    seen.former_voters =
-        seen.cluster->sync.empty() ? ports_.voters.of(*seen.cluster) : std::vector<MemberName>();
     const Revision& now = seen.cluster->sync.modified;
     // An earlier agent here may have died with a write under way.
     if (!uncertain_sync_) uncertain_sync_ = now;

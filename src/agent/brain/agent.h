@@ -1,6 +1,6 @@
 // The agent of one member (see README.md). It has no thread and no clock of its own: everything comes through
 // ports. agent.cc is the cycle (see, decide, act, tell), actions.cc carries out what was decided, upkeep.cc
-// does what needs no decision.
+// does what needs no decision, lost_records.cc what is needed when the store has lost records.
 #pragma once
 
 #include <functional>
@@ -15,7 +15,6 @@
 #include "agent/brain/events.h"
 #include "agent/brain/instance.h"
 #include "agent/brain/journal.h"
-#include "agent/brain/kept_voters.h"
 #include "agent/brain/leader_watch.h"
 #include "agent/brain/lease.h"
 #include "agent/brain/namesake.h"
@@ -27,6 +26,7 @@
 #include "agent/brain/slot_keeper.h"
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
+#include "agent/brain/store_trust.h"
 #include "agent/brain/takeover_clock.h"
 #include "agent/syncrep/receivers.h"
 #include "cluster/model/agent_config.h"
@@ -48,7 +48,7 @@ struct Ports {
     Postgres& postgres;
     Peers& peers;
     Log& log;
-    KeptVoters& voters;
+    KeptRecollection& recollection;
     // For people and programs that follow this agent, and for those who ask later. May be missing.
     Events* events = nullptr;
     Journal* journal = nullptr;
@@ -66,7 +66,11 @@ class Agent {
 
     // Before start(). The simulator names no build, so that its runs do not depend on the commit.
     void set_build(Build build) { state_.build = std::move(build); }
+    // Before start(): whom the configuration files of PostgreSQL tell it to follow.
+    void found_upstream(Upstream upstream) { former_upstream_ = std::move(upstream); }
     void start();
+    // What an administrator must do for the server of the store. Empty: nothing.
+    void warn_of_store(std::string warning) { store_warning_ = std::move(warning); }
     // After SIGTERM. Stops PostgreSQL, unless the cluster is paused, and gives up the lock.
     void shutdown(Then done);
     // After SIGHUP.
@@ -90,10 +94,10 @@ class Agent {
     void observe_leader();
     void observe_failsafe();
     bool lost_to_the_primary() const;
-    void begin_anew(const std::string& what);
     bool led() const;  // whether the copy of the store names this member as the leader
-    bool stepped_down() const;
-    void follow_store();
+    void observe_trust();
+    void note_store_trouble();
+    void forget_revisions();
     void note(const ha::Decision& decision);
     void schedule(std::optional<Instant> wake);
     // --- actions
@@ -117,7 +121,8 @@ class Agent {
                LeaseId lease = {}, std::function<void(const Error&)> failed = {});
     // The record may be replaced only if it is still as the decision has seen it.
     Expectation as_seen(const std::string& key) const;
-    void write_config();
+    std::string known_config() const;
+    void point_to(const Upstream& upstream);
     // --- what needs no decision
     void apply_config();
     void complete_config();
@@ -141,6 +146,7 @@ class Agent {
     std::move_only_function<void(std::string)> on_exit_;
     Decide decide_;
     StoreMirror mirror_;
+    StoreTrust trust_;
     Lease lease_;
     Instance instance_;
     Questions questions_;
@@ -162,7 +168,9 @@ class Agent {
     Callbacks callbacks_;
     std::optional<Upstream> pointed_to_;  // what PostgreSQL was last told to follow
     std::set<MemberName> streaming_;      // who says that it streams
-    Timer begins_anew_;
+    Upstream former_upstream_;            // the same, also by another program
+    Instant former_right_;                // see Doubt::right_until
+    std::string store_warning_;
     std::optional<std::string> exit_why_;  // the agent exits as soon as no write is under way
     std::optional<Instant> ending_;        // when shutdown() was called
     Then on_end_;

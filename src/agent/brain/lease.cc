@@ -144,6 +144,7 @@ void Lease::grant() {
 void Lease::heard(const Error* error, bool about_the_lease) {
     bool answers = !error || answered(*error);
     mirror_.contact(answers);
+    if (error) mirror_.note_refusal(*error);
     if (about_the_lease) withheld_ = error && error->code != ErrorCode::not_found;
 }
 

@@ -61,7 +61,11 @@ class Lease {
 
     LeaseId id() const { return id_; }
     // The store has another history now, whose revisions have nothing to do with the former ones.
-    void forget_revisions() { taken_ = picture_ = free_ = released_ = Revision(); }
+    // A lock that was asked for before counts as won on the oldest news.
+    void forget_revisions() {
+        taken_ = free_ = released_ = Revision();
+        picture_ = Revision(1);
+    }
     // When `tick` has something to do next.
     Instant next_due() const;
     // The leader record names this member and hangs on its lease.

@@ -16,6 +16,36 @@ namespace {
 
 constexpr std::string_view kFailsafe = "failsafe";
 
+// Lists show the lag in megabytes.
+constexpr std::uint64_t kFar = 256 << 10;
+
+bool are_close(std::optional<Lsn> one, std::optional<Lsn> other, std::uint64_t limit = kFar) {
+    if (!one || !other) return one == other;
+    return bytes_between(std::min(*one, *other), std::max(*one, *other)) < limit;
+}
+
+bool has_hardly_moved(Member stored, const Member& now) {
+    for (const auto position : {&Member::xlog_location, &Member::receive_lsn, &Member::replay_lsn})
+        if (are_close(stored.*position, now.*position)) stored.*position = now.*position;
+    return write_member(stored) == write_member(now);
+}
+
+// Candidates measure their lag by `optime`. A subscriber gets again what it has confirmed since the position
+// of its slot was written, so each move of that counts.
+bool has_hardly_moved(StatusRecord stored, const StatusRecord& now, const AgentState& state) {
+    const std::int64_t lag = state.seen.config.maximum_lag_on_failover;
+    if (are_close(stored.optime, now.optime, lag < 0 ? kFar : std::min(kFar, std::uint64_t(lag) / 4)))
+        stored.optime = now.optime;
+    for (auto& [name, position] : stored.slots) {
+        const auto spec = state.seen.config.slots.find(name);
+        const bool logical = spec != state.seen.config.slots.end() && spec->second.logical;
+        const auto found = now.slots.find(name);
+        if (!logical && found != now.slots.end() && are_close(position, found->second))
+            position = found->second;
+    }
+    return write_status(stored) == write_status(now);
+}
+
 MemberState member_state(const ha::Observation& seen) {
     if (seen.running) switch (seen.running->operation) {
             case ha::Operation::bootstrap: return MemberState::initdb;
@@ -114,6 +144,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.handing_over = member.role == Role::primary && state.leads() && will_stop(state, memory);
     member.leaves_former_leaders = true;
     member.qualifies_names = !config.tags.plain_application_name;
+    member.era = seen.cluster ? seen.cluster->era.number : 0;
     if (memory.asks_leader) member.asks_leader = ha::question_to_leader(memory);
     if (state.leads())
         for (const auto& [name, other] : seen.cluster->members)
@@ -170,7 +201,7 @@ void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slo
     const auto& leader = state.seen.cluster->leader;
     if (leader && leader->name != state.config.name) listed_ = false;
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
-    if (!state.leads() || !in_office) return;
+    if (!state.leads() || !in_office || state.seen.doubt) return;
     if (positions_due) publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);
@@ -185,8 +216,13 @@ void Publisher::publish_member(AgentState& state, bool positions_due) {
     const Record* record = mirror_.record(key);
     bool moved = !record || record->lease != lease_.id();
     if (mirror_.writing(key) || !(moved || positions_due || text != last_member_)) return;
+    const Member& now = state.published;
+    const Member* stored = mirror_.view()->member(self_);
+    std::string value = write_member(now);
+    const bool can_wait = !moved && stored && record->value != value && has_hardly_moved(*stored, now);
+    if (can_wait && !member_pace_.admits(now.xlog_location.value_or(Lsn{}), clock_.now())) return;
     last_member_ = std::move(text);
-    put(key, write_member(state.published), lease_.id());
+    put(key, std::move(value), lease_.id());
 }
 
 void Publisher::publish_status(const AgentState& state, const std::map<std::string, Lsn>& slots) {
@@ -194,7 +230,11 @@ void Publisher::publish_status(const AgentState& state, const std::map<std::stri
     status.optime = state.seen.pg.position;
     status.slots = slots;
     status.retain_slots = state.retained_slots;
-    put("status", write_status(status));
+    const StatusRecord& stored = mirror_.view()->status;
+    std::string value = write_status(status);
+    const bool can_wait = write_status(stored) != value && has_hardly_moved(stored, status, state);
+    if (!can_wait || status_pace_.admits(state.seen.pg.position, clock_.now()))
+        put("status", std::move(value));
 }
 
 void Publisher::publish_final_position(const std::optional<ControlData>& control) {

@@ -38,21 +38,24 @@ PeerIdentity Questions::whom(const MemberName& name, const ClusterView& view) co
 }
 
 void Questions::ask_peers(const ClusterView& view, const std::vector<MemberName>& members, Duration limit,
-                          bool as_candidate) {
+                          bool as_candidate, const std::map<MemberName, std::string>& recalled) {
     if (asking()) return;
     round_ = {.asked = clock_.now(), .complete = false, .answers = {}};
     std::uint64_t number = ++round_number_;
     for (const MemberName& name : members) {
-        const Member* member = view.member(name);
-        auto listed = view.failsafe.find(name);
-        if (!member && listed == view.failsafe.end()) continue;
+        std::string url = recalled.contains(name) ? recalled.at(name) : "";
+        if (view.failsafe.contains(name)) url = view.failsafe.at(name);
+        if (const Member* member = view.member(name))
+            url = member->api_url;
+        else if (url.empty())
+            continue;
         round_.answers[name] = {};
         ++outstanding_;
-        std::string url = member ? member->api_url : listed->second;
         if (as_candidate) url += kAsCandidate;
         peers_.ask(url, clock_.now() + limit,
-                   scope_.bind([this, number, asked = whom(name, view)](Result<PeerStatus> result) {
-                       answered(number, asked, from_whom_was_asked(asked, std::move(result)));
+                   scope_.bind([this, number, era = view.era.number,
+                                asked = whom(name, view)](Result<PeerStatus> result) {
+                       answered(number, era, asked, from_whom_was_asked(asked, std::move(result)));
                    }));
     }
     if (outstanding_ == 0) {
@@ -61,8 +64,18 @@ void Questions::ask_peers(const ClusterView& view, const std::vector<MemberName>
     }
 }
 
-void Questions::answered(std::uint64_t round, const PeerIdentity& asked, const Result<PeerStatus>& result) {
+void Questions::forget_answers() {
+    ++round_number_;
+    outstanding_ = 0;
+    round_ = {};
+    upstream_.reset();
+}
+
+void Questions::answered(std::uint64_t round, std::int64_t era, const PeerIdentity& asked,
+                         const Result<PeerStatus>& result) {
     if (round != round_number_) return;
+    const bool newer_config = result && hear && hear(result->recalls);
+    if (round != round_number_) return changed_();  // what it recalls has shown that the store has gone back
     ha::PeerAnswer& answer = round_.answers[asked.name];
     answer.reachable = result.has_value();
     if (result) {
@@ -77,8 +90,13 @@ void Questions::answered(std::uint64_t round, const PeerIdentity& asked, const R
         answer.room = result->room;
         answer.failsafe_bound = result->failsafe_bound;
         answer.failsafe_unsure = result->failsafe_unsure;
-        answer.misses = result->misses;
-        answer.left = result->left;
+        answer.era = result->era;
+        answer.recalls = !result->recalls.empty() && !result->recalls.names_only;
+        answer.newer_config = newer_config;
+        if (result->era.value_or(era) == era) {
+            answer.misses = result->misses;
+            answer.left = result->left;
+        }
     } else {
         log_.info("peer-silent",
                   fmt::format("{} does not answer: {}", asked.name.text(), result.error().message));

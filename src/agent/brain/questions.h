@@ -30,8 +30,13 @@ class Questions {
 
     // Asks `members` for their state. The round is complete when each has answered or `limit` has passed.
     // `as_candidate`: this member wants to lead, and for a while the others stand by what they answer.
+    // `recalled`: addresses of members that the store does not name.
     void ask_peers(const ClusterView& view, const std::vector<MemberName>& members, Duration limit,
-                   bool as_candidate);
+                   bool as_candidate, const std::map<MemberName, std::string>& recalled = {});
+    // Gets what each member recalls, and gives PeerAnswer::newer_config.
+    std::function<bool(const Recollection&)> hear;
+    // The answers so far have revisions of a store that has gone back.
+    void forget_answers();
     const ha::PeerRound& peers() const { return round_; }
     bool asking() const { return outstanding_ > 0; }
 
@@ -51,7 +56,8 @@ class Questions {
 
   private:
     PeerIdentity whom(const MemberName& name, const ClusterView& view) const;
-    void answered(std::uint64_t round, const PeerIdentity& asked, const Result<PeerStatus>& result);
+    void answered(std::uint64_t round, std::int64_t era, const PeerIdentity& asked,
+                  const Result<PeerStatus>& result);
     void ask_who_hears(const std::string& url, FailsafeMessage message, Instant until, Instant deadline);
     void confirmed(const PeerIdentity& asked, Instant until, const Result<FailsafeAnswer>& result);
 

@@ -61,7 +61,7 @@ struct AgentState {
         bool kept = seen.config.failsafe_mode && seen.cluster && seen.pg.primary() &&
                     (seen.cluster->unlocked() || seen.cluster->led_by(config.name)) &&
                     seen.now < ha::failsafe_until(seen);
-        return leads() || kept;
+        return leads() || kept || (seen.doubt && seen.pg.primary() && seen.now < seen.doubt->right_until);
     }
     // This member has confirmed a leader that cannot reach the store …
     bool bound_in_failsafe() const {

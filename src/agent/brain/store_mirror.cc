@@ -1,7 +1,6 @@
 #include "agent/brain/store_mirror.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "cluster/patroni/records.h"
@@ -40,8 +39,9 @@ void StoreMirror::contact(bool answered) {
 
 void StoreMirror::seen(Result<SnapshotPtr> result) {
     if (!result && result.error().code == ErrorCode::conflict) {
-        new_history_ = result.error().message;  // the next snapshot shows what is there
-        accepted_history_ = refused_history_ = follows_history_ = false;
+        log_.warning("store-went-back", result.error().message);
+        ++history_;
+        new_history_ = true;
         return;
     }
     if (!result) {
@@ -49,8 +49,7 @@ void StoreMirror::seen(Result<SnapshotPtr> result) {
         contact(false);
         return;
     }
-    if (!new_history_.empty() && !follows(**result)) return contact(true);
-    bool newer = !snapshot_ || (*result)->revision >= snapshot_->revision;
+    bool newer = !snapshot_ || new_history_ || (*result)->revision >= snapshot_->revision;
     if (newer) {
         snapshot_ = std::move(*result);
         watched_ = snapshot_->revision;
@@ -60,48 +59,25 @@ void StoreMirror::seen(Result<SnapshotPtr> result) {
     if (newer) changed_();
 }
 
-void StoreMirror::follow_new_history() {
-    follows_history_ = true;
-    reload();
+void StoreMirror::note_refusal(const Error& error) {
+    if (error.code != ErrorCode::failed && error.code != ErrorCode::denied) return;
+    if (refusal_.empty()) log_.error("store-refuses", error.message);
+    refusal_ = error.message;
 }
 
-// Records from before the latest failover may name a leader and synchronous standbys that lack commits. So
-// nobody acts on them.
-bool StoreMirror::agrees_with(const Snapshot& restored) const {
-    return std::ranges::all_of(std::array{"leader", "sync", "timeline"}, [&](const char* key) {
-        const auto there = restored.records.find(key);
-        const Record* known = record(key);
-        return there == restored.records.end() || (known && known->value == there->second.value);
-    });
-}
-
-// Whether the copy is of this snapshot from now on. Only what the new history began with may be from before.
-bool StoreMirror::follows(const Snapshot& restored) {
-    if (std::exchange(follows_history_, false)) {
-        new_history_.clear();
-        snapshot_.reset();
-        return true;
-    }
-    accepted_history_ = accepted_history_ || agrees_with(restored);
-    if (accepted_history_) {
-        on_new_history(new_history_);
-    } else if (!std::exchange(refused_history_, true)) {
-        log_.error(
-            "store-is-from-before",
-            new_history_ +
-                ". Its records are from before the present leader, so this agent does not follow "
-                "them. If another member leads rightly, restart this agent. Otherwise delete all records of "
-                "this cluster there, and the members write them anew");
-    }
-    return false;
+void StoreMirror::vet_again() {
+    if (snapshot_ && !new_history_) parse();
 }
 
 void StoreMirror::reload() {
     behind_ = true;
     if (loading_) return;
     loading_ = true;
-    store_.load(clock_.now() + kLoadLimit, scope_.bind([this](Result<SnapshotPtr> result) {
+    store_.load(clock_.now() + kLoadLimit, scope_.bind([this, history = history_,
+                                                        began = clock_.now()](Result<SnapshotPtr> result) {
         loading_ = false;
+        if (history != history_) return changed_();
+        if (result) read_at_ = began;
         if (result)
             behind_ = false;
         else if (result.error().code != ErrorCode::unavailable && result.error().code != ErrorCode::timeout)
@@ -120,27 +96,31 @@ void StoreMirror::write(Swap swap, Duration limit, Done<Revision> done) {
     PGHERD_ASSERT(!writing(swap.key), swap.key);
     writing_.insert(swap.key);
     Swap copy = swap;
-    store_.swap(
-        std::move(swap), clock_.now() + limit,
-        scope_.bind([this, swap = std::move(copy), done = std::move(done)](Result<Revision> result) mutable {
-            writing_.erase(swap.key);
-            if (result) remember(swap, *result);
-            bool answered = result || (result.error().code != ErrorCode::unavailable &&
-                                       result.error().code != ErrorCode::timeout);
-            contact(answered);
-            // The copy does not show what is written to a store with another history.
-            if (!new_history_.empty() || (!result && result.error().code != ErrorCode::conflict))
-                not_before_[swap.key] = clock_.now() + kPause;
-            else
-                not_before_.erase(swap.key);
-            if (!result && result.error().code == ErrorCode::conflict) reload();
-            if (done) done(std::move(result));
-            changed_();
-        }));
+    store_.swap(std::move(swap), clock_.now() + limit,
+                scope_.bind([this, history = history_, swap = std::move(copy),
+                             done = std::move(done)](Result<Revision> result) mutable {
+                    writing_.erase(swap.key);
+                    if (history != history_)
+                        result = fail(ErrorCode::cancelled, "the store has gone back meanwhile",
+                                      Certainty::maybe_done);
+                    if (result) remember(swap, *result);
+                    if (!result) note_refusal(result.error());
+                    if (result && swap.value) refusal_.clear();
+                    bool answered = result || (result.error().code != ErrorCode::unavailable &&
+                                               result.error().code != ErrorCode::timeout);
+                    contact(answered);
+                    if (!result && result.error().code != ErrorCode::conflict)
+                        not_before_[swap.key] = clock_.now() + kPause;
+                    else
+                        not_before_.erase(swap.key);
+                    if (!result && result.error().code == ErrorCode::conflict) reload();
+                    if (done) done(std::move(result));
+                    changed_();
+                }));
 }
 
 void StoreMirror::remember(const Swap& swap, Revision revision) {
-    if (!snapshot_ || watched_ >= revision) return;  // the watch has shown it already
+    if (!snapshot_ || new_history_ || watched_ >= revision) return;  // the watch has shown it already
     // The answer to an earlier write may come after that to a later one.
     const Record* known = record(swap.key);
     if (known && known->modified > revision) return;
@@ -163,7 +143,9 @@ void StoreMirror::parse() {
     std::map<std::string, StoredRecord> records;
     for (const auto& [key, record] : snapshot_->records)
         records.emplace(key, StoredRecord{record.value, record.modified, record.lease, record.created});
-    view_ = std::make_shared<const ClusterView>(parse_cluster(snapshot_->revision, records));
+    auto stored = std::make_shared<const ClusterView>(parse_cluster(snapshot_->revision, records));
+    const bool new_history = std::exchange(new_history_, false);
+    view_ = vet ? vet(std::move(stored), new_history) : std::move(stored);
 }
 
 }  // namespace pgherd::agent

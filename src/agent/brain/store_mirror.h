@@ -22,13 +22,10 @@ class StoreMirror {
   public:
     StoreMirror(Store& store, Clock& clock, Log& log, std::function<void()> changed);
 
-    // Called, perhaps more than once, when the store has another history now, and nothing in it brings a
-    // former leader back. What this agent has noted of the store means nothing then.
-    std::function<void(const std::string& what)> on_new_history;
-    // Whether `on_new_history` was called. The copy still shows the former history then.
-    bool has_new_history() const { return accepted_history_; }
-    // The copy shows the new history as soon as the store has been read again.
-    void follow_new_history();
+    // Makes the view of what the store has. `new_history`: the store has gone back since the last call.
+    using View = std::shared_ptr<const ClusterView>;
+    std::function<View(View stored, bool new_history)> vet;
+    void vet_again();
 
     void start();
     // Null until the store was read once.
@@ -44,6 +41,8 @@ class StoreMirror {
     // The copy is known to be out of date: reads the store. If that fails, the next call tries again.
     void reload();
     bool reloading() const { return behind_; }
+    // When the latest read began that has succeeded.
+    Instant read_at() const { return read_at_; }
 
     // A write of this record is under way, or has failed a moment ago and is not to be repeated yet.
     bool writing(const std::string& key) const;
@@ -51,11 +50,12 @@ class StoreMirror {
     void write(Swap swap, Duration limit, Done<Revision> done = {});
     // To be called after every contact with the store: does it answer?
     void contact(bool answered);
+    // Why the store takes no writes although it answers: it is full, for example. Empty: it takes them.
+    const std::string& refusal() const { return refusal_; }
+    void note_refusal(const Error& error);
 
   private:
     void seen(Result<SnapshotPtr> result);
-    bool agrees_with(const Snapshot& restored) const;
-    bool follows(const Snapshot& restored);
     void remember(const Swap& swap, Revision revision);
     void parse();
 
@@ -66,10 +66,10 @@ class StoreMirror {
     std::unique_ptr<Watch> watch_;
     Revision watched_;
     SnapshotPtr snapshot_;
-    std::string new_history_;  // what the store has said of it
-    bool accepted_history_ = false;
-    bool refused_history_ = false;  // it would bring a former leader back
-    bool follows_history_ = false;  // the next snapshot of it becomes the copy
+    std::uint64_t history_ = 0;  // counts how often the store has gone back
+    bool new_history_ = false;   // the next snapshot becomes the copy, whatever its revision
+    Instant read_at_;
+    std::string refusal_;
     std::shared_ptr<const ClusterView> view_;
     bool behind_ = false;  // a write has failed because of a change that the copy does not show
     bool loading_ = false;

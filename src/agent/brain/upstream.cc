@@ -41,6 +41,7 @@ bool Agent::follows_as_it_should(const Member& member) const {
 }
 
 Upstream Agent::upstream(const MemberName& name) const {
+    if (name == ha::former_upstream()) return former_upstream_;
     const DynamicConfig& config = state_.seen.config;
     const MemberName& self = state_.config.name;
     if (name.empty()) {

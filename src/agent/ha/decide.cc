@@ -27,8 +27,10 @@ void check_action(const Facts& f, const Action& action) {
         PGHERD_ASSERT(
             f.timeline_claimed && !f.before_promotion && !f.failsafe_leader_lives && !f.takeover.must_recruit,
             "a promotion needs a claimed timeline, the synchronous set, and no other leader");
+    if (is_any<Promote, TakeOverLock, WriteSync, ClaimTimeline, Bootstrap>(action))
+        PGHERD_ASSERT(!f.seen.doubt, "a store that has lost records is no permission to lead");
     if (is_any<AcquireLock>(action))
-        PGHERD_ASSERT(f.unlocked && (f.race.answered || f.memory.bootstrapping),
+        PGHERD_ASSERT(f.unlocked && (f.race.answered || f.memory.bootstrapping || f.doubt.settled),
                       "the lock is taken only when it is free and the other members have been asked");
     if (is_any<TakeOverLock>(action))
         PGHERD_ASSERT(f.takeover.leader_is_gone && f.race.recent,
@@ -111,6 +113,8 @@ std::span<const Table> tables() {
         {"PostgreSQL starts or stops by itself", [](const Facts& f) { return f.starting || f.stopping; },
          kTransitionRules},
         {"The name of this member", [](const Facts& f) { return f.down && !f.lock_recorded; }, kNameRules},
+        {"The store has lost records", [](const Facts& f) { return f.seen.doubt.has_value(); }, kDoubtRules},
+        {"A standby is new to this store", [](const Facts& f) { return f.doubt.stranger; }, kStrangerRules},
         {"A new cluster",
          [](const Facts& f) {
              return f.memory.bootstrapping || f.seen.pg.unregistered ||

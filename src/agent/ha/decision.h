@@ -45,6 +45,10 @@ struct ClaimTimeline {  // replace `timeline` if it has not changed
     Timeline timeline;
     Timeline restored;  // see TimelineClaim
 };
+struct PutStoreRight {   // write the recalled records, and end the doubt
+    bool with_standbys;  // false: `sync` names its leader only
+};
+struct ForgetCluster {};  // end the doubt without them
 // --- questions
 struct AskPeers {
     std::vector<MemberName> members;
@@ -96,7 +100,6 @@ struct RefuseRestart {};
 struct RefuseReinitialize {};
 // --- the agent itself
 struct GiveUpLease {};  // and with it the lock and the record of this member
-struct FollowStore {};  // with records that have nothing to do with the former ones
 struct EndAgent {};     // as it was told to
 struct Exit {           // only an operator can help; the exit code is 1
     std::string why;
@@ -108,7 +111,7 @@ using Action =
                  AskUpstream, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind,
                  Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
                  Restart, Reinitialize, CopySlots, Reload, RefuseRestart, RefuseReinitialize, GiveUpLease,
-                 FollowStore, EndAgent, Exit>;
+                 PutStoreRight, ForgetCluster, EndAgent, Exit>;
 
 // An operation of PostgreSQL takes time, and there is only one at a time.
 bool is_operation(const Action& action);

@@ -33,6 +33,10 @@ void derive_lock(Facts& f) {
     f.entitled = f.lock_held || f.failsafe_holds;
     if (f.lock_held) f.entitled_until = seen.lock_valid_until;
     if (f.failsafe_holds) f.entitled_until = std::max(f.entitled_until, failsafe_until(seen));
+    if (seen.doubt && !f.another_leads && f.now < seen.doubt->right_until) {
+        f.entitled = true;
+        f.entitled_until = std::max(f.entitled_until, seen.doubt->right_until);
+    }
     f.stop_at = f.entitled_until - std::min<Duration>(2s, seen.config.ttl / 4);
     f.failsafe_leader_lives =
         seen.failsafe_leader && *seen.failsafe_leader != f.self() && f.now < seen.failsafe_leader_until;
@@ -93,7 +97,7 @@ void derive_recovery(Facts& f) {
 }  // namespace
 
 void derive_synchronous(Facts& f) {
-    if (!f.lock_held || f.standby_cluster) return;
+    if (!f.lock_held || f.standby_cluster || f.seen.doubt) return;
     auto configured = f.seen.config.parameters.find("synchronous_standby_names");
     syncrep::Input input{.self = f.self(),
                          .config = &f.seen.config,
@@ -190,6 +194,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_takeover(f);
     derive_request(f);
     derive_fetch(f);
+    derive_doubt(f);
     derive_rejoin(f);
     derive_stuck(f);
     derive_synchronous(f);

@@ -98,6 +98,21 @@ struct StuckFacts {
     std::optional<Instant> restart_at;
 };
 
+// The store has lost records, or this member has never seen a leader in it.
+struct DoubtFacts {
+    std::vector<MemberName> missing;            // witnesses that have not spoken
+    std::optional<MemberName> primary;          // another member runs as one
+    std::optional<MemberName> better_informed;  // recalls a newer configuration
+    bool replaced = false;                      // the primary here has had a successor
+    bool settled = false;                       // nobody can know of newer records than the recalled ones
+    bool leader_recalls = false;                // the last one has told its latest record `sync`
+    bool leases_ended = false;                  // all from before the loss
+    bool nobody_has_data = false;
+    bool stranger = false;  // a standby that is new to this store, where nothing speaks for its upstream
+    bool upstream_asked = false;
+    bool upstream_leads = false;  // or may do so
+};
+
 // How this data directory and the leader's history go together. `diverged`: it has WAL that the leader lacks.
 enum class History { unknown, shared, diverged, foreign };
 
@@ -188,6 +203,9 @@ struct Facts {
     std::optional<syncrep::Step> synchronous_step;  // for a leader that runs as a primary
     std::vector<MemberName> impersonated;  // standbys under whose name somebody else is connected here
 
+    bool forced = false;  // an administrator has asked for a failover to this member, whatever it costs
+
+    DoubtFacts doubt;
     RaceFacts race;
     StuckFacts stuck;
     TakeoverFacts takeover;
@@ -214,6 +232,7 @@ void derive_race(Facts& facts);
 void derive_takeover(Facts& facts);
 void derive_request(Facts& facts);
 void derive_fetch(Facts& facts);
+void derive_doubt(Facts& facts);
 void derive_rejoin(Facts& facts);
 void derive_stuck(Facts& facts);
 void derive_ending(Facts& facts);

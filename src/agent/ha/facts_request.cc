@@ -92,7 +92,8 @@ void judge_turn(Facts& f) {
     request.wants_me = request.due && wanted.candidate == f.self();
     request.ignores_lag = request.wants_me || (request.due && switchover && wanted.leader != f.self());
     // An operator's failover may go to a member that is not synchronous; a switchover may not.
-    if (request.wants_me && !switchover) {
+    f.forced = request.wants_me && !switchover;
+    if (f.forced) {
         f.race.synchronous_set_allows = true;
         f.race.votes_suffice = true;
     }

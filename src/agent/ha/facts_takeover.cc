@@ -106,7 +106,8 @@ void derive_silence(Facts& f) {
         f.view.members, [](const auto& entry) { return entry.second.leaves_former_leaders; });
     const bool replaceable = f.seen.replaces_silent_leaders && all_leave && f.another_leads &&
                              f.synchronous && sync.leader == f.leader && sync.contains(f.self()) &&
-                             !f.before_restore && f.now - m.leader_since >= f.seen.config.ttl;
+                             !f.before_restore && !f.seen.doubt &&
+                             f.now - m.leader_since >= f.seen.config.ttl;
     f.takeover.misses_leader =
         replaceable && f.standby && !f.busy && !f.paused && f.seen.store_ok && f.seen.pulse != Pulse::heard;
     if (f.takeover.misses_leader && !m.missed_since) m.missed_since = f.now;

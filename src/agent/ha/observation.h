@@ -71,7 +71,31 @@ struct PeerAnswer {
     bool failsafe_unsure = false;
     Revision misses;  // see PeerStatus
     Revision left;
+    std::optional<std::int64_t> era;  // see Member
+    bool recalls = false;             // what the store has had
+    bool newer_config = false;        // it recalls a configuration that this member has not seen
 };
+
+// The store has lost records. The copy of the store shows what is recalled in place of them.
+struct Doubt {
+    Instant since;
+    MemberName last_leader;             // as far as this member and those that it has heard recall
+    std::vector<MemberName> witnesses;  // all who may have led after that one
+    bool first_hand = false;            // this member recalls the records itself
+    bool store_is_empty = false;
+    bool swept = false;   // the store says that it is in doubt, and its old records are deleted
+    Instant right_until;  // how long the primary here may run because of the lock that was lost
+};
+
+// The server that this standby was last pointed to, also by another program.
+struct FormerUpstream {
+    std::string address;
+    bool is_member = false;
+};
+// Stands for that server where an action takes a member.
+inline MemberName former_upstream() {
+    return MemberName("(its former upstream)");
+}
 
 // What a member hears from the agent of the leader, which gives signs of life all the time.
 enum class Pulse {
@@ -147,10 +171,10 @@ struct Observation {
     std::shared_ptr<const ClusterView> cluster;  // null: not read since the agent started
     bool store_ok = false;                       // the last contact succeeded
     Instant store_silent_since;                  // meaningless while store_ok
-    // The store has lost its records, or was restored. `cluster` has the former ones, and the lease of their
-    // leader, who is this member, has ended.
-    bool store_forgot = false;
-    // The store has lost the record `sync`, which named these members when this one last saw it.
+    std::optional<Doubt> doubt;
+    bool peer_knows_more = false;  // than the copy of the store shows, which is therefore read again
+    bool knows_store = true;       // this member has seen a leader of its cluster, also before a restart
+    // The store has lost the record `sync`, of which an older pgherd has kept nothing but these names.
     std::vector<MemberName> former_voters;
     DynamicConfig config;  // the last one that was understood, or the defaults
     // This member has won the race to make a new cluster: `initialize` is empty and hangs on its lease.
@@ -192,6 +216,7 @@ struct Observation {
     // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
     // primary of a standby cluster, or outside of one an address that no member has.
     std::optional<MemberName> following;
+    std::optional<FormerUpstream> former_upstream;
     bool would_lose_slots = false;  // the leader has permanent logical slots without a usable copy here …
     bool lacks_slots = false;       // … and it is time to copy them
     bool watchdog_usable = true;    // false: the guard has refused a deadline not long ago
@@ -256,6 +281,7 @@ struct Memory {
     bool resumed = true;          // the cluster was not paused the last time
     // This member has had the right to lead, without a break, since PostgreSQL last became a primary here.
     bool led = false;
+    bool lock_unchecked = false;    // the others have not been asked since the lock came to count
     bool seen_initialized = false;  // the store has shown an initialized cluster
     std::optional<Instant> failsafe_asked;
     std::optional<Instant> finished_seen;  // the finished operation that is counted above already

@@ -233,7 +233,7 @@ constexpr Rule kData[] = {
          // Other members ask one that the store shows before they lead.
          const bool led_once = f.memory.seen_initialized && f.view.member(f.self());
          bool unmanaged_standby =
-             f.standby && !f.seen.pg.unregistered && (f.seen.pg.streaming() || !led_once);
+             f.standby && !f.seen.pg.unregistered && (f.seen.pg.streaming() || !(led_once || f.forced));
          // Of a cluster with a synchronous set only its members have all commits.
          return not_initialized(f) && free && f.system_id && f.seen.self.may_lead && !unmanaged_standby &&
                 f.race.synchronous_set_allows;

@@ -278,6 +278,16 @@ constexpr Rule kPromotion[] = {
      "back and looks again.",
      "Who may take the lock", true, [](const Facts& f) { return f.won_on_old_news; }, release_lock},
 
+    {"check-the-store-before-promotion",
+     "This member has found the lock in the store without asking anybody, or another member recalls newer "
+     "records than it sees. It makes sure that the store was not restored from a snapshot.",
+     "When the store has lost its records", true,
+     [](const Facts& f) { return f.memory.lock_unchecked || f.seen.peer_knows_more; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.memory.lock_unchecked && !f.race.in_progress) act(d, AskPeers{f.race.others});
+     }},
+
     {"lease-too-short-to-promote",
      "The lease ends too soon for a promotion. The agent waits for its renewal.", "The lease and the guard",
      false, [](const Facts& f) { return f.lock_held && f.now >= f.stop_at; }, keep_lock},
@@ -366,7 +376,7 @@ constexpr Rule kPromotion[] = {
 };
 
 bool leads(const Facts& f) {
-    return f.lock_held && f.primary && f.seen.store_ok;
+    return f.lock_held && f.primary && f.seen.store_ok && !f.seen.doubt;
 }
 
 // Where the request names nobody, readers are spared for as long as another standby may be taken, and a pause
@@ -411,7 +421,8 @@ constexpr Rule kDuties[] = {
      "synchronous set, which would otherwise be outdated when the cluster is promoted.",
      "Synchronous standbys", false,
      [](const Facts& f) {
-         return f.lock_held && f.seen.store_ok && f.standby_cluster && f.standby && !f.view.sync.empty();
+         return f.lock_held && f.seen.store_ok && !f.seen.doubt && f.standby_cluster && f.standby &&
+                !f.view.sync.empty();
      },
      [](const Facts& f, Decision& d) { act(d, WriteSync{{.modified = f.view.sync.modified}}); }},
 
@@ -442,8 +453,16 @@ constexpr Rule kDuties[] = {
      },
      [](const Facts& f, Decision& d) { act(d, WriteInitialize{*f.system_id}); }},
 
-    {"write-config", "The store has no configuration. The leader writes it.", "Patroni: _run_cycle", false,
-     [](const Facts& f) { return f.lock_held && f.seen.store_ok && !f.view.config_revision; },
+    {"write-config",
+     "The store has no configuration. The leader writes it, or any member of a paused cluster whose store "
+     "has lost records.",
+     "Patroni: _run_cycle", false,
+     [](const Facts& f) {
+         // A pause can keep the members from putting a store right, and ends only by a change of this record.
+         const bool in_charge =
+             f.seen.doubt ? f.paused && f.seen.doubt->swept && f.doubt.leases_ended : f.lock_held;
+         return in_charge && f.seen.store_ok && !f.view.config_revision;
+     },
      [](const Facts&, Decision& d) { act(d, WriteConfig{}); }},
 
     {"record-timeline",

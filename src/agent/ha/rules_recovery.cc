@@ -1,6 +1,4 @@
 // This member has the lock and PostgreSQL is down: after a planned stop, or after a crash.
-#include <algorithm>
-
 #include "agent/ha/rule.h"
 
 namespace pgherd::ha {
@@ -35,68 +33,7 @@ bool may_start_in_place(const Facts& f) {
            f.now < f.stop_at;
 }
 
-// All who may have led after this member, as far as the former records of the store tell.
-std::vector<MemberName> possible_successors(const Facts& f) {
-    std::vector<MemberName> all = f.view.sync.standbys;
-    for (const auto& [name, member] : f.view.members) all.push_back(name);
-    std::ranges::sort(all);
-    const auto repeated = std::ranges::unique(all);
-    all.erase(repeated.begin(), repeated.end());
-    std::erase(all, f.self());
-    return all;
-}
-
-bool has_led_since(const Facts& f, const PeerAnswer& answer) {
-    return answer.reachable && (!answer.in_recovery || answer.position.timeline > own_timeline(f));
-}
-
-bool somebody_has_led_since(const Facts& f) {
-    return std::ranges::any_of(f.seen.peers.answers,
-                               [&](const auto& answer) { return has_led_since(f, answer.second); });
-}
-
-bool all_have_answered(const Facts& f) {
-    const PeerRound& round = f.seen.peers;
-    return round.complete && f.now - round.asked <= kRoundIsFresh &&
-           std::ranges::all_of(possible_successors(f), [&](const MemberName& name) {
-               const auto answer = round.answers.find(name);
-               return answer != round.answers.end() && answer->second.reachable &&
-                      answer->second.position.timeline.known();
-           });
-}
-
 constexpr Rule kOwnLock[] = {
-    {"another-has-led-since",
-     "The store has lost its records. This member was their leader, but another one has led since. The agent "
-     "begins anew.",
-     "When the store has lost its records", false,
-     [](const Facts& f) { return f.seen.store_forgot && somebody_has_led_since(f); },
-     [](const Facts&, Decision& d) { act(d, Exit{d.text}); }},
-
-    {"ask-who-has-led-since",
-     "The store has lost its records. This member was their leader, and all others must say that nobody has "
-     "led since. If one of them is gone for good, restart this member with its PostgreSQL. With "
-     "synchronous replication, ask for a failover to it then.",
-     "When the store has lost its records", false,
-     [](const Facts& f) { return f.seen.store_forgot && !all_have_answered(f); },
-     [](const Facts& f, Decision& d) {
-         d.needs_operator = f.seen.peers.complete && f.now - f.seen.peers.asked <= kRoundIsFresh;
-         const Instant again = f.seen.peers.asked + kAskAgain;
-         if (!f.race.in_progress && f.now >= again) return act(d, AskPeers{possible_successors(f)});
-         wake_at(d, again);
-     }},
-
-    {"make-the-cluster-known-again",
-     "The store has lost its records. This member was their leader, and nobody has led since, so it has "
-     "every "
-     "commit. It makes the cluster known to the store again.",
-     "When the store has lost its records", false, [](const Facts& f) { return f.seen.store_forgot; },
-     [](const Facts&, Decision& d) {
-         d.memory = Memory{};
-         d.memory.seen_initialized = true;
-         act(d, FollowStore{});
-     }},
-
     {"guard-refuses",
      "The store says that this member has the lock, but the guard does not take its deadline (a required "
      "watchdog is missing, for example). The lock is given back.",

@@ -36,11 +36,6 @@ void stay_out_or_fetch(const Facts& f, Decision& d) {
 
 constexpr Duration kFetchAgain = std::chrono::milliseconds(50);
 
-// An operator has asked for a failover to this member, whatever it costs.
-bool forced_to_lead(const Facts& f) {
-    return f.request.wants_me && f.request.wanted->leader.empty();
-}
-
 constexpr Rule kDown[] = {
     {"handover-waits",
      "This member has released the lock for another one. PostgreSQL stays down until that one leads or its "
@@ -115,7 +110,7 @@ constexpr Rule kRace[] = {
 
     {"fetch-from-a-member-that-may-not-lead",
      "A member that may not lead has more WAL. This member fetches it from there first.",
-     "Who may take the lock", true, [](const Facts& f) { return f.race.source && !forced_to_lead(f); },
+     "Who may take the lock", true, [](const Facts& f) { return f.race.source && !f.forced; },
      [](const Facts& f, Decision& d) {
          say(d, "This member fetches the last WAL from {}, which may not lead.", f.race.source->text());
          if (f.seen.following != f.race.source && !f.backed_off) act(d, Follow{*f.race.source});
@@ -147,7 +142,7 @@ constexpr Rule kRace[] = {
     {"data-from-before-a-restore",
      "The cluster was restored to an earlier moment, and this member still has the data from before that. It "
      "leaves the lock to a member with the restored data.",
-     "A restore", true, [](const Facts& f) { return f.before_restore && !forced_to_lead(f); },
+     "A restore", true, [](const Facts& f) { return f.before_restore && !f.forced; },
      [](const Facts& f, Decision& d) {
          stay_out(f, d);
          say(d,
@@ -215,8 +210,7 @@ constexpr Rule kRace[] = {
     {"wait-for-the-former-voters",
      "The store has lost the record of the synchronous set, and a member of that set has not told how "
      "far its WAL goes. It may have commits that are missing here.",
-     "When the store has lost its records", true,
-     [](const Facts& f) { return f.race.missing && !forced_to_lead(f); },
+     "When the store has lost its records", true, [](const Facts& f) { return f.race.missing && !f.forced; },
      [](const Facts& f, Decision& d) {
          say(d,
              "The store has lost its records, and {0} may have commits that are missing here. This member "

@@ -71,6 +71,7 @@ int agent_main(const std::vector<std::string>& args) {
     if (validate) {
         fmt::print("{}: the configuration of member {} of cluster {} is good\n", config->source,
                    config->name.text(), config->scope);
+        if (config->document.contains("etcd")) fmt::print("{}\n", kEtcdSection);
         warn_of_parameters(*config);
         return 0;
     }

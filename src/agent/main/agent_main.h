@@ -2,9 +2,13 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace pgherd::app {
+
+inline constexpr std::string_view kEtcdSection =
+    "pgherd reads the section etcd as etcd3, and does not see what Patroni writes with it (API v2)";
 
 // `pgherd agent CONFIG.yml`: the guard, which starts the brain below.
 int agent_main(const std::vector<std::string>& args);

@@ -13,6 +13,7 @@
 #include "agent/brain/agent.h"
 #include "agent/brain/rest_auth.h"
 #include "agent/main/agent_main.h"
+#include "agent/main/found_upstream.h"
 #include "agent/main/notes_file.h"
 #include "agent/main/recent_log.h"
 #include "agent/main/routes.h"
@@ -23,12 +24,14 @@
 #include "cluster/patroni/peer.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/store_etcd/caretaker.h"
 #include "cluster/store_etcd/store_etcd.h"
 #include "cluster/store_kube/store_kube.h"
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/assert.h"
 #include "lib/base/files.h"
 #include "lib/base/start_code.h"
+#include "lib/base/text.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
 #include "lib/eventloop/signals.h"
@@ -97,10 +100,11 @@ class Brain {
 
   private:
     Status prepare();
-    void keep_voters(const std::string& text);
+    void keep_recollection(const std::string& text);
     bool postgres_runs();
     Result<SnapshotPtr> read_store();
     Status check_store();
+    Status check_api_v2();
     Status check_name(const Snapshot& snapshot);
     bool our_name_answers(const std::string& url);
     void on_signal(int number);
@@ -115,6 +119,7 @@ class Brain {
     HttpPeers peers_;
     const std::string read_;  // the stamp of the files that belong to the first configuration
     std::unique_ptr<Store> store_;
+    std::optional<etcd::Caretaker> etcd_;
     std::shared_ptr<postgres::LocalPostgres> postgres_;
     agent::Events events_{fmt::format("{:x}", loop_.random().next())};
     EventStream event_stream_{[this](std::string& last_id) { return events_.next(last_id); }};
@@ -123,10 +128,10 @@ class Brain {
     NotesFile notes_file_{loop_, config_.postgres.data_dir + ".notes"};
     agent::Journal journal_{notes_file_.read()};
     const std::string voters_file_ = config_.postgres.data_dir + ".voters";
-    Timer keep_voters_again_;
+    Timer keep_recollection_again_;
     Worker voters_writer_{loop_, "voters"};
-    agent::KeptVoters voters_{config_.scope, read_file(voters_file_).value_or(""),
-                              [this](const std::string& text) { keep_voters(text); }};
+    agent::KeptRecollection recollection_{read_file(voters_file_).value_or(""),
+                                          [this](const std::string& text) { keep_recollection(text); }};
     Storyteller storyteller_{loop_, config_.ctl, journal_};
     // GET /heartbeat: a comment now and then, and never an event.
     EventStream heartbeat_{[](std::string&) { return std::string(); }, {.heartbeat = 250ms}};
@@ -157,18 +162,28 @@ int Brain::run() {
 
 Status Brain::prepare() {
     PGHERD_TRY(store_, open_store(loop_, config_));
+    if (config_.store.kind == StoreKind::etcd) etcd_.emplace(loop_, config_.store, log_);
+    const Upstream upstream = found_upstream(config_.postgres);
     PGHERD_TRY(auto guard, guard::Client::from_environment());
     PGHERD_TRY(postgres_, postgres::LocalPostgres::create(loop_, config_, std::move(guard), log_));
-    if (!postgres_runs()) PGHERD_CHECK(check_store());
+    if (!postgres_runs())
+        PGHERD_CHECK(check_store());
+    else if (recollection_.value().empty())
+        PGHERD_CHECK(check_api_v2());
     agent_ = std::make_unique<agent::Agent>(config_,
                                             agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_,
-                                                         peers_, log_, voters_, &events_, &journal_},
+                                                         peers_, log_, recollection_, &events_, &journal_},
                                             [this](std::string why) {
                                                 log_.error("agent-gives-up", why);
                                                 fmt::print(stderr, "pgherd agent: {}\n", why);
                                                 end(1);
                                             });
     agent_->set_build({std::string(program_version()), std::string(program_commit())});
+    agent_->found_upstream(upstream);
+    if (etcd_)
+        etcd_->start([this] { return agent_->state().leads(); },
+                     [this](std::string warning) { agent_->warn_of_store(std::move(warning)); });
+    if (config_.document.contains("etcd")) log_.warning("etcd-section", std::string(kEtcdSection));
     agent_->on_reload([this] { reload(); });
     HttpServerOptions options{.listen = config_.restapi.listen,
                               .tls = config_.restapi.tls,
@@ -181,13 +196,13 @@ Status Brain::prepare() {
 }
 
 // A failover changes the voters, and must not wait for a disk.
-void Brain::keep_voters(const std::string& text) {
+void Brain::keep_recollection(const std::string& text) {
     const auto tell = [this](const Status& kept) {
         if (kept) return;
         log_.warning("voters-not-kept",
-                     "cannot note who the synchronous standbys are: " + kept.error().message);
-        keep_voters_again_ =
-            loop_.clock().call_at(loop_.clock().now() + 1min, [this] { keep_voters(voters_.text()); });
+                     "cannot note who leads and who the synchronous standbys are: " + kept.error().message);
+        keep_recollection_again_ = loop_.clock().call_at(loop_.clock().now() + 1min,
+                                                         [this] { keep_recollection(recollection_.text()); });
     };
     if (!voters_writer_.run([path = voters_file_, text] { return write_file_atomically(path, text); }, tell))
         tell(fail("the disk does not answer"));
@@ -252,6 +267,7 @@ Status Brain::check_store() {
     std::string told;
     while (true) {
         auto snapshot = read_store();
+        if (snapshot && !(*snapshot)->records.contains("leader")) PGHERD_CHECK(check_api_v2());
         if (snapshot) return check_name(**snapshot);
         const Error error =
             with_context(std::move(snapshot).error(),
@@ -262,6 +278,23 @@ Status Brain::check_store() {
             log_.warning("waits-for-the-store", error.message + ". The agent waits for it.");
         loop_.run_until([] { return false; }, kStoreAgain);
     }
+}
+
+// The two APIs of etcd share no keys, so each side would elect a primary of its own.
+Status Brain::check_api_v2() {
+    if (!etcd_) return {};
+    auto names = std::make_shared<std::optional<std::vector<std::string>>>();
+    etcd_->members_in_v2(config_.key_prefix(), loop_.clock().now() + 2s,
+                         [names](std::vector<std::string> found) { *names = std::move(found); });
+    loop_.run_until([&] { return names->has_value(); }, 3s);
+    std::vector<std::string> others = names->value_or(std::vector<std::string>());
+    std::erase(others, config_.name.text());
+    if (others.empty()) return {};
+    return fail(
+        ErrorCode::conflict,
+        fmt::format("Patroni runs the cluster \"{}\" on etcd's API v2 (members: {}), and pgherd reads "
+                    "only v3. Start Patroni here again, and move all members to the section etcd3 first",
+                    config_.scope, join(others, ", ")));
 }
 
 // Two agents of one name would take the lock from each other.

@@ -109,7 +109,10 @@ struct ShowAction {
     std::string operator()(const RefuseRestart&) const { return "RefuseRestart"; }
     std::string operator()(const RefuseReinitialize&) const { return "RefuseReinitialize"; }
     std::string operator()(const GiveUpLease&) const { return "GiveUpLease"; }
-    std::string operator()(const FollowStore&) const { return "FollowStore"; }
+    std::string operator()(const PutStoreRight& a) const {
+        return a.with_standbys ? "PutStoreRight" : "PutStoreRight(without standbys)";
+    }
+    std::string operator()(const ForgetCluster&) const { return "ForgetCluster"; }
     std::string operator()(const EndAgent&) const { return "EndAgent"; }
     std::string operator()(const Exit&) const { return "Exit"; }
 };

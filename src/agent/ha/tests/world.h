@@ -153,7 +153,7 @@ inline void set_store(World& w, const std::vector<std::string>& words) {
               w.view.leader = LeaderRecord{MemberName(v), Revision(7), {}};
               if (Member* member = &w.view.members[MemberName(v)]) member->role = Role::primary;
           }},
-         {"forgot", [&](auto&) { w.seen.store_forgot = true; }},
+         {"rumour", [&](auto&) { w.seen.peer_knows_more = true; }},
          {"free", [&](auto&) { w.view.leader->created = w.view.leader->modified; }},  // before it was taken
          {"new",
           [&](auto&) {
@@ -185,6 +185,31 @@ inline void set_store(World& w, const std::vector<std::string>& words) {
          {"optime", [&](auto& v) { w.view.status.optime = lsn(v); }},
          {"history", [&](auto& v) { w.view.history.push_back({wal(v).timeline, wal(v).lsn, "", "", {}}); }}})
         .apply(words);
+}
+
+// The store has lost records at 60 s, and says so as era 1. All members are recalled, and b as the leader.
+inline void set_doubt(World& w, const std::vector<std::string>& words) {
+    Doubt& doubt = w.seen.doubt.emplace(Doubt{.since = at(60),
+                                              .last_leader = MemberName("b"),
+                                              .witnesses = names("a,b,c"),
+                                              .first_hand = true,
+                                              .swept = true});
+    w.view.era.number = 1;
+    for (auto& [name, member] : w.view.members) member.era = 1;
+    Words({{"since", [&](auto& v) { doubt.since = instant(v); }},
+           {"leader", [&](auto& v) { doubt.last_leader = MemberName(v); }},
+           {"right_until", [&](auto& v) { doubt.right_until = instant(v); }},
+           {"unswept", [&](auto&) { doubt.swept = false; }},
+           {"no_config", [&](auto&) { w.view.config_revision.reset(); }},
+           {"empty", [&](auto&) { doubt.store_is_empty = true; }}})
+        .apply(words);
+}
+
+// This member has never seen a leader in the store, and has followed another server before.
+inline void set_stranger(World& w, const std::vector<std::string>& words) {
+    w.seen.knows_store = false;
+    w.seen.former_upstream = {"db1:5432", false};
+    Words({{"of_a_member", [&](auto&) { w.seen.former_upstream->is_member = true; }}}).apply(words);
 }
 
 inline void set_member(World& w, std::vector<std::string> words) {
@@ -451,6 +476,12 @@ inline void set_answer(World& w, std::vector<std::string> words) {
            {"replayed", [&](auto& v) { answer.replayed = lsn(v); }},
            {"held", [&](auto&) { answer.replay_held = true; }},
            {"lacks_slots", [&](auto&) { answer.lacks_slots = true; }},
+           {"era",
+            [&](auto& v) {
+                answer.era = std::stoll(v);
+                answer.recalls = true;
+            }},
+           {"newer_config", [&](auto&) { answer.newer_config = true; }},
            {"bound", [&](auto&) { answer.failsafe_bound = true; }},
            {"unsure", [&](auto&) { answer.failsafe_unsure = true; }},
            {"misses", [&](auto&) { answer.misses = Revision(7); }},
@@ -461,7 +492,7 @@ inline void set_answer(World& w, std::vector<std::string> words) {
 }
 
 inline void set_upstream(World& w, std::vector<std::string> words) {
-    UpstreamAnswer answer{.member = MemberName(words.at(0)),
+    UpstreamAnswer answer{.member = words.at(0) == "former" ? former_upstream() : MemberName(words.at(0)),
                           .leader_revision = Revision(7),
                           .at = at(99.9),
                           .ok = true,
@@ -509,6 +540,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
     Words({{"led", [&](auto&) { m.led = m.was_primary = true; }},
            {"was_primary", [&](auto&) { m.was_primary = true; }},
            {"initialized", [&](auto&) { m.seen_initialized = true; }},
+           {"lock_unchecked", [&](auto&) { m.lock_unchecked = true; }},
            {"bootstrapping", [&](auto&) { m.bootstrapping = true; }},
            {"rewind",
             [&](auto& v) {
@@ -568,6 +600,8 @@ inline void apply(World& world, const std::string& line) {
     };
     static const std::map<std::string, Verb> verbs = {{"self", plain.operator()<set_self>()},
                                                       {"store", plain.operator()<set_store>()},
+                                                      {"doubt", plain.operator()<set_doubt>()},
+                                                      {"stranger", plain.operator()<set_stranger>()},
                                                       {"member", set_member},
                                                       {"config", plain.operator()<set_config>()},
                                                       {"lock", plain.operator()<set_lock>()},

@@ -1,0 +1,38 @@
+// How a Recollection comes about, and what it says of a store.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cluster/model/cluster.h"
+#include "cluster/model/recollection.h"
+
+namespace pgherd::agent {
+
+// What is recalled after `view` was seen, which shows an initialized cluster and can be trusted.
+Recollection recall(Recollection before, const ClusterView& view, const std::string& scope);
+// Whether `view` lacks something that was in the store when this was recalled.
+bool outdates(const Recollection& recalled, const ClusterView& view);
+// The newer of each record that two members of one cluster recall.
+Recollection newest_of(Recollection one, const Recollection& other);
+// Tells configurations apart. Empty if there is none.
+std::string config_hash(const ClusterView& view);
+
+// The recollection on this member's disk.
+class KeptRecollection {
+  public:
+    // `earlier`: the last text that an agent of this member has kept, also one of an older pgherd. `keep`
+    // gets each new one, and must not wait for the disk.
+    KeptRecollection(std::string earlier, std::function<void(const std::string&)> keep);
+
+    const Recollection& value() const { return value_; }
+    const std::string& text() const { return text_; }
+    void set(Recollection value);
+
+  private:
+    Recollection value_;
+    std::string text_;
+    std::function<void(const std::string&)> keep_;
+};
+
+}  // namespace pgherd::agent

@@ -1,0 +1,216 @@
+#include "agent/brain/store_trust.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "cluster/patroni/records.h"
+
+namespace pgherd::agent {
+
+namespace {
+
+// The records that say who leads or may lead.
+constexpr std::array kRecordsOfALeader{"leader", "sync", "timeline", "failover", "failsafe", "status"};
+constexpr Duration kRepairLimit = std::chrono::seconds(2);
+
+}  // namespace
+
+StoreTrust::StoreTrust(const AgentConfig& config, KeptRecollection& kept, StoreMirror& mirror, Clock& clock,
+                       Log& log, std::function<void()> on_break)
+    : config_(config),
+      kept_(kept),
+      mirror_(mirror),
+      clock_(clock),
+      log_(log),
+      on_break_(std::move(on_break)) {
+    mirror_.vet = [this](View stored, bool new_history) { return vet(std::move(stored), new_history); };
+}
+
+// --- what is known
+
+// Data with another identifier in an empty store is a new cluster, as after pg_upgrade.
+SystemId StoreTrust::system_id() const {
+    if (stored_ && stored_->initialize) return *stored_->initialize;
+    if (data_) return *data_;
+    return stored_ && stored_->era.lost ? stored_->era.system_id : kept_.value().system_id;
+}
+
+// Under another scope this is a copy of the disk for another cluster, unless it has the same name and
+// address.
+const Recollection& StoreTrust::own() const {
+    static const Recollection nothing;
+    const Recollection& kept = kept_.value();
+    const auto self = kept.members.find(config_.name);
+    const auto is_at = [&](bool encrypted) {
+        return self != kept.members.end() && self->second == config_.restapi.url(encrypted);
+    };
+    const bool same_member = kept.scope == config_.scope || is_at(false) || is_at(true);
+    return same_member && kept.system_id == system_id() ? kept : nothing;
+}
+
+Recollection StoreTrust::best() const {
+    return heard_.system_id == system_id() ? newest_of(own(), heard_) : own();
+}
+
+bool StoreTrust::marked() const {
+    return stored_->era.lost && stored_->era.system_id == system_id();
+}
+
+bool StoreTrust::is_old(Revision modified) const {
+    return lost_in_ || modified < stored_->era.modified;
+}
+
+// Patroni and older versions of pgherd know no eras, and write their records again by themselves. Such a
+// leader is believed unless it is known to have had a successor.
+bool StoreTrust::led_by_another_program() const {
+    const Member* leader = stored_->leader_member();
+    if (!leader || leader->era || !leader->running()) return false;
+    const bool in_office = leader->role == Role::primary || leader->role == Role::standby_leader;
+    return in_office && leader->timeline.value_or(Timeline{}) >= best().timeline;
+}
+
+std::optional<ha::Doubt> StoreTrust::doubt() const {
+    if (!doubted_since_) return std::nullopt;
+    const Recollection known = best();
+    ha::Doubt doubt{.since = *doubted_since_, .last_leader = known.leader};
+    doubt.first_hand = !own().empty() && !own().names_only;
+    doubt.store_is_empty = !stored_->initialize_exists;
+    doubt.swept = !lost_in_ && std::ranges::none_of(kRecordsOfALeader, [&](const char* key) {
+        const Record* record = mirror_.record(key);
+        return record && is_old(record->modified);
+    });
+    for (const auto& [name, url] : known.members) doubt.witnesses.push_back(name);
+    return doubt;
+}
+
+// --- the copy of the store
+
+StoreTrust::View StoreTrust::vet(View stored, bool new_history) {
+    const std::int64_t era_before = stored_ ? stored_->era.number : stored->era.number;
+    const bool doubted = doubted_since_.has_value();
+    stored_ = std::move(stored);
+    judge(era_before, new_history);
+    const bool doubts = lost_in_ || (marked() && !led_by_another_program());
+    // Only the end of a doubt leads into the next era with the same revisions.
+    const bool ends = doubted && !doubts && stored_->era.number == era_before + 1;
+    if (new_history || (doubts && !doubted) || (stored_->era.number != era_before && !ends)) on_break_();
+    if (!doubts) {
+        if (doubted) log_.info("store-trusted", "the records of the store can be trusted again");
+        doubted_since_.reset();
+        heard_ = {};
+        return stored_;
+    }
+    if (!doubted || new_history) doubted_since_ = clock_.now();
+    return without_old_records();
+}
+
+void StoreTrust::judge(std::int64_t era_before, bool new_history) {
+    const std::int64_t era = stored_->era.number;
+    const Recollection known = best();
+    const auto lost_in = [&](std::int64_t number) { lost_in_ = std::max(lost_in_.value_or(0), number); };
+    if (new_history || era < era_before) lost_in(era_before);
+    if (marked() ? era <= known.era : outdates(known, *stored_)) lost_in(known.era);
+    if (known.empty() || (lost_in_ && era > *lost_in_) || led_by_another_program()) lost_in_.reset();
+}
+
+StoreTrust::View StoreTrust::without_old_records() const {
+    const Recollection known = best();
+    auto view = std::make_shared<ClusterView>(*stored_);
+    if (view->leader && is_old(view->leader->modified)) view->leader.reset();
+    if (view->failover && is_old(view->failover->modified)) view->failover.reset();
+    view->failsafe.clear();
+    view->status = {};
+    view->sync = known.sync;
+    view->sync.modified = stored_->sync.modified;
+    view->claim = known.claim;
+    view->claim.timeline = std::max(known.claim.timeline, known.timeline);
+    view->claim.modified = stored_->claim.modified;
+    view->initialize_exists = true;
+    view->initialize = system_id();
+    const std::string& hash = own().config_hash;
+    if (view->config_revision && is_old(*view->config_revision) && !hash.empty() &&
+        hash != config_hash(*view)) {
+        view->config.reset();
+        view->config_revision.reset();
+    }
+    return view;
+}
+
+void StoreTrust::step(std::optional<SystemId> data) {
+    if (std::exchange(data_, data) != data) mirror_.vet_again();
+    if (!stored_) return;
+    check_rumour();
+    if (doubted_since_) return sweep();
+    if (marked()) end_doubt();
+    const bool ours = stored_->initialize && stored_->config && (!data_ || data_ == stored_->initialize);
+    if (!ours || marked() || (own().empty() && stored_->unlocked())) return;
+    if (std::exchange(recalled_, stored_) != stored_) kept_.set(recall(own(), *stored_, config_.scope));
+}
+
+// --- other members
+
+bool StoreTrust::hear(const Recollection& theirs) {
+    if (!stored_ || theirs.empty() || theirs.system_id != system_id()) return false;
+    if (doubted_since_) {
+        heard_ = newest_of(best(), theirs);
+        mirror_.vet_again();
+    } else if (outdates(theirs, *stored_) && !led_by_another_program()) {
+        rumour_ = newest_of(std::move(rumour_), theirs);
+        rumour_since_ = clock_.now();
+    }
+    const Recollection& mine = own();
+    return std::pair(theirs.era, theirs.config_revision) > std::pair(mine.era, mine.config_revision) &&
+           theirs.config_hash != mine.config_hash;
+}
+
+void StoreTrust::check_rumour() {
+    if (rumour_.empty()) return;
+    if (!doubted_since_ && outdates(rumour_, *stored_) && mirror_.read_at() < rumour_since_)
+        return mirror_.reload();
+    heard_ = newest_of(best(), std::exchange(rumour_, {}));
+    mirror_.vet_again();
+}
+
+// --- writes
+
+void StoreTrust::replace(const std::string& key, std::optional<std::string> value) {
+    if (mirror_.writing(key) || !mirror_.ok()) return;
+    const Record* record = mirror_.record(key);
+    const Expectation as_seen = record ? Expectation(IfRevision{record->modified}) : Expectation(IfAbsent{});
+    mirror_.write({key, as_seen, std::move(value), {}}, kRepairLimit);
+}
+
+void StoreTrust::sweep() {
+    if (lost_in_) return replace("era", write_era({*lost_in_ + 1, true, system_id(), {}}));
+    for (const char* key : kRecordsOfALeader)
+        if (const Record* record = mirror_.record(key); record && is_old(record->modified))
+            replace(key, std::nullopt);
+}
+
+bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string> value) {
+    const Record* record = mirror_.record(key);
+    if (record ? record->value == value : !value) return true;
+    replace(key, std::move(value));
+    return false;
+}
+
+void StoreTrust::put_right(const std::string& config, bool with_standbys) {
+    const View view = mirror_.view();
+    if (!doubted_since_ || lost_in_) return;
+    if (!view->config_revision) return replace("config", config);
+    const SyncRecord sync = with_standbys ? view->sync : SyncRecord{.leader = view->sync.leader};
+    const auto when = [](bool wanted, std::string text) {
+        return wanted ? std::optional(std::move(text)) : std::nullopt;
+    };
+    if (is_rewritten("initialize", std::to_string(system_id().value())) &&
+        is_rewritten("timeline", when(view->claim.timeline.value > 1, write_timeline(view->claim))) &&
+        is_rewritten("sync", when(!sync.empty(), write_sync(sync))))
+        end_doubt();
+}
+
+void StoreTrust::end_doubt() {
+    replace("era", write_era({stored_->era.number + 1, false, system_id(), {}}));
+}
+
+}  // namespace pgherd::agent

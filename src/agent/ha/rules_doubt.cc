@@ -1,0 +1,161 @@
+// An empty or old store is no permission to lead. While the store is in doubt these rules decide in place of
+// all that need its records, so nobody is promoted.
+#include <algorithm>
+
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+constexpr std::string_view kLostRecords = "When the store has lost its records";
+constexpr std::string_view kUnknownStore = "A store that the member has never used";
+constexpr Duration kAskWitnessesAgain = std::chrono::milliseconds(100);  // while a primary's lease runs out
+constexpr Duration kAskFormerUpstreamAgain = std::chrono::seconds(3);
+
+// Without data of this cluster a member has nothing to say, and the rules for the data directory go on.
+bool takes_part(const Facts& f) {
+    return f.data_valid && !f.wrong_system;
+}
+
+void start_as_before(const Facts& f, Decision& d) {
+    if (f.backed_off)
+        wake_at(d, *f.memory.retry_after);
+    else if (f.seen.pg.control && !f.paused)
+        act(d, StartStandby{f.seen.former_upstream ? former_upstream() : MemberName()});
+}
+
+void ask_witnesses(const Facts& f, Decision& d) {
+    const Instant again = f.seen.peers.asked + (f.primary && !f.paused ? kAskWitnessesAgain : kAskAgain);
+    if (f.race.in_progress || f.now < again) return wake_at(d, again);
+    std::vector<MemberName> all = f.seen.doubt->witnesses;
+    for (const auto& [name, member] : f.view.members)
+        if (std::ranges::count(all, name) == 0) all.push_back(name);
+    std::erase(all, f.self());
+    act(d, AskPeers{std::move(all)});
+}
+
+void wait_for_witnesses(const Facts& f, Decision& d) {
+    if (f.doubt.primary)
+        say(d,
+            "The store has lost records, and {} still runs as a primary. It puts the store right, unless it "
+            "uses another one: compare the scope, the namespace and the store in the files of both members.",
+            f.doubt.primary->text());
+    else if (!f.doubt.missing.empty())
+        say(d,
+            "The store has lost records, and {0} may know of a later leader or have commits that are missing "
+            "here. Start {0} with its data and the same store. If it is gone for good, ask for a failover to "
+            "the member with the most data (pgherd ctl failover --candidate NAME).",
+            f.doubt.missing.front().text());
+    d.needs_operator = f.doubt.leases_ended;
+    keep_lock(f, d);
+    ask_witnesses(f, d);
+    if (f.entitled) wake_at(d, f.stop_at);
+}
+
+constexpr Rule kDoubt[] = {
+    {"replaced-before-the-loss",
+     "The store has lost records, and a member recalls that the lock was taken from this primary before "
+     "that. It is stopped at once.",
+     kLostRecords, false, [](const Facts& f) { return f.doubt.replaced; },
+     [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
+
+    {"lock-of-a-doubtful-store",
+     "The store has lost records, so only a primary that still runs may have the lock. It is given back.",
+     kLostRecords, false, [](const Facts& f) { return f.lock_recorded && (f.down || f.standby); },
+     release_lock},
+
+    {"old-records-are-deleted",
+     "The store has lost records. The agent notes that there, and deletes what may name a former leader.",
+     kLostRecords, false, [](const Facts& f) { return !f.seen.doubt->swept; },
+     [](const Facts& f, Decision& d) {
+         if (f.entitled) wake_at(d, f.stop_at);
+     }},
+
+    {"nothing-is-left-of-the-cluster",
+     "The store is empty, and none of the recalled members has data any more. A new cluster may be created.",
+     kLostRecords, false, [](const Facts& f) { return f.doubt.nobody_has_data; },
+     [](const Facts&, Decision& d) { act(d, ForgetCluster{}); }},
+
+    {"start-to-be-asked",
+     "The store has lost records, and PostgreSQL is down. Unless the cluster is paused it starts as a "
+     "standby, so that the others can ask this member.",
+     kLostRecords, false, [](const Facts& f) { return takes_part(f) && f.down; }, start_as_before},
+
+    {"wait-for-the-recalled-members",
+     "The store has lost records. Nobody takes over until the earlier leases have ended and all who may "
+     "know of a later leader have answered, or an administrator asks for a failover.",
+     kLostRecords, true, [](const Facts& f) { return takes_part(f) && !f.doubt.settled; },
+     wait_for_witnesses},
+
+    {"another-puts-the-store-right",
+     "The store has lost records. Another member has the lock or recalls a newer configuration, so that one "
+     "writes them again.",
+     kLostRecords, false,
+     [](const Facts& f) {
+         const bool role_unknown = !f.primary && !f.standby;
+         return takes_part(f) && (f.another_leads || role_unknown || (f.doubt.better_informed && !f.forced));
+     },
+     wait_for_witnesses},
+
+    {"primary-takes-the-lock-again",
+     "The store has lost records, and nobody has replaced the primary here. It takes the lock again.",
+     kLostRecords, false, [](const Facts& f) { return takes_part(f) && f.primary && !f.lock_held; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.unlocked) act(d, AcquireLock{});
+         if (f.entitled) wake_at(d, f.stop_at);
+     }},
+
+    {"put-the-store-right",
+     "The store has lost records, and this member knows the newest ones. It writes them again.", kLostRecords,
+     false, takes_part,
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, PutStoreRight{f.doubt.leader_recalls});
+     }},
+};
+
+void stay_with_upstream(const Facts& f, Decision& d) {
+    const std::string& address = f.seen.former_upstream->address;
+    if (f.doubt.upstream_leads || (f.doubt.upstream_asked && f.seen.pg.streaming()))
+        say(d,
+            "This standby follows {}, which runs but does not lead in this store. It goes on following. "
+            "Start the agent of the primary, or correct the scope, the namespace or the store in the file of "
+            "this member.",
+            address);
+    else if (f.doubt.upstream_asked)
+        say(d,
+            "This is a standby of {}, and the store does not know its cluster. Start the agent of the "
+            "primary, or correct the scope, the namespace or the store in the file of this member. If no "
+            "primary is left, ask for a failover (pgherd ctl failover --candidate {}).",
+            address, f.self().text());
+    d.needs_operator = f.doubt.upstream_asked;
+    if (!f.doubt.upstream_asked || f.now - f.seen.upstream->at >= kAskFormerUpstreamAgain)
+        act(d, AskUpstream{former_upstream()});
+}
+
+constexpr Rule kStranger[] = {
+    {"start-with-the-former-upstream",
+     "This member has never seen a leader in this store, and its data is a standby's. PostgreSQL starts and "
+     "follows the server that it has followed before.",
+     kUnknownStore, true, [](const Facts& f) { return f.down; }, start_as_before},
+
+    {"upstream-leads-elsewhere",
+     "This member has never seen a leader in this store. It asks the server that it follows, and does not "
+     "take over beside a primary, or in a store that does not know the cluster.",
+     kUnknownStore, true,
+     [](const Facts& f) {
+         const bool may_register = f.forced && !f.seen.pg.streaming();
+         return !f.down &&
+                (!f.doubt.upstream_asked || f.doubt.upstream_leads || (!f.view.initialize && !may_register));
+     },
+     stay_with_upstream},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kDoubtRules = kDoubt;
+constinit const std::span<const Rule> kStrangerRules = kStranger;
+
+}  // namespace pgherd::ha
