@@ -18,7 +18,8 @@ ClusterView view_of_backup(const Snapshot& backup) {
     std::map<std::string, StoredRecord> records;
     for (const auto& [key, record] : backup.records)
         records[key] = {record.value, record.modified, record.lease, record.created};
-    // A bumped revision tells nothing.
+    // The lock may end before anybody looks, and a bumped revision tells nothing.
+    records.erase("leader");
     return parse_cluster(Revision(1'000'000'000), records);
 }
 
