@@ -8,8 +8,6 @@ namespace pgherd::ha {
 
 namespace {
 
-constexpr std::string_view kLostRecords = "When the store has lost its records";
-constexpr std::string_view kUnknownStore = "A store that the member has never used";
 constexpr Duration kAskWitnessesAgain = std::chrono::milliseconds(100);  // while a primary's lease runs out
 constexpr Duration kAskFormerUpstreamAgain = std::chrono::seconds(3);
 
@@ -57,41 +55,42 @@ constexpr Rule kDoubt[] = {
     {"replaced-before-the-loss",
      "The store has lost records, and a member recalls that the lock was taken from this primary before "
      "that. It is stopped at once.",
-     kLostRecords, false, [](const Facts& f) { return f.doubt.replaced; },
+     "When the store has lost its records", false, [](const Facts& f) { return f.doubt.replaced; },
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
     {"lock-of-a-doubtful-store",
      "The store has lost records, so only a primary that still runs may have the lock. It is given back.",
-     kLostRecords, false, [](const Facts& f) { return f.lock_recorded && (f.down || f.standby); },
-     release_lock},
+     "When the store has lost its records", false,
+     [](const Facts& f) { return f.lock_recorded && (f.down || f.standby); }, release_lock},
 
     {"old-records-are-deleted",
      "The store has lost records. The agent notes that there, and deletes what may name a former leader.",
-     kLostRecords, false, [](const Facts& f) { return !f.seen.doubt->swept; },
+     "When the store has lost its records", false, [](const Facts& f) { return !f.seen.doubt->swept; },
      [](const Facts& f, Decision& d) {
          if (f.entitled) wake_at(d, f.stop_at);
      }},
 
     {"nothing-is-left-of-the-cluster",
      "The store is empty, and none of the recalled members has data any more. A new cluster may be created.",
-     kLostRecords, false, [](const Facts& f) { return f.doubt.nobody_has_data; },
+     "When the store has lost its records", false, [](const Facts& f) { return f.doubt.nobody_has_data; },
      [](const Facts&, Decision& d) { act(d, ForgetCluster{}); }},
 
     {"start-to-be-asked",
      "The store has lost records, and PostgreSQL is down. Unless the cluster is paused it starts as a "
      "standby, so that the others can ask this member.",
-     kLostRecords, false, [](const Facts& f) { return takes_part(f) && f.down; }, start_as_before},
+     "When the store has lost its records", false, [](const Facts& f) { return takes_part(f) && f.down; },
+     start_as_before},
 
     {"wait-for-the-recalled-members",
      "The store has lost records. Nobody takes over until the earlier leases have ended and all who may "
      "know of a later leader have answered, or an administrator asks for a failover.",
-     kLostRecords, true, [](const Facts& f) { return takes_part(f) && !f.doubt.settled; },
-     wait_for_witnesses},
+     "When the store has lost its records", true,
+     [](const Facts& f) { return takes_part(f) && !f.doubt.settled; }, wait_for_witnesses},
 
     {"another-puts-the-store-right",
      "The store has lost records. Another member has the lock or recalls a newer configuration, so that one "
      "writes them again.",
-     kLostRecords, false,
+     "When the store has lost its records", false,
      [](const Facts& f) {
          const bool role_unknown = !f.primary && !f.standby;
          return takes_part(f) && (f.another_leads || role_unknown || (f.doubt.better_informed && !f.forced));
@@ -100,7 +99,8 @@ constexpr Rule kDoubt[] = {
 
     {"primary-takes-the-lock-again",
      "The store has lost records, and nobody has replaced the primary here. It takes the lock again.",
-     kLostRecords, false, [](const Facts& f) { return takes_part(f) && f.primary && !f.lock_held; },
+     "When the store has lost its records", false,
+     [](const Facts& f) { return takes_part(f) && f.primary && !f.lock_held; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (f.unlocked) act(d, AcquireLock{});
@@ -108,8 +108,8 @@ constexpr Rule kDoubt[] = {
      }},
 
     {"put-the-store-right",
-     "The store has lost records, and this member knows the newest ones. It writes them again.", kLostRecords,
-     false, takes_part,
+     "The store has lost records, and this member knows the newest ones. It writes them again.",
+     "When the store has lost its records", false, takes_part,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          act(d, PutStoreRight{f.doubt.leader_recalls});
@@ -139,12 +139,12 @@ constexpr Rule kStranger[] = {
     {"start-with-the-former-upstream",
      "This member has never seen a leader in this store, and its data is a standby's. PostgreSQL starts and "
      "follows the server that it has followed before.",
-     kUnknownStore, true, [](const Facts& f) { return f.down; }, start_as_before},
+     "A store that the member has never used", true, [](const Facts& f) { return f.down; }, start_as_before},
 
     {"upstream-leads-elsewhere",
      "This member has never seen a leader in this store. It asks the server that it follows, and does not "
      "take over beside a primary, or in a store that does not know the cluster.",
-     kUnknownStore, true,
+     "A store that the member has never used", true,
      [](const Facts& f) {
          const bool may_register = f.forced && !f.seen.pg.streaming();
          return !f.down &&

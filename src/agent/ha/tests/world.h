@@ -3,6 +3,7 @@
 // Every case starts from the same small world: members a (this one), b and c, an initialized and configured
 // cluster, a valid data directory on timeline 1 at 0/1000, the clock at 100 s. A line changes one part of it:
 // `lock until=120`. Times are seconds on that clock; a position may have its timeline in front (`2:0/1000`).
+// This file is long because it is the one list of all words.
 #pragma once
 
 #include <functional>
