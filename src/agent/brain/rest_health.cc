@@ -82,9 +82,8 @@ Health look(const AgentState& state, const HttpRequest& request) {
     // Unlike Patroni, the lock alone is not enough: a client must get what it comes for.
     const Ailment ailment = own_ailment(state);
     const bool serves = state.published.running() && !turns_clients_away(ailment);
-    health.leader_reads =
-        (health.primary || health.standby_leader) && (serves || ailment == Ailment::not_promoted);
-    health.primary = health.primary && serves && role == Role::primary;
+    health.leader_reads = (health.primary || health.standby_leader) && serves;
+    health.primary = health.primary && serves && role == Role::primary && ailment != Ailment::not_promoted;
     health.standby_leader = health.standby_leader && serves;
     health.replica = health.replica && serves;
     health.running = health.running && ailment != Ailment::hangs && ailment != Ailment::refuses_logins;

@@ -70,8 +70,7 @@ bool stops_replay(Ailment ailment) {
 }
 
 bool turns_clients_away(Ailment ailment) {
-    return ailment == Ailment::hangs || ailment == Ailment::refuses_logins ||
-           ailment == Ailment::not_promoted || stops_replay(ailment);
+    return ailment == Ailment::hangs || ailment == Ailment::refuses_logins || stops_replay(ailment);
 }
 
 Ailment ailment_in(const Member& record) {

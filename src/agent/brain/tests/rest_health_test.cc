@@ -132,6 +132,7 @@ TEST(RestHealth, ThePrimaryPassesOnlyWhileAClientCanConnectToAPrimary) {
             EXPECT_EQ(api.status(path), row.primary) << path;
         const bool in_recovery = api.state.seen.pg.standby();
         EXPECT_EQ(api.status("/read-only"), in_recovery ? 200 : row.primary);
+        EXPECT_EQ(api.status("/replica"), in_recovery ? 200 : 503);
         EXPECT_EQ(api.status("/health"), row.health);
         EXPECT_EQ(api.status("/readiness"), row.readiness);
         EXPECT_EQ(api.status("/leader"), 200);
