@@ -77,7 +77,10 @@ def finish(cluster, writer, leader, names):
     new = cluster.wait_healthy(180)
     writer.wait_for_a_write()
     report = writer.finish()
-    check(report)
+    try:
+        check(report)
+    except AssertionError as error:
+        raise AssertionError(f"after {names}: {error}") from None
     return f"{names}: {leader.name} -> {new.name}, longest gap {report['longest_gap_s']:.2f} s, {report['acknowledged']} writes"
 
 
