@@ -3,15 +3,57 @@
 #include <algorithm>
 #include <utility>
 
-#include "agent/ha/slots.h"
+#include <fmt/format.h>
+
+#include "cluster/patroni/records.h"
+#include "lib/base/text.h"
 
 namespace pgherd::agent {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+constexpr Duration kHandingOn = 1s;
+// After an attempt that has brought no copy. The pause doubles.
+constexpr Duration kFirstCopyPause = 15s;
+constexpr Duration kLongestCopyPause = 5min;
+// A copy that is missing for a shorter time is probably on its way.
+constexpr Duration kUncopiedPatience = 1min;
+
+bool has_logical_slots(const DynamicConfig& config) {
+    return std::ranges::any_of(config.slots, [](const auto& slot) { return slot.second.logical; });
+}
+
+}  // namespace
+
 void SlotKeeper::keep() {
+    if (!mirror_.view()) return;
+    plan_copies();
+    if (!instance_.state().running() || !instance_.state().in_recovery) return;
+    handing_on_since_.reset();
+    await_standbys();
+    const auto& running = instance_.running();
+    const bool promotes = running && running->operation == ha::Operation::promote;
+    if (state_.paused() && !promotes) return;
+    if (!running || promotes || running->operation == ha::Operation::checkpoint) keep_logical_slots();
+    if (!running) keep_physical_slots();
+    // Until standbys know of a new slot, nobody can tell that a failover would lose it.
+    if (instance_.state().primary()) publish_logical_slots(true);
+}
+
+// While the store is away, the leader tells them with each request for a confirmation.
+std::map<std::string, Lsn> SlotKeeper::leaders_positions() const {
+    std::map<std::string, Lsn> positions = mirror_.view()->status.slots;
+    if (state_.bound_in_failsafe())
+        for (const auto& [name, position] : state_.failsafe_slots)
+            positions[name] = std::max(positions[name], position);
+    return positions;
+}
+
+void SlotKeeper::keep_physical_slots() {
+    if (syncing_slots_) return;
     auto view = mirror_.view();
-    if (!view || syncing_slots_ || !instance_.state().in_recovery || state_.paused()) return;
     Instant now = clock_.now();
     const bool leads_standbys = state_.standby_cluster() && view->led_by(state_.config.name);
     ha::SlotInput input{.self = state_.config.name,
@@ -19,6 +61,7 @@ void SlotKeeper::keep() {
                         .may_lead = state_.config.tags.may_lead(),
                         .cluster = view.get(),
                         .config = &state_.seen.config,
+                        .positions = leaders_positions(),
                         .last_seen = {},
                         .now = now};
     ha::note_slots(slots_last_seen_, input);
@@ -29,7 +72,6 @@ void SlotKeeper::keep() {
     if (wanted == slots_ && !due) return;
     syncing_slots_ = true;
     slots_synced_ = now;
-    keep_logical_slots();
     slots_ = wanted;
     instance_.port().sync_slots(std::move(wanted), scope_.bind([this](Status result) {
         syncing_slots_ = false;
@@ -39,48 +81,46 @@ void SlotKeeper::keep() {
 }
 
 void SlotKeeper::keep_logical_slots() {
+    std::map<std::string, Lsn> told = leaders_positions();
+    std::map<std::string, Lsn> positions;
     std::map<std::string, LogicalSlot> wanted;
-    const auto view = mirror_.view();
     for (const auto& [name, spec] : state_.seen.config.slots) {
-        const auto published = view->status.slots.find(name);
-        const bool known = published != view->status.slots.end();
-        if (spec.logical) wanted[name] = {spec, known ? published->second : Lsn{}};
+        if (!spec.logical) continue;
+        positions[name] = told[name];
+        wanted[name] = {spec, told[name]};
     }
-    if (state_.standby_cluster()) return;
-    instance_.port().keep_logical_slots(std::move(wanted), scope_.bind([this](Status result) {
+    const bool primary = instance_.state().primary();
+    const bool due = clock_.now() - logical_slots_kept_ >= state_.seen.config.loop_wait;
+    if (!due && positions == logical_slots_ && primary == kept_as_primary_) return;
+    const bool made =
+        primary && std::ranges::any_of(positions, [](const auto& slot) { return !slot.second.valid(); });
+    logical_slots_ = std::move(positions);
+    logical_slots_kept_ = clock_.now();
+    kept_as_primary_ = primary;
+    instance_.port().keep_logical_slots(std::move(wanted), scope_.bind([this, made](Status result) {
         std::string why = result ? "" : result.error().message;
         if (std::exchange(logical_slots_failure_, why) != why && !result)
             log_.warning("logical-slots", std::move(why));
+        if (made && result) instance_.observe();
     }));
 }
 
-// Permanent logical slots of the leader that this standby has no copy of. From version 17 on PostgreSQL
-// copies them itself.
-std::vector<std::string> SlotKeeper::to_copy() const {
+// Also in a pause: consumers would wait for a standby that is gone.
+void SlotKeeper::await_standbys() {
     const PostgresState& pg = instance_.state();
-    const auto view = mirror_.view();
-    const bool copies = pg.standby() && pg.server_version < 170000 && state_.config.tags.may_lead() &&
-                        !state_.standby_cluster() && view;
-    std::vector<std::string> missing;
-    if (!copies || clock_.now() < copy_slots_not_before_) return missing;
-    for (const auto& [name, spec] : state_.seen.config.slots)
-        if (spec.logical && view->status.slots.contains(name) &&
-            std::ranges::find(pg.slots, name, &SlotState::name) == pg.slots.end())
-            missing.push_back(name);
-    return missing;
-}
-
-// A new standby may lack the WAL that a slot needs. Then it waits until the subscriber has moved the slot on.
-void SlotKeeper::copy(const Upstream& from, std::string_view rule) {
-    auto start = [this, from, names = to_copy()](Postgres& postgres, Done<void> done) {
-        auto tell = [this, done = std::move(done)](Result<bool> copied) mutable {
-            const bool in_vain = copied && !*copied;
-            copy_slots_not_before_ = clock_.now() + (in_vain ? Duration(15s) : Duration(5min));
-            done(copied ? Status{} : std::unexpected(copied.error()));
-        };
-        postgres.copy_slots(from, names, state_.config.postgres.pg_ctl_timeout, scope_.bind(std::move(tell)));
+    if (!pg.primary() || pg.server_version < 170000 || clock_.now() < await_not_before_) return;
+    if (std::exchange(awaited_by_, pg.postmaster_start_time) != pg.postmaster_start_time) awaited_.clear();
+    std::vector<std::string> wanted;
+    if (has_logical_slots(state_.seen.config))
+        wanted = ha::awaited_slots(*mirror_.view(), state_.seen.config, pg, awaited_);
+    if (wanted == awaited_) return;
+    auto tell = [this, before = std::exchange(awaited_, wanted)](Status result) {
+        if (result) return;
+        log_.warning("logical-slots", "cannot set synchronized_standby_slots: " + result.error().message);
+        awaited_ = before;
+        await_not_before_ = clock_.now() + 1s;
     };
-    instance_.run(ha::Operation::restart, rule, start);
+    instance_.port().await_standbys(std::move(wanted), scope_.bind(std::move(tell)));
 }
 
 std::map<std::string, Lsn> SlotKeeper::positions() const {
@@ -95,8 +135,101 @@ std::map<std::string, Lsn> SlotKeeper::positions() const {
     return slots;
 }
 
+// True: the store has them already.
+bool SlotKeeper::publish_logical_slots(bool only_new) {
+    const auto& configured = state_.seen.config.slots;
+    if (!has_logical_slots(state_.seen.config) || !state_.leads() || !mirror_.ok()) return true;
+    StatusRecord status = mirror_.view()->status;
+    for (const auto& [name, position] : positions()) {
+        const auto spec = configured.find(name);
+        if (spec == configured.end() || !spec->second.logical) continue;
+        if (!only_new || !status.slots.contains(name))
+            status.slots[name] = std::max(status.slots[name], position);
+    }
+    if (status.slots == mirror_.view()->status.slots) return true;
+    if (!mirror_.writing("status")) mirror_.write({"status", Always{}, write_status(status), {}}, kHandingOn);
+    return false;
+}
+
+bool SlotKeeper::hand_on() {
+    const PostgresState& pg = instance_.state();
+    if (pg.postmaster != Postmaster::stopped || !pg.control || pg.control->state != ControlState::shut_down)
+        return true;
+    if (!handing_on_since_) handing_on_since_ = clock_.now();
+    return clock_.now() - *handing_on_since_ >= kHandingOn || publish_logical_slots(false);
+}
+
 std::vector<std::string> SlotKeeper::uncopied() const {
-    return to_copy();
+    const PostgresState& pg = instance_.state();
+    std::vector<std::string> missing;
+    if (!pg.standby() || !state_.config.tags.may_lead() || state_.standby_cluster() || !mirror_.view())
+        return missing;
+    for (const auto& [name, spec] : state_.seen.config.slots) {
+        if (!spec.logical || !leaders_positions().contains(name)) continue;
+        const auto copy = std::ranges::find(pg.slots, name, &SlotState::name);
+        if (copy == pg.slots.end() || !copy->logical || copy->lost || copy->outdated) missing.push_back(name);
+    }
+    return missing;
+}
+
+ha::CopyTurn SlotKeeper::turn() const {
+    if (uncopied_.empty() || !mirror_.view()) return ha::CopyTurn::later;
+    const ClusterView& view = *mirror_.view();
+    const Member* leader = view.leader_member();
+    const bool follows =
+        instance_.state().streaming() && leader && leader->takes_writes() && !leader->handing_over;
+    if (!follows || !mirror_.ok() || state_.paused() || clock_.now() < copy_not_before_)
+        return ha::CopyTurn::later;
+    return ha::copy_turn(state_.config.name, view, state_.seen.config, clock_.now() - uncopied_since_);
+}
+
+std::vector<std::string> SlotKeeper::to_copy() const {
+    return turn() == ha::CopyTurn::now ? uncopied() : std::vector<std::string>();
+}
+
+void SlotKeeper::plan_copies() {
+    // What is known of the slots during an operation is from before it.
+    if (instance_.running()) return;
+    std::vector<std::string> missing = uncopied();
+    if (!std::ranges::includes(uncopied_, missing)) {
+        uncopied_since_ = clock_.now();
+        copy_not_before_ = {};
+        copy_pause_ = {};
+        copy_failure_.clear();
+    }
+    // A server that does not answer may still lack them.
+    if (instance_.state().in_recovery) uncopied_ = std::move(missing);
+    const ha::CopyTurn next = turn();
+    state_.restarts_for_slots = next == ha::CopyTurn::now || next == ha::CopyTurn::when_not_synchronous;
+    std::string why;
+    if (next == ha::CopyTurn::by_hand)
+        why = "commits wait for this standby alone, so restart it when they may wait for a moment";
+    else if (!uncopied_.empty() && clock_.now() - uncopied_since_ >= kUncopiedPatience)
+        why = copy_failure_.empty() ? "it is copied when this standby streams and can be restarted"
+                                    : copy_failure_;
+    if (why.empty())
+        state_.troubles.erase("slots");
+    else
+        state_.troubles["slots"] = fmt::format(
+            "This standby has no usable copy of the logical slot {}, which a failover to it would "
+            "lose: {}.",
+            join(uncopied_, ", "), why);
+}
+
+void SlotKeeper::copy(const Upstream& from, std::string_view rule) {
+    auto start = [this, from, names = uncopied()](Postgres& postgres, Done<void> done) {
+        auto tell = [this, done = std::move(done)](Result<bool> copied) mutable {
+            copy_pause_ = std::clamp(2 * copy_pause_, kFirstCopyPause, kLongestCopyPause);
+            copy_not_before_ = clock_.now() + copy_pause_;
+            copy_failure_ = !copied ? copied.error().message
+                            : *copied
+                                ? "see the log for why the copy has failed"
+                                : "it needs too much WAL that is not here, so let its consumer catch up";
+            done(copied ? Status{} : std::unexpected(copied.error()));
+        };
+        postgres.copy_slots(from, names, state_.config.postgres.pg_ctl_timeout, scope_.bind(std::move(tell)));
+    };
+    instance_.run(ha::Operation::restart, rule, start);
 }
 
 }  // namespace pgherd::agent

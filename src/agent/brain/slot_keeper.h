@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "agent/brain/instance.h"
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
+#include "agent/ha/slots.h"
 #include "lib/base/scope.h"
 
 namespace pgherd::agent {
@@ -18,10 +20,13 @@ class SlotKeeper {
     SlotKeeper(AgentState& state, StoreMirror& mirror, Instance& instance, Clock& clock, Log& log)
         : state_(state), mirror_(mirror), instance_(instance), clock_(clock), log_(log) {}
 
-    // Called in each round in which PostgreSQL runs and no operation does.
+    // Called in each round, after its actions have begun.
     void keep();
     // The positions of a leader's slots, to which standbys advance theirs.
     std::map<std::string, Lsn> positions() const;
+    // Called before the lock is given up. False: not yet, because the store is still to get the positions at
+    // which the logical slots have ended. That takes a second at most.
+    bool hand_on();
     // Permanent logical slots of which this standby has no usable copy …
     std::vector<std::string> uncopied() const;
     // … and those of them for which it is to restart now.
@@ -29,19 +34,40 @@ class SlotKeeper {
     void copy(const Upstream& from, std::string_view rule);
 
   private:
+    std::map<std::string, Lsn> leaders_positions() const;
+    void keep_physical_slots();
     void keep_logical_slots();
+    void await_standbys();
+    void plan_copies();
+    ha::CopyTurn turn() const;
+    bool publish_logical_slots(bool only_new);
 
     AgentState& state_;
     StoreMirror& mirror_;
     Instance& instance_;
     Clock& clock_;
     Log& log_;
-    std::map<std::string, Lsn> slots_;  // the replication slots that were last asked for
+
+    std::map<std::string, Lsn> slots_;  // the physical slots that were last asked for
     Instant slots_synced_;
     bool syncing_slots_ = false;
     std::map<std::string, Instant> slots_last_seen_;  // of members
-    Instant copy_slots_not_before_;
+
+    std::map<std::string, Lsn> logical_slots_;  // the same for the logical ones
+    Instant logical_slots_kept_;
+    bool kept_as_primary_ = false;
     std::string logical_slots_failure_;  // that was last logged
+
+    std::vector<std::string> awaited_;    // what the server was last told …
+    std::optional<WallTime> awaited_by_;  // … which was started then
+    Instant await_not_before_;            // after a failure
+
+    std::vector<std::string> uncopied_;
+    Instant uncopied_since_;
+    Instant copy_not_before_;
+    Duration copy_pause_{};
+    std::string copy_failure_;
+    std::optional<Instant> handing_on_since_;
     Scope scope_;
 };
 

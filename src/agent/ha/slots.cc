@@ -60,7 +60,7 @@ bool is_kept(const SlotInput& input, const std::string& slot, Instant since) {
 std::map<std::string, Lsn> wanted_slots(const SlotInput& input) {
     std::map<std::string, Lsn> wanted;
     if (!input.config->use_slots) return wanted;
-    const auto& published = input.cluster->status.slots;
+    const auto& published = input.positions;
     const auto want = [&](const std::string& slot, Lsn reached = {}) {
         // For the day when this member leads. Until then only the leader knows which WAL is needed.
         const auto found = published.find(slot);
@@ -101,6 +101,52 @@ void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& inpu
         if (!member.tags.nostream) last_seen[slot_name(name)] = input.now;
     if (input.leads) return;
     for (const std::string& slot : input.cluster->status.retain_slots) last_seen[slot] = input.now;
+}
+
+std::vector<std::string> awaited_slots(const ClusterView& cluster, const DynamicConfig& config,
+                                       const PostgresState& primary, const std::vector<std::string>& before) {
+    // A standby that comes back is waited for once it has nearly caught up.
+    constexpr std::uint64_t kNearly = std::uint64_t{16} << 20;
+    const bool synchronous =
+        config.synchronous_mode != SynchronousMode::off && !cluster.sync.standbys.empty();
+    std::vector<std::string> heirs;
+    std::vector<std::string> streaming;
+    for (const SlotState& slot : primary.slots) {
+        if (slot.logical || slot.lost || !slot.restart_lsn) continue;
+        const auto is_its = [&](const MemberName& name) { return slot_name(name) == slot.name; };
+        const bool running = std::ranges::any_of(cluster.members, [&](const auto& entry) {
+            return is_its(entry.first) && entry.second.running() && entry.second.tags.may_lead();
+        });
+        if (synchronous ? std::ranges::none_of(cluster.sync.standbys, is_its) : !running) continue;
+        heirs.push_back(slot.name);
+        const bool close = bytes_between(*slot.restart_lsn, primary.position) <= kNearly ||
+                           std::ranges::find(before, slot.name) != before.end();
+        if (slot.active && close) streaming.push_back(slot.name);
+    }
+    return streaming.empty() && synchronous ? heirs : streaming;
+}
+
+CopyTurn copy_turn(const MemberName& self, const ClusterView& cluster, const DynamicConfig& config,
+                   Duration waited) {
+    // All standbys learn of a new slot at the same moment. By its turn, each has heard of those before it.
+    constexpr Duration kTurn = std::chrono::seconds(3);
+    // A member that is on its way for longer is not waited for.
+    constexpr Duration kPatience = std::chrono::seconds(45);
+    int earlier = 0;
+    bool another_is_away = false;
+    bool replaceable = false;
+    for (const auto& [name, member] : cluster.members) {
+        if (name == self || cluster.led_by(name) || member.tags.nostream) continue;
+        const bool streams = member.running() && member.replication_state == "streaming";
+        const bool steps_back = name < self && member.tags.nosync && cluster.sync.contains(name);
+        earlier += name < self && member.tags.may_lead() ? 1 : 0;
+        another_is_away = another_is_away || !streams || steps_back;
+        replaceable = replaceable || (streams && member.tags.may_sync() && member.tags.replicatefrom.empty());
+    }
+    if (waited < earlier * kTurn || (another_is_away && waited < kPatience)) return CopyTurn::later;
+    if (config.synchronous_mode == SynchronousMode::off) return CopyTurn::now;
+    if (config.synchronous_mode_strict && !replaceable) return CopyTurn::by_hand;
+    return cluster.sync.contains(self) ? CopyTurn::when_not_synchronous : CopyTurn::now;
 }
 
 }  // namespace pgherd::ha

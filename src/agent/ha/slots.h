@@ -1,5 +1,5 @@
-// Physical replication slots: which ones a member keeps, and how far standbys may advance them. The
-// names are Patroni's.
+// Replication slots: which physical ones a member keeps, how far standbys may advance them, and what logical
+// ones ask of the members. The names are Patroni's.
 #pragma once
 
 #include <map>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/model/cluster.h"
+#include "cluster/model/postgres_state.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 
@@ -23,6 +24,7 @@ struct SlotInput {
     bool may_lead = true;
     const ClusterView* cluster;
     const DynamicConfig* config;
+    std::map<std::string, Lsn> positions;  // of the leader's slots, as it has last told them
     // When each member's slot was last one of a member that is there. It is kept for member_slots_ttl.
     std::map<std::string, Instant> last_seen;
     Instant now;
@@ -37,5 +39,22 @@ std::map<std::string, Lsn> wanted_slots(const SlotInput& input);
 std::vector<std::string> retained_slots(const SlotInput& input);
 // Brings `last_seen` up to date. Who does not lead goes by what the leader retains.
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input);
+
+// The physical slots of the standbys for which the primary holds back the consumers of logical slots: those
+// that may take over. One that is gone holds nobody back, unless commits wait for it, too. `before` is the
+// last result.
+std::vector<std::string> awaited_slots(const ClusterView& cluster, const DynamicConfig& config,
+                                       const PostgresState& primary, const std::vector<std::string>& before);
+
+// When a standby that has lacked the copy of a logical slot for `waited` restarts to get it. Standbys take
+// turns, and none restarts while commits wait for it.
+enum class CopyTurn {
+    later,
+    when_not_synchronous,  // it asks to be left out of the synchronous set first
+    now,
+    by_hand,  // commits must wait for a standby, and there is no other
+};
+CopyTurn copy_turn(const MemberName& self, const ClusterView& cluster, const DynamicConfig& config,
+                   Duration waited);
 
 }  // namespace pgherd::ha

@@ -1,137 +1,225 @@
-// The permanent logical slots, which survive a failover.
-//
-// From PostgreSQL 17 on the server itself keeps copies on standbys. Before, it has no function that makes a
-// logical slot on a standby. So the file of the slot is copied from the primary, which PostgreSQL reads when
-// it starts, and the copy is advanced to what the subscriber has confirmed. Patroni does the same.
+// The permanent logical slots of a running server. A primary makes them, a standby advances its copies, and
+// both drop those that the configuration no longer has.
 #include <algorithm>
-#include <filesystem>
-#include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/slots.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-std::string bytes_of(std::string_view hexadecimal) {
-    std::string bytes;
-    for (std::size_t at = 0; at + 1 < hexadecimal.size(); at += 2)
-        bytes += static_cast<char>(std::strtoul(std::string(hexadecimal.substr(at, 2)).c_str(), nullptr, 16));
-    return bytes;
+// Files in the data directory. They name the slots that are pgherd's to drop, and those that were made anew
+// because this primary had no copy when it took over.
+constexpr std::string_view kOwnLogicalSlots = "pgherd.logical-slots";
+constexpr std::string_view kMissedSlots = "pgherd.missed-slots";
+
+constexpr Duration kSlotStatementLimit = std::chrono::seconds(10);
+// What fails for a shorter time needs nobody. A new database may be a moment behind its slot, for example.
+constexpr Duration kSlotPatience = std::chrono::seconds(10);
+constexpr Duration kBetweenComparisons = std::chrono::seconds(10);
+// An advance reads the WAL that it passes, and counts only when it ends. So it goes in steps of this size.
+constexpr std::uint64_t kLongestAdvance = std::uint64_t{256} << 20;
+
+bool is_as_specified(const SlotState& slot, const SlotSpec& spec) {
+    return slot.logical && slot.database == spec.database && slot.plugin == spec.plugin;
 }
 
-// `segment` is the name of a WAL file without its timeline.
-bool has_segment(const std::string& data_dir, std::string_view segment) {
-    std::error_code error;
-    for (std::filesystem::directory_iterator file(data_dir + "/pg_wal", error), end; !error && file != end;
-         file.increment(error))
-        if (file->path().filename().string().size() == 24 && file->path().string().ends_with(segment))
-            return true;
-    return false;
+std::string drop_statement(const std::string& name) {
+    return fmt::format(
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {} AND NOT "
+        "active",
+        quote_literal(name));
 }
 
 }  // namespace
 
-Async<void> Instance::Slots::keep_logical_slot(std::string name, LogicalSlot slot) {
-    const auto found = std::ranges::find(server_.answer_.slots, name, &SlotState::name);
-    const bool there = found != server_.answer_.slots.end();
-    std::string statement;
-    if (server_.answer_.primary() && !there) {
-        statement = fmt::format(
-            "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
-            "pg_replication_slots WHERE slot_name = {0})",
-            quote_literal(name), quote_literal(slot.spec.plugin),
-            server_.answer_.server_version >= 170000 ? ", failover => true" : "");
-    } else if (server_.answer_.standby() && there && !found->active && !found->failover) {
-        const Lsn to = std::min(slot.confirmed, server_.answer_.replayed);
-        if (found->confirmed_flush_lsn && *found->confirmed_flush_lsn < to)
-            statement = fmt::format("SELECT pg_replication_slot_advance({}, {}::pg_lsn)", quote_literal(name),
-                                    quote_literal(to_string(to)));
+void Instance::Slots::want(std::map<std::string, LogicalSlot> wanted) {
+    const bool primary = promoting_ || server_.answer_.primary();
+    if (!primary) inherited_.clear();
+    for (const auto& [name, slot] : wanted) {
+        if (slot.confirmed.valid() && !(primary && was_primary_)) inherited_.insert(name);
+        if (slot.confirmed != wanted_[name].confirmed) compare_due_ = true;
     }
-    if (statement.empty()) co_return Status{};
-    const Instant deadline = after(std::chrono::seconds(10));
-    PGHERD_CO_TRY(const auto session,
-                  co_await server_.connect_local(deadline, {{"dbname", slot.spec.database}}));
-    const auto done = co_await session->query(statement, deadline);
-    if (done) co_return Status{};
-    // The copy needs WAL that is gone here. Without it, a new copy can be made.
-    if (there && done.error().message.contains("has already been removed"))
-        static_cast<void>(co_await session->query(
-            fmt::format("SELECT pg_drop_replication_slot({})", quote_literal(name)), deadline));
-    co_return std::unexpected(done.error());
+    wanted_ = std::move(wanted);
+    const auto is_unwanted = [&](const auto& entry) { return !wanted_.contains(entry.first); };
+    std::erase_if(matched_, is_unwanted);
+    std::erase_if(failures_, is_unwanted);
+    std::erase_if(inherited_, [&](const std::string& name) { return !wanted_.contains(name); });
 }
 
-// Nobody moves on what the configuration no longer has, so it would hold WAL for ever.
-Async<void> Instance::Slots::drop_former_logical_slots(const std::map<std::string, LogicalSlot>& wanted) {
-    if (!server_.answer_.in_recovery) co_return Status{};
-    const std::string notes = server_.data_dir() + "/pgherd.logical-slots";
-    const std::set<std::string> noted = read_names(notes);
-    std::set<std::string> names;
-    for (const auto& [name, slot] : wanted) names.insert(name);
-    std::string former;
-    for (const std::string& name : noted) {
-        const auto found = std::ranges::find(server_.answer_.slots, name, &SlotState::name);
-        if (wanted.contains(name) || found == server_.answer_.slots.end() || !found->logical) continue;
-        names.insert(name);  // until it is gone: a subscriber may still use it
-        // PostgreSQL removes its own copies itself.
-        const bool is_copy = server_.answer_.standby() && found->failover;
-        if (!found->active && !is_copy) former += (former.empty() ? "" : ", ") + quote_literal(name);
+Async<void> Instance::Slots::keep_logical_slots() {
+    if (keeping_ || promoting_ || !server_.answer_.in_recovery) co_return Status{};
+    keeping_ = true;
+    struct Keeping {
+        Slots& slots;
+        ~Keeping() { slots.keeping_ = false; }
+    } const keeping{*this};
+    const bool primary = was_primary_ = server_.answer_.primary();
+    Status result = co_await drop_former_slots();
+    const std::map<std::string, LogicalSlot> wanted = wanted_;
+    for (const auto& [name, slot] : wanted) {
+        const Status kept =
+            primary ? co_await keep_original(name, slot.spec) : co_await keep_copy(name, slot);
+        if (kept) {
+            failures_.erase(name);
+            continue;
+        }
+        const Error error = with_context(kept.error(), fmt::format("cannot keep the logical slot {}", name));
+        failures_.try_emplace(name, Failure{boottime_now(), {}}).first->second.why = error.message;
+        if (result) result = std::unexpected(error);
     }
-    if (names != noted)
-        PGHERD_CO_CHECK(
-            write_file(server_.identity_, notes, join({names.begin(), names.end()}, "\n") + "\n"));
-    if (former.empty()) co_return Status{};
-    PGHERD_CO_CHECK(co_await server_.query(
-        fmt::format("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
-                    "WHERE slot_name IN ({}) AND NOT active",
-                    former),
-        after(std::chrono::seconds(10))));
-    co_return Status{};
-}
-
-Async<void> Instance::Slots::keep_logical_slots(std::map<std::string, LogicalSlot> wanted) {
-    Status result = co_await drop_former_logical_slots(wanted);
-    for (auto& [name, slot] : wanted) {
-        auto kept = co_await keep_logical_slot(name, std::move(slot));
-        if (!kept && result)
-            result = std::unexpected(
-                with_context(std::move(kept).error(), fmt::format("cannot keep the logical slot {}", name)));
-    }
+    if (primary)
+        outdated_.clear();
+    else if (const Status compared = co_await compare_copies(); !compared)
+        server_.log_.debug("logical-slots", compared.error().message);
+    tell_troubles();
     co_return result;
 }
 
-Async<bool> Instance::Slots::copy_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
-    const Instant deadline = after(timeout);
-    PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(source));
-    for (std::string& name : names) name = quote_literal(name);
-    const std::string query = fmt::format(
-        "SELECT slot_name, right(pg_walfile_name(restart_lsn), 16) AS wal, "
-        "encode(pg_read_binary_file('pg_replslot/' || slot_name || '/state'), 'hex') AS state "
-        "FROM pg_replication_slots WHERE slot_name IN ({}) AND NOT pg_is_in_recovery()",
-        join(names, ", "));
-    PGHERD_CO_TRY(const Table found, co_await session->query(query, after(std::chrono::seconds(5))));
-    std::map<std::string, std::string> files;
-    for (std::size_t row = 0; row < found.rows.size(); ++row)
-        if (has_segment(server_.data_dir(), found.at(row, "wal")))
-            files[found.at(row, "slot_name")] = bytes_of(found.at(row, "state"));
-    if (files.empty()) co_return false;
-    PGHERD_CO_CHECK(co_await server_.learn_upstream());
-    PGHERD_CO_CHECK(co_await server_.stop(StopMode::fast, MemberName(), deadline));
-    Status copied;
-    for (const auto& [name, state] : files) {
-        const std::string directory = server_.data_dir() + "/pg_replslot/" + name;
-        if (copied) copied = make_directory(server_.identity_, directory);
-        if (copied) copied = write_file(server_.identity_, directory + "/state", state);
+// Nobody advances what the configuration no longer has, so it would hold WAL for ever.
+Async<void> Instance::Slots::drop_former_slots() {
+    std::set<std::string> own = noted(kOwnLogicalSlots);
+    std::vector<std::string> former;
+    std::erase_if(own, [&](const std::string& name) {
+        if (wanted_.contains(name)) return false;
+        const auto slot = observed(name);
+        if (!slot || !slot->logical || ignored(*slot)) return true;
+        if (!slot->active) former.push_back(name);
+        return false;
+    });
+    for (const auto& [name, wanted] : wanted_)
+        if (const auto slot = observed(name); !slot || is_as_specified(*slot, wanted.spec)) own.insert(name);
+    PGHERD_CO_CHECK(note(kOwnLogicalSlots, own));
+    std::set<std::string> missed = noted(kMissedSlots);
+    std::erase_if(missed, [&](const std::string& name) { return !was_primary_ || !wanted_.contains(name); });
+    PGHERD_CO_CHECK(note(kMissedSlots, missed));
+    for (const std::string& name : former)
+        PGHERD_CO_CHECK(co_await server_.query(drop_statement(name), after(kSlotStatementLimit)));
+    co_return Status{};
+}
+
+Async<void> Instance::Slots::keep_original(std::string name, SlotSpec spec) {
+    const auto slot = observed(name);
+    if (slot) inherited_.erase(name);
+    if (slot && is_as_specified(*slot, spec)) {
+        matched_[name] = spec;
+        co_return Status{};
     }
+    std::string statements;
+    if (slot) {
+        // Only a change of the configuration is a reason to drop it. Any other slot is somebody else's.
+        if (!matched_.contains(name) || !is_as_specified(*slot, matched_[name]) || slot->active)
+            co_return fail(ErrorCode::conflict,
+                           "a slot of this name has another type, database or plugin; correct the "
+                           "configuration, or stop its consumer and drop the slot");
+        // A misspelt database or plugin fails before anything is dropped.
+        statements = fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
+    } else {
+        std::set<std::string> missed = noted(kMissedSlots);
+        if (!inherited_.contains(name))
+            missed.erase(name);  // an administrator has dropped it, and so knows
+        else if (missed.insert(name).second)
+            server_.log_.error("logical-slot-missed",
+                               fmt::format("this primary has no copy of the logical slot {}, so it is made "
+                                           "anew, and its consumer misses changes",
+                                           name));
+        PGHERD_CO_CHECK(note(kMissedSlots, missed));
+    }
+    statements += fmt::format(
+        "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
+        "pg_replication_slots WHERE slot_name = {0})",
+        quote_literal(name), quote_literal(spec.plugin),
+        server_.answer_.server_version >= 170000 ? ", failover => true" : "");
     PGHERD_CO_CHECK(
-        co_await server_.start(server_.spec_.value_or(StartSpec{.standby = true}),
-                               std::max<Duration>(left_until(deadline), std::chrono::seconds(5))));
-    PGHERD_CO_CHECK(copied);
-    co_return true;
+        co_await server_.query(statements, after(kSlotStatementLimit), {{"dbname", spec.database}}));
+    co_return Status{};
+}
+
+Async<void> Instance::Slots::keep_copy(std::string name, LogicalSlot slot) {
+    const auto copy = observed(name);
+    if (!copy || !copy->confirmed_flush_lsn || copy->lost || copy->active || copy->synced) co_return Status{};
+    if (!is_as_specified(*copy, slot.spec)) compare_not_before_ = {};
+    if (*copy->confirmed_flush_lsn >= std::min(slot.confirmed, server_.answer_.replayed)) co_return Status{};
+    Status advanced = co_await advance(name, slot, after(kSlotStatementLimit));
+    // The copy needs WAL that is gone here. Without it, a new copy can be made.
+    if (!advanced && advanced.error().message.contains("has already been removed"))
+        PGHERD_CO_CHECK(co_await server_.query(drop_statement(name), after(kSlotStatementLimit)));
+    co_return advanced;
+}
+
+// Never beyond what was replayed. After a promotion that is where the history of the former primary has
+// ended here: what follows is new to the consumer, whatever it has confirmed.
+Async<void> Instance::Slots::advance(std::string name, LogicalSlot slot, Instant deadline) {
+    const auto copy = observed(name);
+    if (!copy || !copy->logical) co_return Status{};
+    PGHERD_CO_CHECK(co_await server_.query(
+        fmt::format("SELECT pg_replication_slot_advance(slot_name, goal) FROM pg_replication_slots, "
+                    "least({}::pg_lsn, pg_last_wal_replay_lsn(), confirmed_flush_lsn + {}) AS goal "
+                    "WHERE slot_name = {} AND NOT active AND confirmed_flush_lsn < goal",
+                    quote_literal(to_string(slot.confirmed)), kLongestAdvance, quote_literal(name)),
+        deadline, {{"dbname", copy->database}}));
+    co_return Status{};
+}
+
+// The store tells only positions. A slot may have been made anew as another kind, and a subscription changes
+// two_phase and failover by itself.
+Async<void> Instance::Slots::compare_copies() {
+    const auto& spec = server_.spec_;
+    const bool has_upstream = spec && !spec->upstream.none() && !server_.wanted_.dynamic.standby_cluster;
+    if (wanted_.empty() || !has_upstream || !compare_due_ || boottime_now() < compare_not_before_)
+        co_return Status{};
+    compare_not_before_ = after(kBetweenComparisons);
+    const Upstream upstream = spec->upstream;
+    PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(upstream));
+    PGHERD_CO_TRY(
+        const Table originals,
+        co_await session->query("SELECT * FROM pg_catalog.pg_replication_slots", after(kSlotStatementLimit)));
+    compare_due_ = false;
+    outdated_.clear();
+    for (std::size_t row = 0; row < originals.rows.size(); ++row) {
+        const auto copy = observed(originals.at(row, "slot_name"));
+        // A copy can be here before its database is.
+        if (!copy || !wanted_.contains(copy->name) || copy->database.empty()) continue;
+        if (copy->database != originals.at(row, "database") || copy->plugin != originals.at(row, "plugin") ||
+            copy->two_phase != (originals.at(row, "two_phase") == "t") ||
+            copy->failover != (originals.at(row, "failover") == "t"))
+            outdated_.insert(copy->name);
+    }
+    co_return Status{};
+}
+
+void Instance::Slots::tell_troubles() {
+    std::vector<std::string> troubles;
+    for (const std::string& name : noted(kMissedSlots))
+        troubles.push_back(
+            fmt::format("The logical slot {} was made anew because this member had no copy of it when it "
+                        "took over, so its "
+                        "consumer has missed changes: drop the slot, and synchronize the consumer again.",
+                        name));
+    for (const SlotState& slot : observed_) {
+        if (wanted_.contains(slot.name) && slot.lost && was_primary_)
+            troubles.push_back(fmt::format(
+                "PostgreSQL has invalidated the logical slot {}: drop the slot, and synchronize its consumer "
+                "again.",
+                slot.name));
+        if (slot.failover && !wanted_.empty() && !wanted_.contains(slot.name) && !ignored(slot) &&
+            !noted(kOwnLogicalSlots).contains(slot.name))
+            troubles.push_back(fmt::format(
+                "The logical slot {} is marked for failover, but nobody keeps copies of it: name it under "
+                "slots, or drop it.",
+                slot.name));
+    }
+    for (const auto& [name, failure] : failures_)
+        if (boottime_now() - failure.since >= kSlotPatience)
+            troubles.push_back(fmt::format("The agent {}.", failure.why));
+    if (troubles.empty())
+        server_.troubles_.erase("slots");
+    else
+        server_.troubles_["slots"] = join(troubles, " ");
 }
 
 }  // namespace pgherd::postgres

@@ -15,15 +15,23 @@ SlotState slot_state(const Json& row) {
             .plugin = text_of(row, "plugin"),
             .active = flag_of(row, "active"),
             .failover = flag_of(row, "failover"),
+            .synced = flag_of(row, "synced"),
+            .two_phase = flag_of(row, "two_phase"),
             .restart_lsn = optional_lsn(row, "restart_lsn"),
             .confirmed_flush_lsn = optional_lsn(row, "confirmed_flush_lsn"),
-            .lost = text_of(row, "wal_status") == "lost",
+            .lost = text_of(row, "wal_status") == "lost" || flag_of(row, "conflicting") ||
+                    !text_of(row, "invalidation_reason").empty(),
             .holds_rows = !text_of(row, "xmin").empty()};
 }
 
 void add_slot_parameters(const RenderInput& input, Parameters& parameters) {
-    if (input.logical_slots) parameters["hot_standby_feedback"] = "on";
-    if (input.copies_slots) parameters["sync_replication_slots"] = "on";
+    if (!input.logical_slots) return;
+    // The primary keeps the rows of its catalogs for as long as a copy needs them.
+    parameters["hot_standby_feedback"] = "on";
+    // PostgreSQL's own synchronization would fail at the first of pgherd's copies.
+    if (parameters.contains("sync_replication_slots")) parameters["sync_replication_slots"] = "off";
+    if (!input.standby && !input.awaited_slots.empty())
+        parameters.emplace("synchronized_standby_slots", join(input.awaited_slots, ","));
 }
 
 }  // namespace pgherd::postgres

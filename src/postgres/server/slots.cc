@@ -1,4 +1,4 @@
-// The physical replication slots of members.
+// The physical replication slots of members, and what all kinds of slots share.
 //
 // pgherd notes in a file of the data directory which slots it has made or was asked for, and drops only
 // those.
@@ -19,18 +19,7 @@ namespace {
 
 // While clients write, a standby moves its slots on in every loop. A login costs far more than that.
 constexpr Duration kSlotSessionKept = std::chrono::seconds(30);
-
-}  // namespace
-
-std::set<std::string> read_names(const std::string& path) {
-    std::set<std::string> names;
-    if (const auto text = read_file(path))
-        for (const auto& line : split(*text, '\n'))
-            if (!trim(line).empty()) names.emplace(trim(line));
-    return names;
-}
-
-namespace {
+constexpr std::string_view kOwnPhysicalSlots = "pgherd.slots";
 
 struct SlotChange {
     std::string slot;
@@ -74,18 +63,52 @@ std::vector<SlotChange> slot_changes(const PostgresState& server, std::map<std::
 
 }  // namespace
 
+std::set<std::string> Instance::Slots::noted(std::string_view file) const {
+    std::set<std::string> names;
+    if (const auto text = read_file(fmt::format("{}/{}", server_.data_dir(), file)))
+        for (const auto& line : split(*text, '\n'))
+            if (!trim(line).empty()) names.emplace(trim(line));
+    return names;
+}
+
+Status Instance::Slots::note(std::string_view file, const std::set<std::string>& names) const {
+    if (names == noted(file)) return {};
+    return write_file(server_.identity_, fmt::format("{}/{}", server_.data_dir(), file),
+                      join({names.begin(), names.end()}, "\n") + "\n");
+}
+
+bool Instance::Slots::ignored(const SlotState& slot) const {
+    const std::map<std::string, std::string> facts{{"name", slot.name},
+                                                   {"type", slot.logical ? "logical" : "physical"},
+                                                   {"database", slot.database},
+                                                   {"plugin", slot.plugin}};
+    return std::ranges::any_of(server_.wanted_.dynamic.ignore_slots, [&](const auto& entry) {
+        return std::ranges::all_of(facts, [&](const auto& fact) {
+            return !entry.contains(fact.first) || entry.at(fact.first) == fact.second;
+        });
+    });
+}
+
+std::optional<SlotState> Instance::Slots::observed(const std::string& name) const {
+    const auto found = std::ranges::find(observed_, name, &SlotState::name);
+    return found == observed_.end() ? std::nullopt : std::optional(*found);
+}
+
+std::vector<std::string> Instance::Slots::permanent() const {
+    std::vector<std::string> names;
+    for (const auto& [name, spec] : server_.wanted_.dynamic.slots)
+        if (spec.logical) names.push_back(name);
+    return names;
+}
+
 Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
-    const std::string notes = server_.data_dir() + "/pgherd.slots";
-    std::set<std::string> noted = read_names(notes);
-    const std::vector<SlotChange> changes = slot_changes(server_.answer_, wanted, noted);
-    const auto note = [&](std::set<std::string> names) -> Status {
-        if (std::exchange(noted, names) == names) return {};
-        return write_file(server_.identity_, notes, join({names.begin(), names.end()}, "\n") + "\n");
-    };
+    std::set<std::string> ours = noted(kOwnPhysicalSlots);
+    for (const SlotState& slot : observed_)
+        if (ignored(slot)) ours.erase(slot.name);
+    const std::vector<SlotChange> changes = slot_changes(server_.answer_, wanted, ours);
     // The names are noted before the slots are made. A slot that nobody remembers would hold WAL for ever.
-    std::set<std::string> ours = noted;
     for (const auto& [name, unused] : wanted) ours.insert(name);
-    PGHERD_CO_CHECK(note(ours));
+    PGHERD_CO_CHECK(note(kOwnPhysicalSlots, ours));
     if (boottime_now() >= slot_session_until_) slot_session_.reset();
     if (changes.empty()) co_return Status{};
     const Instant deadline = after(std::chrono::seconds(10));
@@ -104,7 +127,7 @@ Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
     }
     slot_session_ = std::move(session);
     slot_session_until_ = after(kSlotSessionKept);
-    PGHERD_CO_CHECK(note(ours));
+    PGHERD_CO_CHECK(note(kOwnPhysicalSlots, ours));
     co_return result;
 }
 
@@ -113,7 +136,8 @@ void Instance::sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) {
 }
 
 void Instance::keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) {
-    run(slots_->keep_logical_slots(std::move(wanted)), done);
+    slots_->want(std::move(wanted));
+    run(slots_->keep_logical_slots(), done);
 }
 
 void Instance::copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,

@@ -1,35 +1,97 @@
 // The replication slots of one server.
+//
+// A permanent logical slot survives a failover because each standby has a copy of it, which pgherd advances
+// to what the consumer has confirmed. This is done in the same way with every version of PostgreSQL.
+// docs/adr/0011-logical-slots.md says why sync_replication_slots is not used.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "postgres/server/instance.h"
 
 namespace pgherd::postgres {
 
-// The slots that pgherd has made, as it notes them in a file of the data directory.
-std::set<std::string> read_names(const std::string& path);
-
 class Instance::Slots {
   public:
     explicit Slots(Instance& server) : server_(server) {}
 
-    // slots.cc
+    // --- slots.cc: physical slots
     Async<void> sync_slots(std::map<std::string, Lsn> wanted);
-    // logical_slots.cc
-    Async<void> keep_logical_slots(std::map<std::string, LogicalSlot> wanted);
-    Async<void> keep_logical_slot(std::string name, LogicalSlot slot);
-    Async<void> drop_former_logical_slots(const std::map<std::string, LogicalSlot>& wanted);
+
+    // --- logical_slots.cc: making, advancing and dropping logical slots
+    // Takes note at once, so that a promotion goes by the latest positions.
+    void want(std::map<std::string, LogicalSlot> wanted);
+    Async<void> keep_logical_slots();
+
+    // --- slot_copies.cc: how a standby gets its copies
     Async<bool> copy_slots(Upstream source, std::vector<std::string> names, Duration timeout);
+    // PostgreSQL is down. A failure is logged, and does not hinder the start.
+    asio::awaitable<void> before_start(StartSpec spec);
+
+    // --- slot_handover.cc: what a change of the primary needs. Failures are logged, and hinder nothing.
+    asio::awaitable<void> before_planned_stop();
+    asio::awaitable<void> before_promotion();
+    Async<void> await_standbys(std::vector<std::string> slots);
+    const std::vector<std::string>& awaited() const { return awaited_; }
+    // Called with each observation. Adds what the server does not tell: which copies are outdated, and where
+    // the slots of a stopped server have ended.
+    void complete(PostgresState& state);
 
   private:
+    struct Copy;
+    struct Failure {
+        Instant since;
+        std::string why;
+    };
+
+    // Lists of slots in files of the data directory.
+    Status note(std::string_view file, const std::set<std::string>& names) const;
+    std::set<std::string> noted(std::string_view file) const;
+    bool ignored(const SlotState& slot) const;  // by ignore_slots
+    std::optional<SlotState> observed(const std::string& name) const;
+    std::vector<std::string> permanent() const;  // the logical slots of the configuration
+
+    Async<void> drop_former_slots();
+    Async<void> keep_original(std::string name, SlotSpec spec);
+    Async<void> keep_copy(std::string name, LogicalSlot slot);
+    Async<void> advance(std::string name, LogicalSlot slot, Instant deadline);
+    Async<void> compare_copies();
+    void tell_troubles();
+
+    Async<std::vector<Copy>> plan_copies(Connection& source, std::vector<std::string> names,
+                                         Instant deadline);
+    Async<void> fetch_file(Connection& source, std::string path, Instant deadline);
+    Async<void> fetch_copies(Upstream source, std::vector<std::string> names);
+
+    Async<void> catch_up(Instant deadline);
+    Async<void> leave_gap(std::unique_ptr<Connection> session);
+    static asio::awaitable<void> follow_promotion(std::shared_ptr<Instance> server,
+                                                  std::unique_ptr<Connection> session);
+
     Instance& server_;
     std::unique_ptr<Connection> slot_session_;  // for sync_slots, as long as slots keep moving
     Instant slot_session_until_;
+
+    std::vector<SlotState> observed_;  // when the server last answered
+    std::map<std::string, LogicalSlot> wanted_;
+    bool keeping_ = false;
+    bool promoting_ = false;
+    bool was_primary_ = false;                 // when the slots were last kept, in this run of the server
+    std::set<std::string> inherited_;          // a former primary had them, and they were not seen here yet
+    std::map<std::string, SlotSpec> matched_;  // as configured when the slot last was of that kind
+    std::map<std::string, Failure> failures_;
+    std::set<std::string> outdated_;
+    bool compare_due_ = true;
+    Instant compare_not_before_;
+    std::optional<Upstream> copy_from_;     // during copy_slots()
+    std::map<std::string, Lsn> last_seen_;  // the confirmed positions when a planned stop began
+    std::vector<std::string> awaited_;
 };
 
 }  // namespace pgherd::postgres

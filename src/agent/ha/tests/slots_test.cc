@@ -20,6 +20,7 @@ class WantedSlots : public ::testing::Test {
                              .may_lead = member(self).tags.may_lead(),
                              .cluster = &cluster_,
                              .config = &config_,
+                             .positions = cluster_.status.slots,
                              .last_seen = last_seen_,
                              .now = Instant(std::chrono::hours(1))});
     }
@@ -104,6 +105,91 @@ TEST_F(WantedSlots, NamesAreThoseThatPatroniMakes) {
     EXPECT_EQ(slot_name(MemberName("\xf0\x9f\x90\x98")), "u128024");
     EXPECT_EQ(slot_name(MemberName("\xff")), "u0255");
     EXPECT_EQ(slot_name(MemberName(std::string(70, 'a'))), std::string(63, 'a'));
+}
+
+// "a" leads, and the others stream from it.
+class LogicalSlots : public ::testing::Test {
+  protected:
+    using Names = std::vector<std::string>;
+
+    LogicalSlots() {
+        cluster_.leader.emplace().name = MemberName("a");
+        primary_.position = Lsn{0x9000000};
+        for (const char* name : {"a", "b", "c"}) {
+            member(name).name = MemberName(name);
+            member(name).state = MemberState::running;
+            if (cluster_.led_by(MemberName(name))) continue;
+            member(name).replication_state = "streaming";
+            SlotState& slot = primary_.slots.emplace_back();
+            slot.name = name;
+            slot.active = true;
+            slot.restart_lsn = primary_.position;
+        }
+    }
+    Member& member(const char* name) { return cluster_.members[MemberName(name)]; }
+    SlotState& slot(const char* name) { return *std::ranges::find(primary_.slots, name, &SlotState::name); }
+    void synchronous(const Names& names) {
+        config_.synchronous_mode = SynchronousMode::on;
+        cluster_.sync.standbys.clear();
+        for (const std::string& name : names) cluster_.sync.standbys.emplace_back(name);
+    }
+    Names awaited(const Names& before = {}) { return awaited_slots(cluster_, config_, primary_, before); }
+    CopyTurn turn(const char* self, int waited) {
+        return copy_turn(MemberName(self), cluster_, config_, std::chrono::seconds(waited));
+    }
+
+    ClusterView cluster_;
+    DynamicConfig config_;
+    PostgresState primary_;
+};
+
+TEST_F(LogicalSlots, ConsumersWaitForTheStandbysThatStreamAndMayLead) {
+    EXPECT_EQ(awaited(), (Names{"b", "c"}));
+    member("b").tags.nofailover = true;
+    EXPECT_EQ(awaited(), Names{"c"});
+    slot("c").active = false;
+    EXPECT_EQ(awaited({"c"}), Names());
+}
+
+TEST_F(LogicalSlots, ConsumersDoNotBeginToWaitForAStandbyThatIsFarBehind) {
+    slot("c").restart_lsn = Lsn{0x1000000};
+    EXPECT_EQ(awaited({"b"}), Names{"b"});
+    EXPECT_EQ(awaited({"b", "c"}), (Names{"b", "c"}));
+}
+
+TEST_F(LogicalSlots, ConsumersWaitForAStandbyThatIsGoneOnlyWhileCommitsDo) {
+    synchronous({"b", "c"});
+    slot("b").active = false;
+    EXPECT_EQ(awaited(), Names{"c"});
+    synchronous({"b"});
+    EXPECT_EQ(awaited(), Names{"b"});
+}
+
+TEST_F(LogicalSlots, StandbysRestartForCopiesOneAfterTheOther) {
+    EXPECT_EQ(turn("b", 0), CopyTurn::now);
+    EXPECT_EQ(turn("c", 0), CopyTurn::later);
+    member("b").state = MemberState::restarting;
+    EXPECT_EQ(turn("c", 10), CopyTurn::later);
+    EXPECT_EQ(turn("c", 60), CopyTurn::now) << "b does not come back";
+    member("b").state = MemberState::running;
+    EXPECT_EQ(turn("c", 10), CopyTurn::now);
+}
+
+TEST_F(LogicalSlots, ASynchronousStandbyIsReplacedBeforeItRestarts) {
+    synchronous({"b"});
+    EXPECT_EQ(turn("b", 10), CopyTurn::when_not_synchronous);
+    member("b").tags.nosync = true;
+    EXPECT_EQ(turn("c", 10), CopyTurn::later) << "it is about to replace b";
+    synchronous({"c"});
+    EXPECT_EQ(turn("b", 10), CopyTurn::now);
+}
+
+TEST_F(LogicalSlots, TheOnlyStandbyOfAStrictClusterIsLeftToAnAdministrator) {
+    synchronous({"b"});
+    config_.synchronous_mode_strict = true;
+    EXPECT_EQ(turn("b", 10), CopyTurn::when_not_synchronous);
+    cluster_.members.erase(MemberName("c"));
+    EXPECT_EQ(turn("b", 10), CopyTurn::by_hand);
 }
 
 }  // namespace
