@@ -224,10 +224,11 @@ def test_what_can_be_observed_is_the_same():
     try:
         with ThreadPoolExecutor(2) as together:
             theirs, ours = [run.result() for run in [together.submit(lane.run) for lane in lanes]]
-        # The one intended difference: Patroni sends clients to whoever holds the lock, also before its promotion.
-        for check in ("/", "/primary"):
-            lines = theirs["health"]["b"]
-            lines[lines.index(f"pre_promote {check} 200")] = f"pre_promote {check} 503"
+        # The one intended difference: Patroni sends clients to whoever holds the lock, also while it stops and before its promotion.
+        for name, moment, checks in (("a", "before_stop", ("/", "/primary", "/read-only")), ("b", "pre_promote", ("/", "/primary"))):
+            lines = theirs["health"][name]
+            for check in checks:
+                lines[lines.index(f"{moment} {check} 200")] = f"{moment} {check} 503"
         assert ours == theirs
     finally:
         for lane in lanes:
