@@ -118,15 +118,14 @@ Async<void> Instance::Slots::keep_original(std::string name, SlotSpec spec) {
                            "configuration, or stop its consumer and drop the slot");
         // A misspelt database or plugin fails before anything is dropped.
         statements = fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
-    } else {
-        std::set<std::string> missed = noted(kMissedSlots);
-        if (!inherited_.contains(name))
-            missed.erase(name);  // an administrator has dropped it, and so knows
-        else if (missed.insert(name).second)
-            server_.log_.error("logical-slot-missed",
-                               fmt::format("this primary has no copy of the logical slot {}, so it is made "
-                                           "anew, and its consumer misses changes",
-                                           name));
+    }
+    // It is noted first, so that a crash cannot hide it.
+    std::set<std::string> missed = noted(kMissedSlots);
+    if (inherited_.contains(name) && missed.insert(name).second) {
+        server_.log_.error("logical-slot-missed",
+                           fmt::format("this primary has no copy of the logical slot {}, so it is made anew, "
+                                       "and its consumer misses changes",
+                                       name));
         PGHERD_CO_CHECK(note(kMissedSlots, missed));
     }
     statements += fmt::format(
@@ -134,9 +133,11 @@ Async<void> Instance::Slots::keep_original(std::string name, SlotSpec spec) {
         "pg_replication_slots WHERE slot_name = {0})",
         quote_literal(name), quote_literal(spec.plugin),
         server_.answer_.server_version >= 170000 ? ", failover => true" : "");
-    PGHERD_CO_CHECK(
-        co_await server_.query(statements, after(kSlotStatementLimit), {{"dbname", spec.database}}));
-    co_return Status{};
+    PGHERD_CO_TRY(const Table made, co_await server_.query(statements, after(kSlotStatementLimit),
+                                                           {{"dbname", spec.database}}));
+    if (made.rows.empty() || inherited_.erase(name) > 0) co_return Status{};
+    missed.erase(name);  // an administrator has dropped it since, and so knows
+    co_return note(kMissedSlots, missed);
 }
 
 Async<void> Instance::Slots::keep_copy(std::string name, LogicalSlot slot) {
