@@ -95,6 +95,7 @@ struct TakeoverFacts {
 // The standby here hangs, or its replay does, and only a restart can end that.
 struct StuckFacts {
     bool hinders_promotion = false;
+    bool ask_leader = false;  // nothing streams, and it is not known whether anything could
     std::optional<Instant> restart_at;
 };
 

@@ -11,11 +11,9 @@ namespace {
 // One record can take long to replay, and a restart replays everything since the last restartpoint again.
 constexpr Duration kLongestRecord = std::chrono::seconds(60);
 
-// The leader lets it in and shares its history, but it does not even try: the process that replays also
-// starts the one that receives.
-bool could_stream(const Facts& f) {
-    return !f.seen.pg.streaming() && !f.seen.pg.replay_paused && !f.rejoin.upstream.empty() &&
-           f.rejoin.history == History::shared;
+// The process that replays also starts the one that receives, so it may hang with nothing left to replay.
+bool should_stream(const Facts& f) {
+    return !f.seen.pg.streaming() && !f.seen.pg.replay_paused && !f.rejoin.upstream.empty();
 }
 
 // The leader has put the agent's account right, but that arrives only by replication. An agent that cannot
@@ -32,7 +30,7 @@ std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
     if (pg.logins == Logins::unanswered) return needed ? Duration{} : kUnanswered;
     if (is_locked_out(f)) return kUnanswered;
     if (!f.standby || pg.replayed == f.memory.restarted_at) return std::nullopt;
-    if (!pg.replay_held) return could_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
+    if (!pg.replay_held) return should_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
     switch (*pg.replay_held) {
         case ReplayObstacle::low_limits: return Duration{};
         case ReplayObstacle::unknown: return needed ? kUnanswered : kLongestRecord;
@@ -59,10 +57,16 @@ void derive_stuck(Facts& f) {
     if (!patience) return;
     const bool has_moved = std::exchange(f.memory.stuck_at, f.seen.pg.replayed) != f.seen.pg.replayed;
     if (!since || (has_moved && f.seen.pg.logins != Logins::unanswered)) since = f.now;
+    const PostgresState& pg = f.seen.pg;
+    const bool hangs = pg.logins == Logins::unanswered;
+    const bool only_idle = !hangs && f.standby && !pg.replay_held;
+    // A restart helps such a one only if the leader would let it stream.
+    f.stuck.ask_leader = only_idle && f.rejoin.history == History::unknown && f.now >= *since + kCompareAgain;
+    if (only_idle && f.rejoin.history != History::shared) return;
     f.stuck.restart_at = *since + *patience;
     // A promotion ends a restore_command by itself.
     f.stuck.hinders_promotion =
-        f.seen.pg.logins == Logins::unanswered || f.seen.pg.replay_held != ReplayObstacle::restore_command;
+        hangs || (pg.replay_held && pg.replay_held != ReplayObstacle::restore_command);
 }
 
 // With synchronous replication this member fetches for as long as it cannot lead without. Otherwise clients

@@ -416,6 +416,16 @@ constexpr Rule kDuties[] = {
          wake_at(d, f.now + kFlush);
      }},
 
+    {"ask-whether-it-could-stream",
+     "For a while this standby has neither streamed nor replayed. The leader is asked whether it would let "
+     "it "
+     "stream.",
+     "A standby that cannot serve", false,
+     [](const Facts& f) {
+         return f.stuck.ask_leader && (!f.seen.upstream || f.now - f.seen.upstream->at >= kCompareAgain);
+     },
+     [](const Facts& f, Decision& d) { act(d, AskUpstream{f.leader}); }},
+
     {"end-the-synchronous-set",
      "This member leads a standby cluster, which acknowledges no commits. It empties the record of the "
      "synchronous set, which would otherwise be outdated when the cluster is promoted.",
