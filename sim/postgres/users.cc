@@ -34,8 +34,8 @@ void Server::let_stranger_receive(std::string name) {
 void Server::show_what_users_do(PostgresState& out) const {
     const Instant now = world_.clock.now();
     if (hangs_since_ && now - *hangs_since_ >= std::chrono::seconds(3)) out.logins = Logins::unanswered;
-    if (replayed_ < disk_.flushed && now - held_since_ >= std::chrono::seconds(2))
-        out.replay_held = replay_obstacle_;
+    const bool shows = replayed_ < disk_.flushed || replay_obstacle_ == ReplayObstacle::unknown;
+    if (shows && now - held_since_ >= std::chrono::seconds(2)) out.replay_held = replay_obstacle_;
     if (stranger_.empty()) return;
     out.replication.push_back({.usename = "replicator",
                                .application_name = stranger_,

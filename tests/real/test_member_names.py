@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import shutil
 import signal
 import subprocess
 
@@ -105,18 +104,3 @@ def test_a_name_that_postgres_would_confuse_is_refused(cluster, leader):
         cluster.spare.start()
         assert "Rename" in wait_for("the refusal", lambda: cluster.spare.status().get("needs_operator"), 10)
         assert not os.path.exists(cluster.spare.data_dir)
-
-
-def test_a_second_agent_with_the_name_of_the_leader_does_not_take_its_lock(cluster, leader):
-    spare = cluster.spare
-    rename(spare, NAMES["a"])
-    subprocess.run([os.path.join(paths.postgres_bin(), "pg_basebackup"), "-D", spare.data_dir, "-c", "fast", "--no-sync", "-h", "127.0.0.1",
-                    "-p", str(leader.port), "-U", "replicator"], env={**os.environ, "PGPASSWORD": PASSWORDS["replicator"]}, check=True)
-    subprocess.run(["chown", "-R", "postgres:", spare.data_dir], check=True)
-    before = leader.postmaster
-    with contextlib.closing(spare):
-        spare.start()
-        wait_for("the refusal", lambda: "already runs at" in spare.log(), 10)
-        assert not os.path.exists(os.path.join(spare.data_dir, "postmaster.pid"))
-    shutil.rmtree(spare.data_dir)
-    assert cluster.leader() is leader and leader.postmaster == before

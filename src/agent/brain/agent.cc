@@ -40,8 +40,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       // What is known of PostgreSQL here may be from before the leader has died.
       leader_watch_(ports.peers, ports.clock, ports.log, [this] { instance_.observe(); }),
       publisher_(config.name, mirror_, lease_, ports.clock),
-      slots_(state_, mirror_, instance_, ports.clock, ports.log),
-      namesake_(ports.peers, ports.clock, [this] { changed(); }) {
+      slots_(state_, mirror_, instance_, ports.clock, ports.log) {
     requests_.on_order = [this](JsonObject order) {
         if (ports_.events) ports_.events->order(std::move(order));
     };
@@ -87,19 +86,10 @@ void Agent::tick() {
     step();
 }
 
-bool Agent::has_its_name_alone() {
-    const auto view = mirror_.view();
-    if (!view) return true;
-    const auto alone = namesake_.is_alone(*view, state_.config);
-    if (!alone) on_exit_(alone.error().message);
-    return alone.value_or(false);
-}
-
 // One round: see, decide, act, tell. A round never waits. What takes time is only begun in it, and the end of
 // that is an event with a round of its own: a failover is some five rounds of the members that take part.
 void Agent::step() {
     // See: everything that a decision may depend on comes into one value, state_.seen.
-    if (!has_its_name_alone()) return schedule(std::nullopt);
     if (instance_.observed()) trust_.step(data_system_id(instance_.state()));
     apply_config();
     requests_.step();

@@ -17,7 +17,6 @@
 #include "agent/brain/journal.h"
 #include "agent/brain/leader_watch.h"
 #include "agent/brain/lease.h"
-#include "agent/brain/namesake.h"
 #include "agent/brain/owed_reload.h"
 #include "agent/brain/publisher.h"
 #include "agent/brain/questions.h"
@@ -87,7 +86,6 @@ class Agent {
     void changed();
     void step();
     void tick();
-    bool has_its_name_alone();
     void observe();
     void observe_self();
     void observe_sync_record();
@@ -153,7 +151,6 @@ class Agent {
     LeaderWatch leader_watch_;
     Publisher publisher_;
     SlotKeeper slots_;
-    Namesake namesake_;
     TakeoverClock takeover_clock_;
     ha::Memory memory_;
     Timer timer_;

@@ -251,7 +251,9 @@ void judge_self(Facts& f) {
     if (const auto& last = f.view.status.optime; last && config.maximum_lag_on_failover >= 0)
         race.lags = !f.primary &&
                     bytes_between(f.position.lsn, *last) > std::uint64_t(config.maximum_lag_on_failover);
-    if (!f.view.history.empty() && (config.check_timeline || f.primary))
+    // Who has taken the synchronous set over has every acknowledged commit, and may be the only one to lead.
+    const bool has_the_set = f.standby && f.synchronous && f.view.sync.leader == f.self();
+    if (!f.view.history.empty() && (config.check_timeline || f.primary) && !has_the_set)
         race.timeline_too_low = f.position.timeline.value <= f.view.history.back().timeline.value;
     bool asked_to_leave =
         f.view.failover && f.view.failover->leader == f.self() && !f.view.failover->scheduled_at;

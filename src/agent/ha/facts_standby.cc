@@ -11,16 +11,21 @@ namespace {
 // One record can take long to replay, and a restart replays everything since the last restartpoint again.
 constexpr Duration kLongestRecord = std::chrono::seconds(60);
 
+bool was_restarted_for_the_leader(const Facts& f) {
+    return f.memory.restarted_for == f.view.leader->modified;
+}
+
 // The process that replays also starts the one that receives, so it may hang with nothing left to replay.
 bool should_stream(const Facts& f) {
-    return !f.seen.pg.streaming() && !f.seen.pg.replay_paused && !f.rejoin.upstream.empty();
+    return !f.seen.pg.streaming() && !f.seen.pg.replay_paused && !f.rejoin.upstream.empty() &&
+           !was_restarted_for_the_leader(f);
 }
 
 // The leader has put the agent's account right, but that arrives only by replication. An agent that cannot
 // log in points its server to the leader by starting it.
 bool is_locked_out(const Facts& f) {
     return !f.seen.pg.in_recovery && f.seen.pg.troubles.contains("accounts") && f.another_leads &&
-           f.memory.restarted_for != f.view.leader->modified;
+           !was_restarted_for_the_leader(f);
 }
 
 // How long the standby may be like this before it is restarted. Nothing: a restart would not help.
@@ -29,8 +34,9 @@ std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
     if (!pg.running() || f.may_write) return std::nullopt;
     if (pg.logins == Logins::unanswered) return needed ? Duration{} : kUnanswered;
     if (is_locked_out(f)) return kUnanswered;
-    if (!f.standby || pg.replayed == f.memory.restarted_at) return std::nullopt;
+    if (!f.standby) return std::nullopt;
     if (!pg.replay_held) return should_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
+    if (pg.replayed == f.memory.restarted_at) return std::nullopt;
     switch (*pg.replay_held) {
         case ReplayObstacle::low_limits: return Duration{};
         case ReplayObstacle::unknown: return needed ? kUnanswered : kLongestRecord;
@@ -50,14 +56,16 @@ bool has_backlog(Lsn replayed, Lsn received) {
 
 void derive_stuck(Facts& f) {
     const bool needed = f.unlocked || f.lock_recorded || f.takeover.leader_is_gone;
+    const PostgresState& pg = f.seen.pg;
+    if (f.standby && !pg.reads_own_wal && !pg.replay_held && pg.replayed >= pg.received)
+        f.memory.restarted_at = {};
     auto& since = f.memory.stuck_since;
     const auto patience = patience_with_standby(f, needed);
-    const bool unseen = f.seen.pg.running() && !f.seen.pg.in_recovery;  // one look may go unanswered
+    const bool unseen = pg.running() && !pg.in_recovery;  // one look may go unanswered
     if (!patience && !unseen) since.reset();
     if (!patience) return;
-    const bool has_moved = std::exchange(f.memory.stuck_at, f.seen.pg.replayed) != f.seen.pg.replayed;
-    if (!since || (has_moved && f.seen.pg.logins != Logins::unanswered)) since = f.now;
-    const PostgresState& pg = f.seen.pg;
+    const bool has_moved = std::exchange(f.memory.stuck_at, pg.replayed) != pg.replayed;
+    if (!since || (has_moved && pg.logins != Logins::unanswered)) since = f.now;
     const bool hangs = pg.logins == Logins::unanswered;
     const bool only_idle = !hangs && f.standby && !pg.replay_held;
     // A restart helps such a one only if the leader would let it stream.

@@ -246,7 +246,7 @@ struct Memory {
     enum class Rewind { unknown, check, needed, not_needed, done, failed };
     Rewind rewind = Rewind::unknown;          // does this data directory share the leader's history?
     Revision rewind_for;                      // the revision of the leader record that `rewind` is about
-    Revision restarted_for;                   // the leader record for whose timeline a standby was restarted
+    Revision restarted_for;                   // the leader record for which a standby was restarted
     bool bootstrapping = false;               // this member makes a new cluster
     bool was_primary = false;                 // PostgreSQL was a primary here when it was last seen
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back

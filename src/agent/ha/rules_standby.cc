@@ -42,8 +42,8 @@ constexpr Rule kStandby[] = {
          const PostgresState& pg = f.seen.pg;
          const bool hangs = pg.logins == Logins::unanswered;
          const bool in_order = !hangs && (!pg.in_recovery || pg.replay_held == ReplayObstacle::low_limits);
-         if (!hangs) d.memory.restarted_at = pg.replayed;
-         if (!hangs && !pg.in_recovery) d.memory.restarted_for = f.view.leader->modified;
+         if (pg.replay_held) d.memory.restarted_at = pg.replayed;
+         if (!hangs && !pg.replay_held) d.memory.restarted_for = f.view.leader->modified;
          keep_lock(f, d);
          act(d, Stop{in_order ? StopKind::standby : StopKind::immediate});
      }},
