@@ -310,6 +310,7 @@ void Guard::stop_leftover_postmaster() {
         fast_sent_ = true;
         force_at_ = now + kFastShutdown;
         static_cast<void>(postmaster_.send(SIGINT));
+        static_cast<void>(postmaster_.send(SIGCONT));  // one that was stopped by a signal takes no other
     } else if (now >= force_at_) {
         force_at_ = now + kFastShutdown;
         static_cast<void>(postmaster_.send(SIGQUIT));

@@ -1,10 +1,12 @@
 #include "postgres/server/controldata.h"
 
+#include <cstring>
 #include <map>
 #include <string>
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 
 namespace pgherd::postgres {
@@ -84,6 +86,17 @@ Result<ControlData> parse_controldata(std::string_view text) {
     for (const auto& [label, name] : kLimits)
         if (const auto value = field(fields, label)) data.limits[name] = *value;
     return data;
+}
+
+// In every version it follows the system identifier and two version numbers, and counts as ControlState does.
+std::optional<ControlState> control_state(const std::string& data_dir) {
+    constexpr std::size_t kOffset = 16;
+    std::uint32_t state = 0;
+    const auto content = read_file(data_dir + "/global/pg_control");
+    if (!content || content->size() < kOffset + sizeof state) return std::nullopt;
+    std::memcpy(&state, &(*content)[kOffset], sizeof state);
+    if (state >= kStates.size()) return std::nullopt;
+    return static_cast<ControlState>(state);
 }
 
 }  // namespace pgherd::postgres

@@ -12,9 +12,12 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
@@ -236,12 +239,30 @@ Result<bool> works_in(pid_t pid, const std::string& data_dir) {
     return its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
 }
 
-// True also if it cannot be told.
-bool anybody_may_work_in(const std::string& data_dir) {
+// True also if it cannot be told. The shell of an administrator who looks into the directory is no server.
+bool a_server_may_work_in(const std::string& data_dir) {
     const auto processes = all_processes();
     return processes.empty() || std::ranges::any_of(processes, [&](const ProcessInfo& process) {
-               return works_in(process.pid, data_dir).value_or(true);
+               return works_in(process.pid, data_dir).value_or(true) &&
+                      read_file(fmt::format("/proc/{}/comm", process.pid)).value_or("post").contains("post");
            });
+}
+
+// True also if it cannot be told.
+bool somebody_may_listen(const std::string& socket) {
+    sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+    socket.copy(std::begin(address.sun_path), sizeof address.sun_path - 1);
+    const Descriptor probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const auto* const generic = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    return ::connect(probe.get(), generic, sizeof address) == 0 || (errno != ECONNREFUSED && errno != ENOENT);
+}
+
+// After a power cut a lock file may be empty, cut short, or full of anything.
+bool is_damaged(const std::string& path) {
+    const auto text = read_file(path);
+    if (!text) return false;
+    const auto lines = split(*text, '\n');
+    return lines.size() < 3 || !parse_int(lines[0]) || !lines[1].starts_with('/') || text->contains('\0');
 }
 
 // Gives the process of the lock file. `sign` is -1 for a standalone backend, whose number is negative there.
@@ -273,13 +294,13 @@ Status remove_stale_locks(const std::string& data_dir, const std::vector<std::st
     const auto stale = [&](const LockFile& lock) {
         return lives(lock.pid) && !works_in(std::abs(lock.pid), data_dir).value_or(true);
     };
-    if (const auto text = read_file(lock_path(data_dir));
-        text && text->empty() && !anybody_may_work_in(data_dir))
+    if (is_damaged(lock_path(data_dir)) && !a_server_may_work_in(data_dir))
         PGHERD_CHECK(remove_file(lock_path(data_dir)));
     PGHERD_TRY(const auto own, read_lock_file(data_dir));
     if (own && stale(*own)) PGHERD_CHECK(remove_file(lock_path(data_dir)));
     for (const std::string& directory : socket_dirs) {
-        const std::string path = fmt::format("{}/.s.PGSQL.{}.lock", directory, port);
+        const std::string socket = fmt::format("{}/.s.PGSQL.{}", directory, port), path = socket + ".lock";
+        if (is_damaged(path) && !somebody_may_listen(socket)) PGHERD_CHECK(remove_file(path));
         const auto lock = read_lock_lines(path);  // a file of another user cannot be read: it stays
         if (lock && *lock && same_file((*lock)->data_dir, data_dir) && stale(**lock))
             PGHERD_CHECK(remove_file(path));

@@ -78,7 +78,7 @@ Result<std::optional<pid_t>> running_postmaster(const std::string& data_dir);
 Result<std::optional<pid_t>> running_single_user(const std::string& data_dir);
 // Removes lock files that a former server of this directory has left here and beside its sockets. PostgreSQL
 // would refuse to start if their process number belongs to another program by now (after a reboot, or in a
-// new container on old volumes), or if the server was killed before it had written one.
+// new container on old volumes), or if one is damaged.
 Status remove_stale_locks(const std::string& data_dir, const std::vector<std::string>& socket_dirs,
                           std::uint16_t port);
 

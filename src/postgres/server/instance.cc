@@ -15,8 +15,11 @@
 #include "lib/eventloop/call_on.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
+#include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"
+#include "postgres/server/replay.h"
 #include "postgres/server/slots.h"
+#include "postgres/server/unarchived_wal.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
@@ -70,7 +73,10 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       tasks_(loop.context()),
       guard_(loop.context(), std::move(guard), [this](const guard::Report& report) { on_report(report); }),
       slots_(std::make_unique<Slots>(*this)),
-      accounts_(std::make_unique<OwnAccounts>(*this)) {
+      accounts_(std::make_unique<OwnAccounts>(*this)),
+      replay_(std::make_unique<Replay>(*this)),
+      logins_(std::make_unique<LoginWatch>(*this)),
+      unarchived_(std::make_unique<UnarchivedWal>(*this)) {
     callback_ = std::make_unique<Tasks>(loop.context());
     on_reload_ = std::make_unique<Tasks>(loop.context());
     if (const auto known = read_file(password_file_path(config_)))
@@ -79,12 +85,16 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
 
 Instance::~Instance() = default;
 
-void Instance::open() {
-    const auto keep = [](std::shared_ptr<Instance>, asio::awaitable<void> task) -> asio::awaitable<void> {
-        co_await std::move(task);
+void Instance::in_background(asio::awaitable<void> task) {
+    const auto keep = [](std::shared_ptr<Instance>, asio::awaitable<void> kept) -> asio::awaitable<void> {
+        co_await std::move(kept);
     };
-    tasks_.spawn(keep(shared_from_this(), guard_.read_reports()));
-    tasks_.spawn(keep(shared_from_this(), begin()));
+    tasks_.spawn(keep(shared_from_this(), std::move(task)));
+}
+
+void Instance::open() {
+    in_background(guard_.read_reports());
+    in_background(begin());
 }
 
 void Instance::close() {
@@ -158,13 +168,19 @@ Async<void> Instance::take_directory(std::string_view purpose) {
     }
     PGHERD_CO_TRY(const bool used, in_use());
     if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
+    if (inspect(data_dir()) == DataDirectory::valid && !exists(unregistered_path(data_dir())))
+        co_await unarchived_->keep();
     co_return remove_file(secret_path(data_dir()));
 }
 
 Status Instance::remove_former_locks() const {
     std::vector<std::string> socket_dirs =
         split(file_parameters(render_input())["unix_socket_directories"], ',');
-    for (std::string& directory : socket_dirs) directory = socket_path(data_dir(), trim(directory));
+    for (std::string& directory : socket_dirs) {
+        directory = socket_path(data_dir(), trim(directory));
+        // One below /run is gone after a reboot. If it cannot be made, PostgreSQL will say so.
+        if (directory.starts_with('/')) static_cast<void>(make_directory(identity_, directory, 0755));
+    }
     return remove_stale_locks(data_dir(), socket_dirs, config_.postgres.port);
 }
 
@@ -187,6 +203,8 @@ void Instance::on_report(const guard::Report& report) {
     seen_timeline_ = {};
     identified_ = {};
     names_in_force_.reset();
+    standbys_.clear();
+    replay_->forget();
     if (told_to_end_) return;
     log_.warning("postgres-died", fmt::format("PostgreSQL has ended by itself: it {}", why_it_ended()));
     if (events_) events_(PostgresEvent::postmaster_died);
@@ -225,9 +243,18 @@ RenderInput Instance::render_input() const {
         const auto version = data_version(data_dir());
         input.copies_slots = version && version->value_or(0) >= 17;
     }
+    input.keeps_wal_files = unarchived_->waits();
     input.restored = restored_;
     input.custom_recovery = custom_recovery_;
     return input;
+}
+
+std::string Instance::local_host() const {
+    const std::vector<std::string>& hosts = config_.postgres.listen_hosts;
+    const std::string host = hosts.empty() ? "127.0.0.1" : hosts.front();
+    return host == "*" || host == "0.0.0.0" || host == "localhost" ? "127.0.0.1"
+           : host == "::"                                          ? "::1"
+                                                                   : host;
 }
 
 ConnectionParameters Instance::local_conninfo() const {
@@ -237,14 +264,7 @@ ConnectionParameters Instance::local_conninfo() const {
     const bool own_lines =
         settings().hba.empty() && (postgres.superuser.password.empty() || !users_decide_who_logs_in());
     const bool by_socket = postgres.use_unix_socket || restored_ || own_lines;
-    if (by_socket) {
-        parameters["host"] = socket_dir();
-    } else {
-        const std::string host = postgres.listen_hosts.empty() ? "127.0.0.1" : postgres.listen_hosts.front();
-        parameters["host"] = host == "*" || host == "0.0.0.0" || host == "localhost" ? "127.0.0.1"
-                             : host == "::"                                          ? "::1"
-                                                                                     : host;
-    }
+    parameters["host"] = by_socket ? socket_dir() : local_host();
     parameters["port"] = std::to_string(postgres.port);
     parameters["user"] = postgres.superuser.username;
     parameters["dbname"] = "postgres";
@@ -259,12 +279,18 @@ Async<std::unique_ptr<Connection>> Instance::connect_local(Instant deadline, Con
     parameters["gssencmode"] = "disable";
     parameters["options"] = sql::superuser_settings() + " -c statement_timeout=10s";
     for (auto& [key, value] : extra) parameters[key] = value;
+    parameters["options"] += sql::newer_superuser_settings(data_version(data_dir()).value_or(0).value_or(0));
     std::string host = parameters["host"];
     auto connection = co_await Connection::open(parameters, deadline);
     const bool any_database = !extra.contains("dbname");
     while (!connection &&
            (co_await accounts_->locked_out(connection.error(), parameters, any_database)).value_or(false))
         connection = co_await Connection::open(parameters, deadline);
+    if (!connection && sql::refused_as_full(connection.error()))
+        connection = co_await connect_despite_crowd(std::move(parameters), any_database, deadline);
+    constexpr std::size_t kRemembered = 64;
+    if (connection) own_sessions_.push_back((*connection)->session_process());
+    if (own_sessions_.size() > kRemembered) own_sessions_.pop_front();
     if (connection || !refused_by_hba(connection.error())) co_return connection;
     co_return std::unexpected(with_context(
         std::move(connection).error(),

@@ -4,6 +4,7 @@
 // here.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,6 +25,7 @@
 #include "postgres/server/observation.h"
 #include "postgres/server/passwords.h"
 #include "postgres/server/rendering.h"
+#include "postgres/server/shutdown_watch.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::postgres {
@@ -42,6 +44,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     // Parts that have a state of their own.
     class Slots;
     class OwnAccounts;
+    class Replay;
+    class LoginWatch;
+    class UnarchivedWal;
 
     // Called first: reads the guard's reports and adopts a server that runs already.
     void open();
@@ -74,12 +79,15 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
         run(restart_restored(timeout), done);
     }
     void checkpoint(Done<void> done) override { run(checkpoint(), done); }
+    void archive_remaining_wal(Done<void> done) override;
+    void hurry_replay(Done<void> done) override;
     void follow(const Upstream& upstream, Done<void> done) override { run(follow(upstream), done); }
     void reload(Done<void> done) override { run(reload(), done); }
     void check_parameters(std::map<std::string, std::string> parameters, Done<Parameters> done) override {
         run(check_parameters(std::move(parameters)), done);
     }
     void set_synchronous_standby_names(std::string names, Done<Lsn> done) override {
+        end_cleanup_command();  // the checkpointer has to read the setting
         run(set_synchronous_standby_names(std::move(names)), done);
     }
     void bootstrap(Progress progress, Done<void> done) override { run(bootstrap(std::move(progress)), done); }
@@ -107,6 +115,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     }
     template <class T>
     static asio::awaitable<void> answer(std::shared_ptr<Instance> self, Async<T> operation, Done<T> done);
+    // The same for a task that answers nobody.
+    void in_background(asio::awaitable<void> task);
     asio::awaitable<void> begin();
 
     // observe.cc
@@ -115,16 +125,20 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> arm(Instant deadline);
     Async<void> disarm();
     Async<void> start(StartSpec spec, Duration timeout);
-    Async<void> stop(StopMode mode, std::optional<MemberName> successor, Instant deadline);
-    Async<void> promote(Timeline claimed);
     Async<void> restart(Duration timeout);
+    // stopping.cc
+    enum class AfterStop : std::uint8_t { nothing, start };
+    Async<void> stop(StopMode mode, std::optional<MemberName> successor, Instant deadline,
+                     AfterStop next = AfterStop::nothing);
+    // promotion.cc
+    Async<void> promote(Timeline claimed);
+    Async<void> end_recovery();
     Async<void> checkpoint();
     Async<void> name_left_wal(Instant deadline);
     // restored.cc
     Async<void> restart_restored(Duration timeout);
     // settings.cc
     Async<void> follow(Upstream upstream);
-    Async<void> await_receiver_end(Instant deadline);
     Async<void> reload();
     // parameters.cc
     Async<Parameters> check_parameters(std::map<std::string, std::string> parameters);
@@ -150,8 +164,11 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Result<Binaries> binaries() const;
     std::string socket_dir() const;
     RenderInput render_input() const;
+    std::string local_host() const;  // at which it listens for TCP connections
     // How the agent reaches this server as the superuser, without the password.
     ConnectionParameters local_conninfo() const;
+    // It succeeds also when all connections are in use. Unless `extra` names a database, sessions of others
+    // are ended for that as a last resort.
     Async<std::unique_ptr<Connection>> connect_local(Instant deadline, ConnectionParameters extra = {});
     Async<Table> query(std::string sql, Instant deadline, ConnectionParameters extra = {});
     Async<ControlData> read_control();
@@ -162,6 +179,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void on_report(const guard::Report& report);
     std::string why_it_ended() const;
     bool gone() const { return guard_.status().phase == guard::PostmasterPhase::none; }
+    pid_t postmaster() const { return guard_.status().postmaster_pid; }  // 0 = none
     Result<bool> in_use() const;  // a server uses the files, whether the guard knows it or not
     // Makes sure that nothing else works in the data directory. `purpose` is for the error: "clone".
     Async<void> take_directory(std::string_view purpose);
@@ -176,11 +194,21 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> await_ready(Instant deadline);
     Async<void> launch_once(bool as_primary, Instant deadline);
     Async<void> launch(bool as_primary, Instant deadline);  // with former settings if it fails for new ones
+
+    // stopping.cc
     bool recovers_from_a_crash(const Error& refusal) const;
     Async<void> leave_stragglers(const MemberName& successor, Instant deadline);
-    Async<void> await_end(Instant deadline);
-    Async<bool> has_left_recovery(std::unique_ptr<Connection>& session, Instant deadline);
-    Async<void> end_recovery(Instant deadline);
+    Async<StopMode> prepare_stop(StopMode mode, std::optional<MemberName> successor, Instant deadline);
+    ShutdownPlan plan_shutdown(const std::optional<MemberName>& successor, AfterStop next) const;
+    Async<void> see_shutdown_through(ShutdownPlan plan, Instant deadline);
+    asio::awaitable<void> await_end(Instant deadline);
+
+    // crowd.cc
+    Async<std::unique_ptr<Connection>> connect_despite_crowd(ConnectionParameters parameters,
+                                                             bool may_end_others, Instant deadline);
+
+    // replay.cc
+    void end_cleanup_command();
 
     // password_change.cc
     Status write_password_file();
@@ -280,6 +308,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
 
     std::unique_ptr<Slots> slots_;
     std::unique_ptr<OwnAccounts> accounts_;
+    std::unique_ptr<Replay> replay_;
+    std::unique_ptr<LoginWatch> logins_;
+    std::unique_ptr<UnarchivedWal> unarchived_;
     Troubles troubles_;
 
     InstanceConfig wanted_;
@@ -311,6 +342,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::int64_t control_changed_ = 0;     // when pg_control was written that was read last, in ns
     std::unique_ptr<Connection> session_;  // for observe
     bool session_in_use_ = false;
+    std::deque<pid_t> own_sessions_;            // the processes of the agent's latest sessions
     std::optional<WallTime> has_read_own_wal_;  // `sessions_since` of the server that has
     Timeline seen_timeline_;                    // on which this server has streamed last
     struct Identified {
@@ -326,6 +358,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     bool answer_holds_ = false;  // until something runs: it was given twice
     std::vector<pid_t> workers_;
     pid_t receiver_ = 0;
+    std::vector<StandbySender> standbys_;
+    bool has_cleanup_command_ = false;
     std::optional<std::string> runs_;  // before it was asked
     Instant ask_again_;
     std::unique_ptr<Tasks> callback_;

@@ -101,6 +101,15 @@ std::string_view observation_query() {
   latest_end_lsn FROM pg_stat_wal_receiver) w) END,
  'replication', (SELECT json_agg(s) FROM (SELECT usename, application_name, client_addr, state, sync_state, sync_priority,
   write_lsn, flush_lsn, replay_lsn FROM pg_stat_replication WHERE application_name <> 'pgherd') s),
+ 'standbys', (SELECT json_agg(s) FROM (SELECT pid, r.usename, r.application_name FROM pg_stat_replication r
+  JOIN pg_stat_activity a USING (pid) WHERE a.datid IS NULL AND r.state IN ('catchup', 'streaming')) s),
+ 'startup', CASE WHEN r.standby THEN (SELECT to_json(s) FROM (SELECT pid, wait_event_type, wait_event FROM pg_stat_activity
+  WHERE backend_type = 'startup') s) END,
+ 'used_up', (SELECT json_build_object('senders', count(*) FILTER (WHERE backend_type = 'walsender') >= current_setting('max_wal_senders')::int,
+  'connections', count(*) FILTER (WHERE backend_type = 'client backend') >= current_setting('max_connections')::int
+   - current_setting('superuser_reserved_connections')::int - coalesce(current_setting('reserved_connections', true)::int, 0))
+  FROM pg_stat_activity),
+ 'cleanup_command', current_setting('archive_cleanup_command') <> '',
  'slots', {slots},
  'accounts', {accounts},
  'workers', (SELECT json_agg(pid) FROM pg_stat_activity WHERE (datid IS NOT NULL OR backend_type IN ('checkpointer', 'walwriter'))
@@ -120,6 +129,22 @@ std::string_view observation_query() {
                     fmt::arg("slots", slots_column()), fmt::arg("accounts", Instance::OwnAccounts::column()));
     return query;
 }
+
+namespace {
+
+void read_processes(const Json& document, ServerFacts& facts, PostgresState& state) {
+    const auto process = [](const Json& row) { return static_cast<pid_t>(number_of(row, "pid")); };
+    const Json& startup = document.at("startup");
+    facts.startup = {process(startup), text_of(startup, "wait_event_type"), text_of(startup, "wait_event")};
+    for_each(document, "standbys", [&](const Json& row) {
+        facts.standbys.push_back({process(row), text_of(row, "usename"), text_of(row, "application_name")});
+    });
+    facts.has_cleanup_command = flag_of(document, "cleanup_command");
+    facts.senders_used_up = flag_of(document.at("used_up"), "senders");
+    if (flag_of(document.at("used_up"), "connections")) state.logins = Logins::used_up;
+}
+
+}  // namespace
 
 Result<ServerFacts> read_observation(std::string_view text, PostgresState& state) {
     boost::system::error_code error;
@@ -148,6 +173,7 @@ Result<ServerFacts> read_observation(std::string_view text, PostgresState& state
                       .loaded = time_of(document, "loaded"),
                       .workers = {}};
     facts.accounts = text_of(document, "accounts");
+    read_processes(document, facts, state);
     for_each(document, "workers", [&](const Json& pid) {
         facts.workers.push_back(static_cast<pid_t>(pid.to_number<std::int64_t>()));
     });

@@ -13,6 +13,27 @@
 
 namespace pgherd::postgres {
 
+// What the process that replays WAL waits for, by the names of pg_stat_activity.
+struct StartupWait {
+    pid_t process = 0;
+    std::string type;
+    std::string event;
+
+    bool waits_for_wal() const {
+        return event == "RecoveryWalStream" || event == "RecoveryRetrieveRetryInterval";
+    }
+    bool waits_for_readers() const {
+        return type == "Lock" || type == "BufferPin" || event.starts_with("RecoveryConflict");
+    }
+};
+
+// A WAL sender that streams physically.
+struct StandbySender {
+    pid_t process = 0;
+    std::string user;
+    std::string name;  // application_name
+};
+
 // Facts that only this module needs.
 struct ServerFacts {
     std::string primary_slot_name;
@@ -25,7 +46,11 @@ struct ServerFacts {
     // write WAL, or give up slots.
     std::vector<pid_t> workers;
     std::string accounts = {};  // the value of OwnAccounts::column()
-    pid_t receiver = 0;         // the WAL receiver, 0 = none
+    StartupWait startup = {};
+    std::vector<StandbySender> standbys = {};
+    bool senders_used_up = false;
+    bool has_cleanup_command = false;
+    pid_t receiver = 0;  // the WAL receiver, 0 = none
 };
 
 // The statement gives one row with one column.

@@ -8,8 +8,11 @@
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"
+#include "postgres/server/replay.h"
 #include "postgres/server/room.h"
+#include "postgres/server/unarchived_wal.h"
 
 namespace pgherd::postgres {
 
@@ -38,6 +41,12 @@ bool is_settled(const PostgresState& server) {
         return standby.state == "streaming" && standby.flush_lsn >= server.position;
     });
     return followed && !server.flush_awaited && server.replayed >= server.received;
+}
+
+// What the failure of the agent's own login says of those of clients.
+Logins logins_after(const Error& failure) {
+    if (sql::refused_for_now(failure)) return Logins::refused;
+    return sql::refused_as_full(failure) ? Logins::used_up : Logins::accepted;
 }
 
 }  // namespace
@@ -164,10 +173,15 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     if (state.running() && !as_before) {
         const auto answered = co_await ask_server(state, deadline);
         if (!answered) log_.debug("postgres-silent", answered.error().message);
+        if (!answered && !state.in_recovery) state.logins = logins_after(answered.error());
         answer_holds_ = answer_holds_ && answered && is_settled(state);
         answer_ = state;
         ask_again_ = after(kLongestTrust);
     }
+    if (state.postmaster == Postmaster::starting) replay_->watch_archive();
+    if (state.primary()) end_cleanup_command();  // of its last restartpoint
+    logins_->look(state);
+    unarchived_->look(state);
     state.not_in_force = not_in_force();
     state.troubles = troubles_;
     if (state.data != DataDirectory::unreadable) told_unreadable_.clear();
@@ -195,6 +209,8 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     state.settings_read = !facts.loaded || *facts.loaded >= settings_changed_;
     workers_ = facts.workers;
     receiver_ = facts.receiver;
+    standbys_ = facts.standbys;
+    has_cleanup_command_ = facts.has_cleanup_command;
     may_be_primary_ = !*state.in_recovery;
     if (*state.in_recovery) {
         if (state.streaming())
@@ -206,7 +222,12 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     }
     if (const auto looked = look_at_timelines(state); !looked) tell_unreadable(state, looked.error());
     add_pending_restarts(facts, state);
-    co_return co_await accounts_->look(*session, facts.accounts, state, deadline);
+    PGHERD_CO_CHECK(co_await replay_->note(facts, state));
+    PGHERD_CO_CHECK(co_await logins_->watch_senders(*session, facts.senders_used_up, deadline));
+    Status looked = co_await accounts_->look(*session, facts.accounts, state, deadline);
+    // The place of a WAL sender is only borrowed.
+    if (session->is_sender() && state.logins == Logins::accepted) session.reset();
+    co_return looked;
 }
 
 // A server that was seen once to wait for more WAL has replayed all its own. It need not be waiting at the

@@ -11,6 +11,7 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/recovery_commands.h"
 #include "postgres/server/slot_facts.h"
 #include "postgres/sql/connection.h"
 
@@ -239,6 +240,7 @@ Parameters file_parameters(const RenderInput& input) {
     }
     result["synchronous_standby_names"] = input.synchronous_standby_names;
     result["recovery_target_timeline"] = "latest";
+    if (input.keeps_wal_files) result["wal_recycle"] = "off";
     if (input.standby && !input.upstream.none()) {
         auto conninfo = replication_conninfo(input.agent, input.upstream);
         if (const std::string& name = input.upstream.application_name; !name.empty())
@@ -267,6 +269,8 @@ std::string postgresql_conf(const RenderInput& input) {
     Parameters parameters = file_parameters(input);
     parameters.merge(command_line(input));
     for (const auto& [name, value] : first) parameters.erase(name);
+    if (input.standby)
+        for (auto& [name, value] : parameters) value.insert(0, interruptible_prefix(name, value));
     return fmt::format("{}{}include {}\n\n{}", kHeader, conf_lines(first),
                        conf_literal(custom.empty() ? "postgresql.base.conf" : custom),
                        conf_lines(parameters));

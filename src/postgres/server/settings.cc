@@ -9,14 +9,14 @@
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 #include "postgres/server/datadir.h"
-#include "postgres/server/hangup.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/recovery_commands.h"
+#include "postgres/server/replay.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 std::int64_t size_of_volume(const std::string& path) {
@@ -65,7 +65,11 @@ Status Instance::write_files() {
     const auto altered = read_file(auto_conf);
     // A tool that has restored a backup may have left its settings there for the recovery.
     const bool needed = restored_ && config_.bootstrap.custom_keep_existing_recovery_conf;
-    if (altered && !needed) PGHERD_CHECK(write_file(identity_, auto_conf, purge_auto_conf(*altered)));
+    if (altered && !needed) {
+        const std::string kept = purge_auto_conf(*altered);
+        PGHERD_CHECK(
+            write_file(identity_, auto_conf, input.standby ? with_interruptible_commands(kept) : kept));
+    }
     if (!altered && !absent(altered.error())) return std::unexpected(altered.error());
     PGHERD_CHECK(write_password_file());
     if (!wanted_.dynamic.document.empty())
@@ -156,52 +160,9 @@ Async<void> Instance::follow(Upstream upstream) {
     // Every supported version accepts a new primary_conninfo on reload.
     PGHERD_CO_CHECK(co_await write_configuration());
     PGHERD_CO_CHECK(co_await send_signal(SIGHUP));
-    if (!spec_->upstream.none()) co_return Status{};
-    co_return co_await await_receiver_end(after(seconds(2)));
-}
-
-namespace {
-
-// Replay may stand still in the middle of a record. Then the process that replays has not read its settings.
-bool is_held_up(const std::string& wait_type, const std::string& event) {
-    return wait_type == "Lock" || wait_type == "BufferPin" || event.starts_with("RecoveryConflict") ||
-           event == "RecoveryPause";
-}
-
-}  // namespace
-
-// The process that replays WAL starts and ends the one that receives it. So the latter stays away only when
-// the former has read that there is nobody to receive from.
-Async<void> Instance::await_receiver_end(Instant deadline) {
-    constexpr const char* kQuestion =
-        "SELECT pid, wait_event_type, wait_event, current_setting('primary_conninfo') AS upstream,"
-        " EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'walreceiver') AS receives"
-        " FROM pg_stat_activity WHERE backend_type = 'startup'";
-    HangupWatch replay;
-    std::string pid;
-    std::unique_ptr<Connection> session;
-    while (true) {
-        if (!session) {
-            PGHERD_CO_TRY(session, co_await connect_local(deadline));
-        }
-        if (!pid.empty()) replay.look(pid);
-        PGHERD_CO_TRY(const Table answer, co_await session->query(kQuestion, deadline));
-        if (answer.rows.empty()) co_return fail(ErrorCode::conflict, "PostgreSQL is no standby any more");
-        // The postmaster has signalled its children before it starts a session with the new setting.
-        if (answer.at(0, "upstream").empty()) {
-            pid = answer.at(0, "pid");
-            const std::string event = answer.at(0, "wait_event");
-            if (is_held_up(answer.at(0, "wait_event_type"), event)) replay = {};
-            replay.judge(event == "RecoveryWalStream" || event == "RecoveryRetrieveRetryInterval");
-            const bool has_read = replay.has_waited() || replay.has_turned();
-            if (has_read && answer.at(0, "receives") == "f") co_return Status{};
-        } else {
-            session.reset();
-        }
-        if (boottime_now() >= deadline)
-            co_return fail(ErrorCode::timeout, "PostgreSQL has not left its former upstream in time");
-        co_await pause_for(milliseconds(1));
-    }
+    if (spec_->upstream.none()) co_return co_await replay_->await_receiver_end();
+    replay_->redirected();
+    co_return Status{};
 }
 
 Async<void> Instance::reload() {

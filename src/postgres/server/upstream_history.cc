@@ -4,19 +4,18 @@
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
-#include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-Async<bool> in_recovery(Connection& session, Instant deadline) {
-    PGHERD_CO_TRY(const Table answer,
-                  co_await session.query("SELECT pg_catalog.pg_is_in_recovery() AS standby", deadline));
-    co_return answer.at(0, "standby") == "t";
+// This needs no ordinary session, of which the server may have none left.
+Async<bool> in_recovery(Connection& link, Instant deadline) {
+    PGHERD_CO_TRY(const Table answer, co_await link.query("SHOW in_hot_standby", deadline));
+    co_return answer.at(0, "in_hot_standby") == "on";
 }
 
-// Everything except the role, asked over a replication connection.
+// Everything except the role.
 Async<UpstreamHistory> identify(Connection& link, Instant deadline) {
     UpstreamHistory history;
     PGHERD_CO_TRY(const Table system, co_await link.query("IDENTIFY_SYSTEM", deadline));
@@ -49,19 +48,10 @@ Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant dea
     // Whoever refuses lives. Only a server that does not answer counts as silent.
     if (!opened && sql::refused_by_running_server(opened.error())) opened.error().code = ErrorCode::denied;
     PGHERD_CO_TRY(const auto link, std::move(opened));
-    const Credentials user = former_passwords_.in_force(
-        config_.postgres.rewind.username.empty() ? config_.postgres.superuser : config_.postgres.rewind);
-    parameters.erase("replication");
-    parameters["dbname"] = "postgres";
-    parameters["user"] = user.username;
-    parameters["password"] = user.password;
-    parameters["options"] = sql::usual_settings();
-    add_options(parameters, user, upstream);
-    PGHERD_CO_TRY(const auto session, co_await Connection::open(parameters, deadline));
-    PGHERD_CO_TRY(bool before, co_await in_recovery(*session, deadline));
+    PGHERD_CO_TRY(bool before, co_await in_recovery(*link, deadline));
     while (true) {
         PGHERD_CO_TRY(UpstreamHistory history, co_await identify(*link, deadline));
-        PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*session, deadline));
+        PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*link, deadline));
         if (history.in_recovery == before) co_return history;
         before = history.in_recovery;
     }

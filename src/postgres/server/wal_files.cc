@@ -96,6 +96,12 @@ Status complete_first_wal_files(const std::string& data_dir) {
     return {};
 }
 
+Result<std::string> wal_file_name(const std::string& data_dir, WalPosition position) {
+    PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
+    if (wal.file_size == 0) return fail(fmt::format("{} has no WAL file", wal.path));
+    return wal.name(position.timeline, position.lsn);
+}
+
 Result<std::vector<WalCopy>> missing_wal_files(const std::string& data_dir) {
     PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
     std::vector<WalCopy> copies;

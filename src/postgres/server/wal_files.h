@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/lsn.h"
 #include "lib/base/result.h"
 
 namespace pgherd::postgres {
@@ -16,6 +17,9 @@ namespace pgherd::postgres {
 // half-filled file hides WAL that the standby has: it does not start any more, and crashes in a promotion.
 // This fills such files up from those of the timeline before. The server may run: it would write the same.
 Status complete_first_wal_files(const std::string& data_dir);
+
+// The name of the file that has this position.
+Result<std::string> wal_file_name(const std::string& data_dir, WalPosition position);
 
 struct WalCopy {
     std::string from, to;  // names in pg_wal

@@ -14,6 +14,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/resolve.h"
+#include "postgres/sql/own_session.h"
 #include "postgres/sql/server_end.h"
 
 namespace pgherd::sql {
@@ -137,9 +138,12 @@ bool refused_for_now(const Error& error) {
     return error.message.find(kCannotConnectNow) != std::string::npos;
 }
 
+bool refused_as_full(const Error& error) {
+    return error.message.find(kTooManyConnections) != std::string::npos;
+}
+
 bool refused_by_running_server(const Error& error) {
-    return error.code == ErrorCode::denied || refused_by_hba(error) ||
-           error.message.find(kTooManyConnections) != std::string::npos;
+    return error.code == ErrorCode::denied || refused_by_hba(error) || refused_as_full(error);
 }
 
 Connection::~Connection() {
@@ -214,7 +218,16 @@ Async<std::unique_ptr<Connection>> Connection::open(ConnectionParameters paramet
     PQsetNoticeProcessor(raw, [](void*, const char*) {}, nullptr);
     auto connected = co_await connection->connect(deadline);
     if (!connected) co_return std::unexpected(std::move(connected).error());
+    connection->is_sender_ = !parameters["replication"].empty();
+    // Older servers refuse a login that names this setting, and the version is known only now.
+    if (PQserverVersion(raw) >= kFirstWithNewerSettings * 10000 &&
+        lacks_newer_settings(parameters["options"]))
+        PGHERD_CO_CHECK(co_await connection->query("SET transaction_timeout = 0", deadline));
     co_return connection;
+}
+
+pid_t Connection::session_process() const {
+    return PQbackendPID(connection_);
 }
 
 Async<void> Connection::send_all(Instant deadline) {
@@ -316,6 +329,12 @@ Async<Table> Connection::query(std::string sql, Instant deadline) {
 }
 
 Async<Table> Connection::query(std::string sql, std::vector<std::string> parameters, Instant deadline) {
+    if (is_sender_) {  // it knows only the simple protocol
+        for (std::string& parameter : parameters) parameter = quote_literal(parameter);
+        const std::string values = parameters.empty() ? "" : fmt::format("({})", join(parameters, ", "));
+        co_return co_await query(
+            fmt::format("DEALLOCATE ALL; PREPARE pgherd AS {}\n; EXECUTE pgherd{}", sql, values), deadline);
+    }
     PGHERD_CO_CHECK(begin_query());
     std::vector<const char*> values;
     for (const std::string& parameter : parameters) values.push_back(parameter.c_str());
@@ -326,6 +345,7 @@ Async<Table> Connection::query(std::string sql, std::vector<std::string> paramet
 }
 
 Async<Table> Connection::query_prepared(std::string sql, Instant deadline) {
+    if (is_sender_) co_return co_await query(std::move(sql), deadline);
     const auto known = std::ranges::find(prepared_, sql);
     const std::string name = fmt::format("pgherd_{}", known - prepared_.begin());
     if (known == prepared_.end()) {

@@ -47,6 +47,8 @@ struct ServerError {
 bool refused_by_hba(const Error& error);
 // Whether it was refused by a server that starts, stops or recovers.
 bool refused_for_now(const Error& error);
+// Whether it was refused because all connections of its kind are in use.
+bool refused_as_full(const Error& error);
 // Whether it was refused by a server that serves others: it has no connection left, or does not know the user
 // or the password. One that starts or stops refuses everybody.
 bool refused_by_running_server(const Error& error);
@@ -70,6 +72,10 @@ class Connection {
     // Whether the server answers at all. It runs no statement for this, and no transaction.
     Async<void> ping(Instant deadline);
     bool ok() const { return ok_; }
+    // Whether a WAL sender serves it. With replication=database such a one runs SQL, too.
+    bool is_sender() const { return is_sender_; }
+    // The number of the process that serves it, on the server's machine.
+    pid_t session_process() const;
     // Until the server says something unasked, or has ended the session: then ok() is false. Also when it has
     // outlived its guard. No query may run meanwhile.
     asio::awaitable<void> wait_for_news();
@@ -104,6 +110,7 @@ class Connection {
     std::vector<std::string> prepared_;  // the server knows each statement by its place here
     ServerError server_error_;
     bool ok_ = false;
+    bool is_sender_ = false;
 };
 
 // "host='db 1' port='5432'", for an argument of a program or for primary_conninfo. No password may be in it.

@@ -15,7 +15,7 @@ inline std::string usual_settings() {
            "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
            "-c idle_session_timeout=0 -c exit_on_error=off -c standard_conforming_strings=on "
            "-c transform_null_equals=off -c array_nulls=on -c client_min_messages=warning -c DateStyle=ISO "
-           "-c role=none -c local_preload_libraries=";
+           "-c role=none -c local_preload_libraries= -c jit=off -c max_parallel_workers_per_gather=0";
 }
 
 // The statements of a superuser must also not wait for a standby, and must not use objects of a user's
@@ -26,6 +26,20 @@ inline std::string superuser_settings() {
            "-c log_min_error_statement=panic -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 "
            "-c log_transaction_sample_rate=0 -c pg_stat_statements.track_utility=off -c pgaudit.log=none "
            "-c session_preload_libraries=";
+}
+
+// What is added to the two texts for a server of this major version; older ones would refuse the login.
+// Connection sees to transaction_timeout by itself, for those who do not know the version.
+inline constexpr int kFirstWithNewerSettings = 17;
+inline std::string newer_settings(int major) {
+    return major >= kFirstWithNewerSettings ? " -c transaction_timeout=0" : "";
+}
+// A trigger on logins could refuse the agent, or make it wait.
+inline std::string newer_superuser_settings(int major) {
+    return major >= kFirstWithNewerSettings ? newer_settings(major) + " -c event_triggers=off" : "";
+}
+inline bool lacks_newer_settings(const std::string& options) {
+    return options.starts_with(usual_settings()) && !options.contains("transaction_timeout");
 }
 
 }  // namespace pgherd::sql

@@ -9,7 +9,6 @@
 #include "lib/base/command_words.h"
 #include "lib/json/fields.h"
 #include "postgres/server/rendering.h"
-#include "postgres/sql/own_session.h"
 #include "steward/backup/pgbackrest.h"
 
 namespace pgherd::steward {
@@ -40,7 +39,7 @@ supervise::Service service(const Settings& settings) {
     service.command = join_command(
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
-    service.environment["PGOPTIONS"] = sql::usual_settings();
+    service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);
     service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.backup_tls.cert_file);
     if (::geteuid() == 0)
         service.owner.user =

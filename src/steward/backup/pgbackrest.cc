@@ -103,6 +103,11 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
     return postgres::write_file(identity, configuration_, render_pgbackrest_conf(wish, spec));
 }
 
+std::string PgBackRest::session_settings(const AgentConfig& agent) {
+    const int major = postgres::data_version(agent.postgres.data_dir).value_or(0).value_or(0);
+    return sql::usual_settings() + sql::newer_settings(major);
+}
+
 std::vector<std::string> PgBackRest::words(std::vector<std::string> arguments) const {
     arguments.insert(arguments.begin(), {"pgbackrest", "--config=" + configuration_, "--stanza=" + stanza_});
     return arguments;
@@ -124,7 +129,7 @@ Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration 
     const postgres::ChildSpec child{.argv = std::move(argv),
                                     .environment = postgres::tool_environment(
                                         identity, {"PGPASSFILE=" + postgres::password_file_path(agent),
-                                                   "PGOPTIONS=" + sql::usual_settings()}),
+                                                   "PGOPTIONS=" + session_settings(agent)}),
                                     .on_output = std::move(on_output)};
     const Instant patience = after(kPatienceForLock);
     auto result = co_await postgres::run_child(identity, child, after(limit));

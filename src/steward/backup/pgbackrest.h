@@ -24,6 +24,7 @@ class PgBackRest {
     static std::string program();
     const std::string& stanza() const { return stanza_; }
     static std::string configuration_file(const Settings& settings);
+    static std::string session_settings(const AgentConfig& agent);  // its PGOPTIONS
     // Where PostgreSQL listens: its lock file says so, and the configuration as long as it does not run.
     static std::string socket_directory(const PostgresConfig& postgres);
 

@@ -1,0 +1,129 @@
+// Notices a standby whose replay stands still, and clears the way where that keeps it from streaming.
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "postgres/server/replay.h"
+#include "postgres/server/server_processes.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+constexpr Duration kStandstill = std::chrono::seconds(2);
+constexpr Duration kTroublingStandstill = std::chrono::seconds(10);
+constexpr Duration kLongestArchivePatience = std::chrono::minutes(10);
+
+std::string_view reason_and_remedy(ReplayObstacle obstacle) {
+    switch (obstacle) {
+        case ReplayObstacle::readers:
+            return "a query on this standby conflicts with it; end the query, or lower "
+                   "max_standby_streaming_delay";
+        case ReplayObstacle::paused: return "it is paused; run SELECT pg_wal_replay_resume() on this standby";
+        case ReplayObstacle::low_limits:
+            return "max_connections or another limit is lower than on the primary; restart this standby";
+        case ReplayObstacle::restore_command: return "restore_command does not end; repair the archive";
+        case ReplayObstacle::delay:
+        case ReplayObstacle::unknown: break;
+    }
+    return "the startup process does not run; look at this member's disk, and restart it";
+}
+
+// The wait that the server names is the last one that the process has begun, even if it was stopped since.
+std::optional<ReplayObstacle> or_unknown(std::optional<ReplayObstacle> obstacle, const StartupWait& startup) {
+    const char state = run_state(startup.process);
+    const bool stopped = state == 'T' || state == 't';
+    return stopped || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown : obstacle;
+}
+
+}  // namespace
+
+bool Instance::Replay::look_at_commands() {
+    // In a recovery that is to end by itself, a file that is missing would be the end of the data.
+    if (server_.restored_ || !server_.custom_recovery_.empty()) return commands_.look(0);
+    return commands_.look(find_process(server_.postmaster(), ProcessKind::startup));
+}
+
+bool Instance::Replay::skip_silent_archive(Duration patience) {
+    if (!commands_.skip_silent_archive(patience)) return false;
+    server_.log_.warning("archive-skipped",
+                         "restore_command delivers nothing, so PostgreSQL goes on without it for a while");
+    return true;
+}
+
+void Instance::Replay::watch_archive() {
+    commands_.use_archive_when_due();
+    look_at_commands();
+    if (skip_silent_archive(usual_patience_))
+        usual_patience_ = std::min(2 * usual_patience_, kLongestArchivePatience);
+}
+
+void Instance::Replay::forget() {
+    commands_.use_archive();
+    // A start that has failed may have needed the archive.
+    if (std::exchange(has_answered_, false)) usual_patience_ = kArchivePatience;
+    redirected_ = false;
+    standstill_.clear();
+    server_.troubles_.erase("replay");
+}
+
+// One record may take long, so a process that works does not stand still.
+void Instance::Replay::note_standstill(std::optional<ReplayObstacle> obstacle, pid_t startup,
+                                       PostgresState& state) {
+    std::string mark = obstacle ? to_string(state.replayed) : "";
+    if (obstacle == ReplayObstacle::unknown) mark += run_time(startup);
+    const Instant now = boottime_now();
+    if (mark != std::exchange(standstill_, mark) || !obstacle) standstill_since_ = now;
+    const Duration lasts = now - standstill_since_;
+    if (lasts >= kStandstill) state.replay_held = obstacle;
+    if (obstacle && obstacle != ReplayObstacle::delay && lasts >= kTroublingStandstill)
+        server_.troubles_["replay"] = fmt::format("replay stands still: {}", reason_and_remedy(*obstacle));
+    else
+        server_.troubles_.erase("replay");
+}
+
+Async<void> Instance::Replay::note(const ServerFacts& facts, PostgresState& state) {
+    if (!state.standby()) {
+        if (!standstill_.empty()) forget();
+        commands_.use_archive_when_due();
+        lives_on_archive_ = false;
+        co_return Status{};
+    }
+    settings_ = facts.settings;
+    has_answered_ = true;
+    if (server_.wanted_.dynamic.standby_cluster) lives_on_archive_ = true;
+    const bool may_ask_archive = !state.streaming() && !facts.restore_command.empty();
+    if (may_ask_archive) {
+        watch_archive();
+    } else {
+        commands_.use_archive_when_due();
+        usual_patience_ = kArchivePatience;
+    }
+    const bool runs_command = may_ask_archive && !children_of(facts.startup.process).empty();
+    PGHERD_CO_TRY(const auto obstacle, co_await find_obstacle(facts.startup, runs_command));
+    const bool has_more = state.received > state.replayed || state.reads_own_wal;
+    note_standstill(has_more ? or_unknown(obstacle, facts.startup) : std::nullopt, facts.startup.process,
+                    state);
+
+    const Upstream upstream = server_.spec_ ? server_.spec_->upstream : Upstream{};
+    if (state.streaming() &&
+        (facts.startup.waits_for_wal() ||
+         (state.receiver->sender_host == upstream.host && state.receiver->sender_port == upstream.port)))
+        redirected_ = false;
+    // Only the startup process starts a WAL receiver, and commits on the primary may wait for that.
+    const bool cut_off =
+        !state.streaming() && !state.primary_conninfo.empty() && state.replay_held == ReplayObstacle::readers;
+    const bool held = obstacle == ReplayObstacle::readers || obstacle == ReplayObstacle::paused;
+    if ((cut_off || (redirected_ && held)) && !std::exchange(clears_way_, true))
+        server_.in_background(clear_way());
+    co_return Status{};
+}
+
+asio::awaitable<void> Instance::Replay::clear_way() {
+    const Status cleared = co_await catch_up(usual_patience_, after(std::chrono::seconds(30)));
+    if (!cleared) server_.log_.debug("replay-held", cleared.error().message);
+    clears_way_ = false;
+}
+
+}  // namespace pgherd::postgres

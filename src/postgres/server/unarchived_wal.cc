@@ -1,0 +1,208 @@
+#include "postgres/server/unarchived_wal.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <utility>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/text.h"
+#include "postgres/server/wal_files.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+constexpr Duration kOneFile = std::chrono::minutes(2);
+constexpr Duration kRemainingWal = std::chrono::seconds(20);
+constexpr Duration kTroublingWait = std::chrono::seconds(30);
+
+// pgBackRest archives only what lies in the data directory, so a link leads from there to the kept files. All
+// tools that copy a data directory pass over a name that begins like this.
+constexpr const char* kWayToKeptFiles = "pgsql_tmp.unarchived";
+
+// The WAL of a former cluster in this place must not reach the archive of the present one.
+std::string unarchived_path(const std::string& data_dir, const ControlData& control) {
+    return fmt::format("{}.unarchived-{}", data_dir, control.system_id.value());
+}
+
+std::string status_file(const std::string& directory, const std::string& name, std::string_view status) {
+    return fmt::format("{}/archive_status/{}.{}", directory, name, status);
+}
+
+// Oldest first.
+Result<std::vector<std::string>> ready_files(const std::string& directory) {
+    std::vector<std::string> names;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(directory + "/archive_status", error), end;
+         !error && entry != end; entry.increment(error)) {
+        const std::string name = entry->path().stem();
+        if (entry->path().extension() == ".ready" && exists(fmt::format("{}/{}", directory, name)))
+            names.push_back(name);
+    }
+    if (error && error != std::errc::no_such_file_or_directory)
+        return fail(fmt::format("cannot read {}/archive_status: {}", directory, error.message()));
+    std::ranges::sort(names);
+    return names;
+}
+
+}  // namespace
+
+std::string archive_command_for(std::string_view command, const std::string& directory,
+                                std::string_view name) {
+    std::string text;
+    for (std::size_t at = 0; at < command.size(); ++at) {
+        const std::string_view pair = command.substr(at, 2);
+        if (pair == "%p" || pair == "%f" || pair == "%%") ++at;
+        if (pair == "%p") text += directory + "/";
+        text += pair == "%p" || pair == "%f" ? name : pair.substr(0, 1);
+    }
+    return text;
+}
+
+// A file that may still be written is copied, and so is one on another file system.
+Async<void> Instance::UnarchivedWal::keep_file(std::string name, bool is_complete) {
+    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
+    const Identity& identity = server_.identity_;
+    const std::string directory = unarchived_path(server_.data_dir(), control);
+    PGHERD_CO_CHECK(make_directory(identity, directory));
+    PGHERD_CO_CHECK(make_directory(identity, directory + "/archive_status"));
+    if (std::exchange(directory_, directory).empty()) waits_since_ = boottime_now();
+    const std::string from = server_.data_dir() + "/pg_wal/" + name, to = directory + "/" + name;
+    PGHERD_CO_CHECK(remove_file(to));
+    if (!is_complete || ::link(from.c_str(), to.c_str()) != 0) {
+        PGHERD_CO_TRY(const ChildResult copied,
+                      co_await run_child(identity,
+                                         {.argv = {"/bin/cp", "--reflink=auto", from, to},
+                                          .environment = tool_environment(identity, {})},
+                                         after(kOneFile)));
+        if (!copied.succeeded())
+            co_return fail(fmt::format("cannot copy {}: cp {}", name, copied.describe()));
+    }
+    co_return write_file(identity, status_file(directory, name, "ready"), "", 0600, Sync::later);
+}
+
+Async<void> Instance::UnarchivedWal::keep_ready_files() {
+    const std::string wal = server_.data_dir() + "/pg_wal";
+    PGHERD_CO_TRY(const auto names, ready_files(wal));
+    if (names.empty()) co_return Status{};
+    for (const std::string& name : names) PGHERD_CO_CHECK(co_await keep_file(name, true));
+    PGHERD_CO_CHECK(co_await server_.sync_data());
+    // If this server is promoted again, it shall not archive them a second time.
+    for (const std::string& name : names) {
+        std::error_code error;
+        std::filesystem::rename(status_file(wal, name, "ready"), status_file(wal, name, "done"), error);
+        if (error) co_return fail(fmt::format("cannot mark {} as archived: {}", name, error.message()));
+    }
+    co_return Status{};
+}
+
+asio::awaitable<void> Instance::UnarchivedWal::keep() {
+    if (const Status kept = co_await keep_ready_files(); !kept)
+        server_.log_.warning("wal-not-archived",
+                             "the archive may lack WAL files, so make a new backup: " + kept.error().message);
+}
+
+// The program tells it, so that ALTER SYSTEM counts and no server need run.
+Async<std::string> Instance::UnarchivedWal::archive_command() {
+    PGHERD_CO_TRY(const Binaries programs, server_.binaries());
+    PGHERD_CO_TRY(const ChildResult told,
+                  co_await run_child(server_.identity_,
+                                     {.argv = {programs.path("postgres"), "-C", "archive_command", "-D",
+                                               server_.data_dir(), "--log_min_messages=fatal",
+                                               "--config-file=" + server_.config_dir() + "/postgresql.conf"},
+                                      .environment = tool_environment(server_.identity_, {"LC_ALL=C"})},
+                                     after(std::chrono::seconds(10))));
+    if (!told.succeeded()) co_return fail("cannot learn archive_command: postgres " + told.describe());
+    if (trim(told.output).empty()) co_return fail("there is no archive_command");
+    co_return std::string(trim(told.output));
+}
+
+Async<void> Instance::UnarchivedWal::archive(Instant deadline) {
+    const std::string directory = directory_;
+    PGHERD_CO_TRY(const std::string command, co_await archive_command());
+    const bool archive_is_off = command == "(disabled)";
+    const std::string way = fmt::format("{}/{}", server_.data_dir(), kWayToKeptFiles);
+    if (::symlink(directory.c_str(), way.c_str()) != 0 && errno != EEXIST)
+        co_return fail(fmt::format("cannot create {}: {}", way, std::strerror(errno)));
+    while (!archive_is_off) {
+        PGHERD_CO_TRY(const auto names, ready_files(directory));
+        if (names.empty()) break;
+        const std::string& name = names.front();
+        const auto ran = co_await run_child(
+            server_.identity_,
+            {.argv = {"/bin/sh", "-c", archive_command_for(command, kWayToKeptFiles, name)},
+             .environment = tool_environment(server_.identity_, {}),
+             .working_directory = server_.data_dir()},
+            std::min(deadline, after(kOneFile)));
+        if (!ran || !ran->succeeded())
+            co_return fail(fmt::format("cannot archive {}: archive_command {}", name,
+                                       ran ? ran->describe() : "does not end in time"));
+        PGHERD_CO_CHECK(remove_file(status_file(directory, name, "ready")));
+        PGHERD_CO_CHECK(remove_file(fmt::format("{}/{}", directory, name)));
+        waits_since_ = boottime_now();
+    }
+    PGHERD_CO_CHECK(remove_file(way));
+    std::error_code error;
+    std::filesystem::remove_all(directory, error);
+    if (error) co_return fail(fmt::format("cannot remove {}: {}", directory, error.message()));
+    directory_.clear();
+    failure_.clear();
+    co_return Status{};
+}
+
+asio::awaitable<void> Instance::UnarchivedWal::archive_in_background() {
+    const Status archived = co_await archive(Instant::max());
+    if (!archived && archived.error().message != std::exchange(failure_, archived.error().message))
+        server_.log_.warning("wal-not-archived", failure_);
+    next_attempt_ = after(std::min<Duration>((boottime_now() - waits_since_) / 4, std::chrono::minutes(1)));
+    archives_ = false;
+}
+
+void Instance::UnarchivedWal::look(const PostgresState& state) {
+    if (state.control && !std::exchange(has_looked_, true) && !waits()) {
+        directory_ = unarchived_path(server_.data_dir(), *state.control);
+        waits_since_ = boottime_now();
+    }
+    // An administrator may have removed it.
+    if (waits() && !is_there(directory_).value_or(true)) directory_.clear();
+    if (waits() && boottime_now() - waits_since_ >= kTroublingWait)
+        server_.troubles_["archive"] = fmt::format(
+            "WAL files of this former primary are not archived ({}); repair the archive, or "
+            "archive the files in {} by hand and remove that directory",
+            failure_.empty() ? "archive_command does not end" : failure_, directory_);
+    else
+        server_.troubles_.erase("archive");
+    if (waits() && state.running() && boottime_now() >= next_attempt_ && !std::exchange(archives_, true))
+        server_.in_background(archive_in_background());
+}
+
+// PostgreSQL begins a new file for its last checkpoint, and does not archive that one. What is not archived
+// in time is kept for later.
+Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
+    const Instant deadline = after(kRemainingWal);
+    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
+    if (!server_.gone() || control.state != ControlState::shut_down)
+        co_return fail(
+            ErrorCode::conflict,
+            "cannot archive the last WAL file: PostgreSQL was not shut down in order as a primary");
+    PGHERD_CO_CHECK(co_await keep_ready_files());
+    PGHERD_CO_TRY(std::string last,
+                  wal_file_name(server_.data_dir(), {control.timeline, control.checkpoint}));
+    const std::string done = status_file(server_.data_dir() + "/pg_wal", last, "done");
+    if (!exists(done)) {
+        PGHERD_CO_CHECK(co_await keep_file(last, false));
+        PGHERD_CO_CHECK(write_file(server_.identity_, done, ""));
+    }
+    if (!waits()) co_return Status{};
+    co_return co_await archive(deadline);
+}
+
+void Instance::archive_remaining_wal(Done<void> done) {
+    run(unarchived_->archive_with_last_checkpoint(), done);
+}
+
+}  // namespace pgherd::postgres
