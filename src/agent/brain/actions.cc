@@ -124,6 +124,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
 // --- records of the store
 
 void Agent::release_lock() {
+    if (!slots_.hand_on()) return;
     publisher_.publish_final_position(state_.seen.pg.control);
     lease_.release();
 }
@@ -248,6 +249,7 @@ void Agent::reload_postgres(std::string_view rule) {
 // The lock and the record of this member go with the lease.
 void Agent::give_up_lease() {
     if (lease_.holds()) {
+        if (!slots_.hand_on()) return;
         publisher_.publish_final_position(state_.seen.pg.control);
         publisher_.leave_failsafe_list();
     }

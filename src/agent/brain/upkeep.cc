@@ -89,7 +89,7 @@ void Agent::maintain() {
         mirror_.view()->initialize == pg.system_id)
         ports_.postgres.registered();
     notice_standbys();
-    if (!instance_.running() && instance_.state().running()) slots_.keep();
+    slots_.keep();
 }
 
 // A standby that has begun to stream from this primary can join the synchronous set at once. It says so in

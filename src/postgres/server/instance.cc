@@ -123,6 +123,10 @@ void Instance::configure(const InstanceConfig& config) {
     config_ = std::move(agent);
 }
 
+void Instance::await_standbys(std::vector<std::string> slots, Done<void> done) {
+    run(slots_->await_standbys(std::move(slots)), done);
+}
+
 asio::awaitable<void> Instance::begin() {
     const auto status = co_await guard_.confirmed(guard_.client().status());
     if (!status) {
@@ -239,11 +243,8 @@ RenderInput Instance::render_input() const {
     input.control = control_;
     const auto logical = [](const auto& slot) { return slot.second.logical; };
     input.logical_slots = std::ranges::any_of(wanted_.dynamic.slots, logical);
-    if (input.logical_slots) {
-        const auto version = data_version(data_dir());
-        input.copies_slots = version && version->value_or(0) >= 17;
-    }
     input.keeps_wal_files = unarchived_->waits();
+    input.awaited_slots = slots_->awaited();
     input.restored = restored_;
     input.custom_recovery = custom_recovery_;
     return input;

@@ -100,6 +100,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void quarantine(Done<void> done) override { run(quarantine(), done); }
     void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override;
     void keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) override;
+    void await_standbys(std::vector<std::string> slots, Done<void> done) override;
     void copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
                     Done<bool> done) override;
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override {

@@ -12,6 +12,7 @@
 #include "postgres/server/own_accounts.h"
 #include "postgres/server/replay.h"
 #include "postgres/server/room.h"
+#include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
 
 namespace pgherd::postgres {
@@ -182,6 +183,7 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     if (state.primary()) end_cleanup_command();  // of its last restartpoint
     logins_->look(state);
     unarchived_->look(state);
+    slots_->complete(state);
     state.not_in_force = not_in_force();
     state.troubles = troubles_;
     if (state.data != DataDirectory::unreadable) told_unreadable_.clear();

@@ -13,6 +13,7 @@
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/replay.h"
+#include "postgres/server/slots.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/sql/own_session.h"
 
@@ -36,6 +37,7 @@ Async<void> Instance::promote(Timeline claimed) {
                        "cannot promote: there is no deadline by which a primary would be stopped");
     PGHERD_CO_CHECK(co_await guard_.confirmed(guard_.client().arm(status.deadline, true)));
     may_be_primary_ = true;
+    co_await slots_->before_promotion();
     // Clients may be waiting, so PostgreSQL is not asked for what it has told already.
     Timeline current = std::max(seen_timeline_, identified_.timeline);
     if (!current.known()) {

@@ -245,7 +245,6 @@ Parameters file_parameters(const RenderInput& input) {
         auto conninfo = replication_conninfo(input.agent, input.upstream);
         if (const std::string& name = input.upstream.application_name; !name.empty())
             conninfo["application_name"] = name;
-        if (input.copies_slots) conninfo["dbname"] = "postgres";
         result["primary_conninfo"] = conninfo_text(conninfo);
         result["primary_slot_name"] = input.upstream.slot;
     }

@@ -51,8 +51,7 @@ struct RenderInput {
     bool standby = false;
     Upstream upstream;                   // of a standby
     std::optional<ControlData> control;  // a standby's limits are not set below these
-    bool logical_slots = false;          // the configuration has permanent ones, …
-    bool copies_slots = false;   // … and PostgreSQL keeps copies of them on standbys (from version 17 on)
+    bool logical_slots = false;          // the configuration has permanent ones
     bool restored = false;       // a custom bootstrap's copy recovers: it needs the limits of its source, too
     Parameters custom_recovery;  // … and the user's settings for that
     bool keeps_wal_files = false;  // some have a second name, so they must not be reused (unarchived_wal.h)

@@ -16,6 +16,7 @@
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/replay.h"
+#include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
 #include "postgres/server/wal_files.h"
 
@@ -197,6 +198,7 @@ Async<void> Instance::start(StartSpec spec, Duration timeout) {
     spec_ = spec;
     // Beside standby.signal it would do nothing, but outlast the promotion.
     if (custom_recovery_.empty()) PGHERD_CO_CHECK(remove_file(data_dir() + "/recovery.signal"));
+    co_await slots_->before_start(spec);
     if (spec.standby) {
         if (!exists(data_dir() + "/standby.signal")) co_await unarchived_->keep();
         PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));

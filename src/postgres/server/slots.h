@@ -2,7 +2,7 @@
 //
 // A permanent logical slot survives a failover because each standby has a copy of it, which pgherd advances
 // to what the consumer has confirmed. This is done in the same way with every version of PostgreSQL.
-// docs/adr/0011-logical-slots.md says why sync_replication_slots is not used.
+// docs/adr/0012-logical-slots.md says why sync_replication_slots is not used.
 #pragma once
 
 #include <map>

@@ -12,6 +12,7 @@
 #include "postgres/server/login_watch.h"
 #include "postgres/server/server_processes.h"
 #include "postgres/server/shutdown_watch.h"
+#include "postgres/server/slots.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
@@ -57,7 +58,10 @@ Async<void> Instance::leave_stragglers(const MemberName& successor, Instant dead
                   co_await session->query("SELECT pg_current_wal_flush_lsn() AS lsn", deadline));
     const std::string everything =
         fmt::format("coalesce(flush_lsn >= {}::pg_lsn, false)", quote_literal(now.at(0, "lsn")));
-    const std::string standbys = "pg_stat_replication WHERE state IN ('catchup', 'streaming')";
+    // The consumers of logical slots confirm during the stop.
+    const std::string standbys =
+        "pg_stat_replication WHERE state IN ('catchup', 'streaming') AND NOT EXISTS (SELECT FROM "
+        "pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
     while (true) {
         PGHERD_CO_TRY(const Table missing,
                       co_await session->query(
@@ -111,6 +115,7 @@ Async<StopMode> Instance::prepare_stop(StopMode mode, std::optional<MemberName> 
     const auto left =
         may_be_primary_ ? co_await leave_stragglers(*successor, halfway_to(deadline)) : Status{};
     if (!left) log_.warning("standby-left-behind", left.error().message);
+    if (may_be_primary_) co_await slots_->before_planned_stop();
     // Such a server has no sessions that could end in order. If its recovery fails now (the disk is full, for
     // example), a fast stop can wait for ever.
     co_return !left && recovers_from_a_crash(left.error()) ? StopMode::immediate : mode;
