@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from herdtest import user_faults, witness
+from herdtest import faults, processes, user_faults, witness
 from herdtest.cluster import Cluster
 from herdtest.waiting import wait_for
 
@@ -55,6 +55,23 @@ def test_a_standby_that_does_not_replay_gets_no_readers(cluster):
     assert [standby.request("GET", path)[0] for path in ("/replica", "/readiness", "/liveness")] == [503, 503, 200]
     wait_for("the leader to know", lambda: counted(leader, "replay") == 1, 20)
     standby.sql("select pg_wal_replay_resume()")
+
+
+def test_a_standby_whose_replay_is_frozen_is_noticed_before_it_falls_behind(cluster):
+    standby = cluster.standbys()[0]
+    with faults.stopped([processes.Pid(standby.sql("select pid from pg_stat_activity where backend_type = 'startup'"))]):
+        wait_for("it to turn readers away", lambda: standby.request("GET", "/replica")[0] == 503, 12)
+
+
+def test_what_alter_system_sets_is_noticed(cluster):
+    leader, standby = cluster.leader(), cluster.standbys()[0]
+    for member, setting in ((leader, "default_transaction_read_only = on"), (standby, "primary_slot_name = 'nowhere'")):
+        member.sql(f"alter system set {setting}")
+        member.sql("select pg_reload_conf()")
+    wait_for("the status to fail", lambda: f"{leader.name} refuses writes" in problems(cluster), 20)
+    leader.sql("alter system reset all")
+    leader.sql("select pg_reload_conf()")
+    wait_for("the slot to be put right", lambda: standby.sql("show primary_slot_name") == standby.name, 20)
 
 
 def test_commits_that_wait_for_connected_standbys_fail_the_status(cluster):

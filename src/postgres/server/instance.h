@@ -143,6 +143,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> reload();
     // parameters.cc
     Async<Parameters> check_parameters(std::map<std::string, std::string> parameters);
+    // alter_system.cc
+    Async<void> look_at_altered(std::optional<WallTime> loaded);
     // standby_names.cc
     Async<Lsn> set_synchronous_standby_names(std::string names);
     // bootstrap.cc
@@ -317,6 +319,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     InstanceConfig wanted_;
     Parameters checked_;  // users' parameters that the program of PostgreSQL has read last
     Parameters refused_;  // those of them that it refused, and why
+    Parameters altered_;  // by ALTER SYSTEM …
+    std::optional<WallTime> altered_loaded_;  // … when the server read its files at this time
     unsigned checks_ = 0;
     std::optional<Setback> setback_;
     FormerPasswords former_passwords_;

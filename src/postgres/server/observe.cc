@@ -224,6 +224,8 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     }
     if (const auto looked = look_at_timelines(state); !looked) tell_unreadable(state, looked.error());
     add_pending_restarts(facts, state);
+    PGHERD_CO_CHECK(co_await look_at_altered(facts.loaded));
+    state.altered = altered_;
     PGHERD_CO_CHECK(co_await replay_->note(facts, state));
     PGHERD_CO_CHECK(co_await logins_->watch_senders(*session, facts.senders_used_up, deadline));
     Status looked = co_await accounts_->look(*session, facts.accounts, state, deadline);

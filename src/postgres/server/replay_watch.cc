@@ -30,11 +30,19 @@ std::string_view reason_and_remedy(ReplayObstacle obstacle) {
     return "the startup process does not run; look at this member's disk, and restart it";
 }
 
+bool is_stopped(const StartupWait& startup) {
+    const char state = run_state(startup.process);
+    return state == 'T' || state == 't';
+}
+
 // The wait that the server names is the last one that the process has begun, even if it was stopped since.
 std::optional<ReplayObstacle> or_unknown(std::optional<ReplayObstacle> obstacle, const StartupWait& startup) {
-    const char state = run_state(startup.process);
-    const bool stopped = state == 'T' || state == 't';
-    return stopped || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown : obstacle;
+<<<<<<< Updated upstream
+    return is_stopped(startup) || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown : obstacle;
+=======
+    return is_stopped(startup) || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown
+                                                                          : obstacle;
+>>>>>>> Stashed changes
 }
 
 }  // namespace
@@ -102,7 +110,8 @@ Async<void> Instance::Replay::note(const ServerFacts& facts, PostgresState& stat
     }
     const bool runs_command = may_ask_archive && !children_of(facts.startup.process).empty();
     PGHERD_CO_TRY(const auto obstacle, co_await find_obstacle(facts.startup, runs_command));
-    const bool has_more = state.received > state.replayed || state.reads_own_wal;
+    // A stopped process would also keep this standby from following another leader.
+    const bool has_more = state.received > state.replayed || state.reads_own_wal || is_stopped(facts.startup);
     note_standstill(has_more ? or_unknown(obstacle, facts.startup) : std::nullopt, facts.startup.process,
                     state);
 

@@ -1,0 +1,40 @@
+// What users set by ALTER SYSTEM wins over the files that pgherd writes. Parameters that only pgherd may set
+// are taken out again as soon as the server has read them; the others are told to the agent.
+#include <csignal>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/server/instance.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// PostgreSQL writes each as `name = 'value'`.
+Parameters altered_parameters(std::string_view text) {
+    Parameters found;
+    for (const std::string& line : split(text, '\n')) {
+        const auto equals = line.find(" = '");
+        if (equals == std::string::npos || line.starts_with('#') || !line.ends_with('\'')) continue;
+        const std::string value = line.substr(equals + 4);
+        found[line.substr(0, equals)] = value.substr(0, value.size() - 1);
+    }
+    return found;
+}
+
+}  // namespace
+
+Async<void> Instance::look_at_altered(std::optional<WallTime> loaded) {
+    if (loaded == std::exchange(altered_loaded_, loaded)) co_return Status{};
+    const std::string path = data_dir() + "/postgresql.auto.conf";
+    const std::string text = read_file(path).value_or("");
+    const std::string kept = purge_auto_conf(text);
+    altered_ = altered_parameters(kept);
+    // A restored copy needs what its tool has left there, and in a pause the administrator is in charge.
+    if (kept == text || restored_ || wanted_.dynamic.pause) co_return Status{};
+    log_.warning("alter-system", "ALTER SYSTEM has set a parameter that pgherd manages, so it is reset");
+    PGHERD_CO_CHECK(write_file(identity_, path, kept));
+    co_return co_await send_signal(SIGHUP);
+}
+
+}  // namespace pgherd::postgres
