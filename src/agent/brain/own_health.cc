@@ -9,17 +9,11 @@ namespace {
 
 using health::Ailment;
 
-<<<<<<< Updated upstream
-// A parameter of PostgreSQL that is switched on or off: by ALTER SYSTEM, by the member's own file, or for the cluster.
-std::optional<bool> configured_switch(const AgentState& state, const std::string& name) {
-    for (const auto* parameters : {&state.seen.pg.altered, &state.config.postgres.parameters, &state.seen.config.parameters})
-=======
 // A parameter of PostgreSQL that is switched on or off: by ALTER SYSTEM, by the member's own file, or for the
 // cluster.
 std::optional<bool> configured_switch(const AgentState& state, const std::string& name) {
     for (const auto* parameters :
          {&state.seen.pg.altered, &state.config.postgres.parameters, &state.seen.config.parameters})
->>>>>>> Stashed changes
         if (const auto found = parameters->find(name); found != parameters->end())
             return found->second == "local" ? false : scalar_bool(Json(found->second));
     return std::nullopt;

@@ -141,13 +141,8 @@ struct PostgresState {
     // What users have set and PostgreSQL runs without, by name, and why.
     std::map<std::string, std::string> not_in_force;
     std::map<std::string, std::string> altered;  // by ALTER SYSTEM, which wins over the configuration
-<<<<<<< Updated upstream
-    bool standby_configured = false;  // standby.signal present
-    std::string primary_conninfo;     // as configured, without the password
-=======
     bool standby_configured = false;             // standby.signal present
     std::string primary_conninfo;                // as configured, without the password
->>>>>>> Stashed changes
     std::vector<HistoryLine>
         timeline_history;      // of the current timeline, oldest first (pg_wal/<tli>.history)
     Timeline newest_timeline;  // the highest that has a history file here, also of other histories; 0 = none

@@ -37,12 +37,8 @@ bool is_stopped(const StartupWait& startup) {
 
 // The wait that the server names is the last one that the process has begun, even if it was stopped since.
 std::optional<ReplayObstacle> or_unknown(std::optional<ReplayObstacle> obstacle, const StartupWait& startup) {
-<<<<<<< Updated upstream
-    return is_stopped(startup) || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown : obstacle;
-=======
     return is_stopped(startup) || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown
                                                                           : obstacle;
->>>>>>> Stashed changes
 }
 
 }  // namespace
