@@ -20,6 +20,7 @@ constexpr Duration kClosestProbes = std::chrono::seconds(2);
 // For an answer from a postmaster that does not even try to run, and from one that does.
 constexpr Duration kSleepersTime = std::chrono::seconds(2);
 constexpr Duration kWorkersTime = std::chrono::seconds(10);
+constexpr Duration kCrowdDisperses = std::chrono::seconds(3);
 constexpr Duration kTroublingCrowd = std::chrono::seconds(10);
 constexpr Duration kMembersConnect = std::chrono::seconds(30);
 
@@ -57,9 +58,13 @@ void Instance::LoginWatch::look(PostgresState& state) {
     if (postmaster != std::exchange(postmaster_, postmaster)) {
         probed_ = Logins::accepted;
         probed_at_ = boottime_now();
+        crowded_until_ = {};
         tell_if_lasting(server_.troubles_, "wal-senders", false, senders_used_up_since_, "");
     }
     if (probed_ != Logins::accepted) state.logins = probed_;
+    // A place that is free for a moment, until the next client takes it, ends no crowd.
+    if (state.logins == Logins::used_up) crowded_until_ = after(kCrowdDisperses);
+    if (state.logins == Logins::accepted && boottime_now() < crowded_until_) state.logins = Logins::used_up;
     tell_if_lasting(server_.troubles_, "connections", state.logins == Logins::used_up, used_up_since_,
                     "clients are refused because no connection is left; end idle sessions, use a pooler, or "
                     "raise max_connections");

@@ -34,6 +34,7 @@ class Instance::LoginWatch {
     Logins probed_ = Logins::accepted;
     bool probes_ = false;
     Instant probed_at_;
+    Instant crowded_until_;
     std::optional<Instant> used_up_since_;
     std::optional<Instant> senders_used_up_since_;
     Instant members_expected_until_;
