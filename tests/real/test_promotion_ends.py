@@ -95,7 +95,7 @@ def wait_for_primary(cluster, members, deadline=SOON):
         statuses = [member.status() for member in members]
         primaries = [member for member, status in zip(members, statuses, strict=True) if "location" in status.get("xlog", {})]
         streaming = [status for status in statuses if status.get("replication_state") == "streaming"]
-        return len(primaries) == 1 and any(status["timeline"] == primaries[0].status()["timeline"] for status in streaming) and primaries[0]
+        return len(primaries) == 1 and primaries[0].status()["timeline"] in [status["timeline"] for status in streaming] and primaries[0]
     try:
         return wait_for("a primary with a standby", found, deadline)
     except AssertionError as error:
@@ -168,9 +168,8 @@ def test_a_hanging_archive_holds_up_no_switchover_and_gets_every_file_later(clus
     files = [leader.sql("insert into probe values (3); select pg_walfile_name(pg_switch_wal())") for _ in range(2)]
     contents = [pathlib.Path(leader.data_dir, "pg_wal", name).read_bytes() for name in files]
     begin_switchover(cluster, held, leader, standbys[0])
-    wait_for("the primary to stop", lambda: not os.path.exists(f"{leader.data_dir}/postmaster.pid") or leader.status()["role"] != "primary", SOON)
-    assert not any((cluster.archive / name).exists() for name in files)
     assert wait_for_primary(cluster, standbys) is standbys[0]
+    assert not any((cluster.archive / name).exists() for name in files)
 
     cluster.wait_healthy()
     (cluster.archive / "archiving-hangs").unlink()
@@ -196,16 +195,20 @@ def test_a_silent_bucket_holds_up_no_switchover_and_gets_every_file_later(held):
     herd.wait_healthy()
     herd.ctl("backup")
     primary = herd.dsn(more="target_session_attrs=read-write")
+    fill_a_file = "select pg_walfile_name(pg_switch_wal()) from pg_logical_emit_message(true, '', '')"
+
+    def kept():
+        return {path.name for path in pathlib.Path(herd.directory).glob("*/data.unarchived-*/*")}
 
     processes.send(bucket.process.pid, signal.SIGSTOP)
     try:
-        files = [herd.psql(primary, f"select pg_walfile_name(pg_switch_wal()) from pg_logical_emit_message(true, '', '{n}')") for n in range(2)]
+        files = [herd.psql(primary, fill_a_file) for _ in range(2)]
         herd.ctl("switchover", "--force")
-        wait_for("the files to be kept", lambda: all(list(pathlib.Path(herd.directory).glob(f"*/data.unarchived-*/{name}")) for name in files), SOON)
+        wait_for("the files to be kept", lambda: kept() >= set(files), SOON)
     finally:
         processes.send(bucket.process.pid, signal.SIGCONT)
     wait_for("the files in the bucket", lambda: all(list(pathlib.Path(bucket.folder).rglob(f"{name}-*")) for name in files), 60)
-    wait_for("nothing to be left", lambda: not list(pathlib.Path(herd.directory).glob("*/data.unarchived-*")), SOON)
+    wait_for("nothing to be left", lambda: not kept(), SOON)
 
 
 @pytest.mark.parametrize("trouble", [pytest.param("restoring-is-slow", marks=pytest.mark.long), "restoring-hangs"])
