@@ -126,7 +126,10 @@ void Judge::seen(const Snapshot& snapshot) {
     if (sync_text != sync_text_) {
         sync_text_ = sync_text;
         const auto record = parse_sync(sync_text);
-        sync_ = record ? *record : SyncRecord{};
+        const MemberName before = std::exchange(sync_, record ? *record : SyncRecord{}).leader;
+        // A forced failover may lose commits from here on, however long its promotion takes.
+        const bool forced = request_pending_ && wanted_by_force_ && wanted_candidate_ == sync_.leader.text();
+        if (forced && before != sync_.leader && promise_ != 0) promise_ = ++promises_;
         trace_.note(Trace::kNobody, "sync record", sync_.standbys.size(), [&] { return sync_text_; });
         // A leader ends the promise by an empty record. A record that the store has lost does not end it.
         if (sync_.empty() && sync != nullptr) promise_ = 0;

@@ -46,6 +46,8 @@ class Judge final : public Witness {
     void all_calm();
     void exited(int member, const std::string& why);
     // The tags of this member forbid it to lead.
+    // As the members are configured, until the store has a configuration.
+    void begins_in_failsafe_mode() { failsafe_ = true; }
     void never_leads(int member) { never_lead_.insert(member); }
     // Somebody deletes the leader record by hand, and its leader can hear of it.
     void lock_deleted(bool heard);

@@ -199,6 +199,7 @@ Run::Run(const RunOptions& options)
     network_.on_change([this] {
         for (Server* server : world_.servers) server->network_changed();
     });
+    if (shape_.dcs.contains("failsafe_mode")) judge_.begins_in_failsafe_mode();
     judge_.watch(store_, world_.servers);
     if (shape_.dcs.contains("standby_cluster")) {
         remote_ = std::make_unique<RemotePrimary>(world_, shape_.members);

@@ -112,7 +112,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::RefuseRestart&) { requests_.refuse_restart(decision.text); },
             [&](const ha::RefuseReinitialize&) { requests_.refuse_reinitialize(decision.text); },
             [&](const ha::GiveUpLease&) { give_up_lease(); },
-            [&](const ha::PutStoreRight& put) { trust_.put_right(known_config(), put.with_standbys); },
+            [&](const ha::PutStoreRight& put) { trust_.put_right(known_config(), put); },
             [&](const ha::ForgetCluster&) { trust_.end_doubt(); },
             [&](const ha::EndAgent&) { end_agent(); },
             [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },

@@ -129,6 +129,8 @@ void Agent::observe() {
     seen.wall = ports_.clock.wall();
     seen.cluster = mirror_.view();
     seen.store_ok = mirror_.ok() && !lost_to_the_primary();
+    const Record* status = mirror_.record("status");
+    seen.status_written = status ? status->modified : Revision();
     seen.store_silent_since = mirror_.silent_since();
     seen.initialize_mine = seen.cluster && seen.cluster->initialize_exists && !seen.cluster->initialize &&
                            lease_.id().value() != 0 && seen.cluster->initialize_lease == lease_.id();

@@ -195,16 +195,18 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
     return false;
 }
 
-void StoreTrust::put_right(const std::string& config, bool with_standbys) {
+void StoreTrust::put_right(const std::string& config, const ha::PutStoreRight& how) {
     const View view = mirror_.view();
     if (!doubted_since_ || lost_in_) return;
     if (!view->config_revision) return replace("config", config);
-    const SyncRecord sync = with_standbys ? view->sync : SyncRecord{.leader = view->sync.leader};
+    const SyncRecord sync = how.with_standbys ? view->sync : SyncRecord{.leader = view->sync.leader};
+    TimelineClaim claim = view->claim;
+    claim.timeline.value += how.skipped_timelines;
     const auto when = [](bool wanted, std::string text) {
         return wanted ? std::optional(std::move(text)) : std::nullopt;
     };
     if (is_rewritten("initialize", std::to_string(system_id().value())) &&
-        is_rewritten("timeline", when(view->claim.timeline.value > 1, write_timeline(view->claim))) &&
+        is_rewritten("timeline", when(claim.timeline.value > 1, write_timeline(claim))) &&
         is_rewritten("sync", when(!sync.empty(), write_sync(sync))))
         end_doubt();
 }

@@ -15,7 +15,7 @@
 
 #include "agent/brain/recollections.h"
 #include "agent/brain/store_mirror.h"
-#include "agent/ha/observation.h"
+#include "agent/ha/decision.h"
 #include "cluster/model/agent_config.h"
 
 namespace pgherd::agent {
@@ -31,7 +31,7 @@ class StoreTrust {
     // What another member recalls. Gives whether its configuration is newer than the one that is known here.
     bool hear(const Recollection& theirs);
     // Each call makes one write, until the records are as recalled. `config` is used if the store has none.
-    void put_right(const std::string& config, bool with_standbys);
+    void put_right(const std::string& config, const ha::PutStoreRight& how);
     // Ends the doubt and leaves the records as they are.
     void end_doubt();
 

@@ -45,8 +45,9 @@ struct ClaimTimeline {  // replace `timeline` if it has not changed
     Timeline timeline;
     Timeline restored;  // see TimelineClaim
 };
-struct PutStoreRight {   // write the recalled records, and end the doubt
-    bool with_standbys;  // false: `sync` names its leader only
+struct PutStoreRight {                    // write the recalled records, and end the doubt
+    bool with_standbys;                   // false: `sync` names its leader only
+    std::uint32_t skipped_timelines = 0;  // which members that have not spoken may have used
 };
 struct ForgetCluster {};  // end the doubt without them
 // --- questions

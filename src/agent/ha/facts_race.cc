@@ -248,7 +248,10 @@ void judge_self(Facts& f) {
     const DynamicConfig& config = f.seen.config;
     bool named = f.synchronous && !by_quorum(f);
     race.synchronous_set_allows = !named || in_synchronous_set(f, f.self()) || has_all_of_a_bystander(f);
-    if (const auto& last = f.view.status.optime; last && config.maximum_lag_on_failover >= 0)
+    // A leader that died right after its promotion has left the position of its predecessor in the store.
+    const bool outdated =
+        f.position.timeline == f.view.claim.timeline && f.seen.status_written < f.view.claim.modified;
+    if (const auto& last = f.view.status.optime; last && !outdated && config.maximum_lag_on_failover >= 0)
         race.lags = !f.primary &&
                     bytes_between(f.position.lsn, *last) > std::uint64_t(config.maximum_lag_on_failover);
     // Who has taken the synchronous set over has every acknowledged commit, and may be the only one to lead.

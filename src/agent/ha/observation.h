@@ -176,7 +176,8 @@ struct Observation {
     bool knows_store = true;       // this member has seen a leader of its cluster, also before a restart
     // The store has lost the record `sync`, of which an older pgherd has kept nothing but these names.
     std::vector<MemberName> former_voters;
-    DynamicConfig config;  // the last one that was understood, or the defaults
+    Revision status_written;  // of the record `status`
+    DynamicConfig config;     // the last one that was understood, or the defaults
     // This member has won the race to make a new cluster: `initialize` is empty and hangs on its lease.
     bool initialize_mine = false;
 

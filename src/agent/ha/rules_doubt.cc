@@ -10,6 +10,8 @@ namespace {
 
 constexpr Duration kAskWitnessesAgain = std::chrono::milliseconds(100);  // while a primary's lease runs out
 constexpr Duration kAskFormerUpstreamAgain = std::chrono::seconds(3);
+// A member that an administrator has given up may come back with timelines that nobody else recalls.
+constexpr std::uint32_t kUnheardOfTimelines = 16;
 
 // Without data of this cluster a member has nothing to say, and the rules for the data directory go on.
 bool takes_part(const Facts& f) {
@@ -112,7 +114,8 @@ constexpr Rule kDoubt[] = {
      "When the store has lost its records", false, takes_part,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
-         act(d, PutStoreRight{f.doubt.leader_recalls});
+         act(d, PutStoreRight{f.doubt.leader_recalls,
+                              f.forced && !f.primary && !f.doubt.missing.empty() ? kUnheardOfTimelines : 0});
      }},
 };
 

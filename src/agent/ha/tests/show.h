@@ -110,7 +110,9 @@ struct ShowAction {
     std::string operator()(const RefuseReinitialize&) const { return "RefuseReinitialize"; }
     std::string operator()(const GiveUpLease&) const { return "GiveUpLease"; }
     std::string operator()(const PutStoreRight& a) const {
-        return a.with_standbys ? "PutStoreRight" : "PutStoreRight(without standbys)";
+        const std::string skips =
+            a.skipped_timelines > 0 ? fmt::format(" skips={}", a.skipped_timelines) : "";
+        return (a.with_standbys ? "PutStoreRight" : "PutStoreRight(without standbys)") + skips;
     }
     std::string operator()(const ForgetCluster&) const { return "ForgetCluster"; }
     std::string operator()(const EndAgent&) const { return "EndAgent"; }
@@ -167,7 +169,7 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
 // What is not worth a line in every case.
 inline bool is_bookkeeping(const std::string& field) {
     return field == "seen_initialized" || field == "finished_seen" || field == "claim_used" ||
-           field == "request_for";
+           field == "request_for" || field == "stuck_since";
 }
 
 inline std::string show_changes(const Memory& before, const Memory& after) {

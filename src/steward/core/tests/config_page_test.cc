@@ -123,6 +123,7 @@ Defaults store_defaults() {
         {"etcd3.key_password", shown(etcd.tls.key_password)},
         {"etcd3.username", shown(etcd.username)},
         {"etcd3.password", shown(etcd.password)},
+        {"etcd3.compact", shown(etcd.compact)},
         {"kubernetes.namespace", shown(kube.namespace_)},
         {"kubernetes.labels", shown(kube.labels)},
         {"kubernetes.object_labels", shown(kube.object_labels)},
