@@ -130,6 +130,7 @@ void Faults::heal() {
         machine->server().hang(Server::Hang::no);
         machine->server().fill(false);
         machine->server().end_readers();
+        if (machine->server().needs_a_restart()) cluster_.judge.disturbed(machine->number());
         machine->server().let_stranger_receive("");
         // A fault that exchanges disks may still be under way.
         cluster_.world.clock.after(milliseconds(200), [machine = machine.get()] {

@@ -89,6 +89,9 @@ void Agent::maintain() {
         mirror_.view()->initialize == pg.system_id)
         ports_.postgres.registered();
     notice_standbys();
+    // The standbys may have left for another leader, of whom a watch that has stalled would never tell.
+    if (state_.commits.waiting() && mirror_.ok() && ports_.clock.now() - mirror_.read_at() >= 1s)
+        mirror_.reload();
     slots_.keep();
 }
 

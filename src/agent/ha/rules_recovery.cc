@@ -43,8 +43,8 @@ constexpr Rule kOwnLock[] = {
     {"own-lock-not-confirmed",
      "The store says that this member has the lock, but no renewal has confirmed it yet. The lease is "
      "renewed, and nothing is done that needs the lock.",
-     "The lease and the guard", true, [](const Facts& f) { return !f.lock_held; },
-     [](const Facts& f, Decision& d) { keep_lock(f, d); }},
+     "The lease and the guard", true, [](const Facts& f) { return !f.lock_held; }, keep_lock,
+     "check-the-store-before-promotion"},
 };
 
 constexpr Rule kRecovery[] = {

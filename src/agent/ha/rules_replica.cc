@@ -138,7 +138,7 @@ constexpr Rule kRejoin[] = {
          bool does_not_start = f.memory.failed_starts > 0 && f.rejoin.ask_due;
          return f.memory.rewind == RewindState::check && (f.former_primary || does_not_start);
      },
-     ask_upstream, "ask-before-following"},
+     ask_upstream, "ask-before-following,ask-whether-it-could-stream"},
 
     {"rejoin-back-off", "The last start failed a moment ago. The agent waits before the next one.",
      "Trying again", false, [](const Facts& f) { return f.backed_off; },
@@ -181,7 +181,8 @@ constexpr Rule kReplica[] = {
     {"ask-before-following",
      "There is a new leader. It is asked where the timelines have parted, before this standby follows it.",
      "Coming back as a standby", true,
-     [](const Facts& f) { return f.standby && f.memory.rewind == RewindState::check; }, ask_upstream},
+     [](const Facts& f) { return f.standby && f.memory.rewind == RewindState::check; }, ask_upstream,
+     "ask-whether-it-could-stream"},
 
     {"follow-the-leader", "This standby does not stream from the leader yet. It is pointed to it.",
      "Coming back as a standby", false,
