@@ -165,10 +165,11 @@ def test_the_statuses_tell_of_missing_members_and_of_a_missing_primary_and_heal_
 
     def shows(unit, *status):
         charm.until(f"{unit} to show {status}", lambda: charm.juju.status(unit) == status)
-    for unit in (first, second):
+    commits_wait = f"Commits on {primary.replace('/', '-')} wait for synchronous standbys that do not confirm them. Bring a standby back."
+    for unit, status in ((first, ("active", "Primary (degraded)")), (second, ("waiting", commits_wait))):
         charm.containers[unit].ask_pebble("stop", "postgresql")
         shows(unit, "waiting", "awaiting for cluster to start")
-    shows(primary, "active", "Primary (degraded)")
+        shows(primary, *status)
     charm.containers[primary].ask_pebble("stop", "postgresql")
     charm.containers[first].ask_pebble("start", "postgresql")  # It may lack commits, so it does not take over.
     shows(first, "waiting", "awaiting for primary endpoint to be ready")
