@@ -54,7 +54,8 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
         if (const auto version = number_in(*own, "server_version"); version > 0)
             cluster.version = fmt::format("{}.{}", version / kVersionUnit, version % kVersionUnit);
         cluster.needs_operator = text_in(*own, "needs_operator");
-        cluster.ailment = text_in(*own, "ailment_text");
+        // The charm has an option for that one, so the unit is as it was asked to be.
+        if (text_in(*own, "ailment") != "read_only") cluster.ailment = text_in(*own, "ailment_text");
     }
     if (auto configuration = get(fmt::format("{}/config", kAgent)))
         cluster.configuration = std::move(*configuration);
