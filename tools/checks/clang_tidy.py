@@ -36,7 +36,8 @@ def compile_commands(build: pathlib.Path) -> dict[str, list[str]]:
 def unit_of(path: str, commands: Mapping[str, Sequence[str]]) -> tuple[str, Sequence[str]]:
     """The source to read for a file, and its command. What no target of this build compiles takes the command of a neighbour."""
     folder = os.path.dirname(path)
-    whole_module = str(BUILD / "unity" / f"{folder}.cc")
+    module = "sim" if folder == "sim/postgres" else folder  # the model is compiled with the simulator
+    whole_module = str(BUILD / "unity" / f"{module}.cc")
     if path in commands:
         return path, commands[path]
     if whole_module in commands and _is_part_of(path, whole_module, commands[whole_module]):
