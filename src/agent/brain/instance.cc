@@ -86,7 +86,7 @@ void Instance::on_event(PostgresEvent event) {
         case PostgresEvent::guard_fenced:
             log_.error("guard-fenced", "the guard has ended the primary, because its lease had run out");
             break;
-        case PostgresEvent::receiver_changed: return observe();
+        case PostgresEvent::logins_changed: return observe();
     }
     state_.postmaster = Postmaster::stopped;
     state_.crashed = true;

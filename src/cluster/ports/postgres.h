@@ -64,9 +64,9 @@ struct LogicalSlot {
 };
 
 enum class PostgresEvent {
-    postmaster_died,   // the postmaster has ended by itself, and none of its processes is left
-    guard_fenced,      // the guard has killed the primary because its deadline had passed
-    receiver_changed,  // replication has changed: time to observe again
+    postmaster_died,  // the postmaster has ended by itself, and none of its processes is left
+    guard_fenced,     // the guard has killed the primary because its deadline had passed
+    logins_changed,   // the postmaster has stopped answering new clients, or answers again
 };
 
 class Postgres {

@@ -79,7 +79,7 @@ void Instance::LoginWatch::conclude(Logins result) {
     if (result == std::exchange(probed_, result)) return;
     if (result == Logins::unanswered)
         server_.log_.error("postmaster-hangs", "PostgreSQL does not answer new connections");
-    if (server_.events_) server_.events_(PostgresEvent::receiver_changed);
+    if (server_.events_) server_.events_(PostgresEvent::logins_changed);
 }
 
 asio::awaitable<void> Instance::LoginWatch::probe() {
