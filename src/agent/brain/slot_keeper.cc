@@ -15,6 +15,8 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration kHandingOn = 1s;
+// Slots that are as they should be are looked at again after this time, or after loop_wait if that is longer.
+constexpr Duration kRest = 10s;
 // After an attempt that has brought no copy. The pause doubles.
 constexpr Duration kFirstCopyPause = 15s;
 constexpr Duration kLongestCopyPause = 5min;
@@ -32,6 +34,12 @@ void SlotKeeper::keep() {
     plan_copies();
     if (!instance_.state().running() || !instance_.state().in_recovery) return;
     handing_on_since_.reset();
+    const PostgresState& pg = instance_.state();
+    if (seen_slots_ != pg.slots || seen_replayed_ != pg.replayed || has_logical_slots(state_.seen.config)) {
+        seen_slots_ = pg.slots;
+        seen_replayed_ = pg.replayed;
+        stirred_at_ = clock_.now();
+    }
     await_standbys();
     const auto& running = instance_.running();
     const bool promotes = running && running->operation == ha::Operation::promote;
@@ -40,6 +48,11 @@ void SlotKeeper::keep() {
     if (!running) keep_physical_slots();
     // Until standbys know of a new slot, nobody can tell that a failover would lose it.
     if (instance_.state().primary()) publish_logical_slots(true);
+}
+
+bool SlotKeeper::is_due(Instant kept) const {
+    const Duration passed = clock_.now() - kept;
+    return passed >= state_.seen.config.loop_wait && (stirred_at_ >= kept || passed >= kRest);
 }
 
 // While the store is away, the leader tells them with each request for a confirmation.
@@ -68,15 +81,15 @@ void SlotKeeper::keep_physical_slots() {
     input.last_seen = slots_last_seen_;
     state_.retained_slots = ha::retained_slots(input);
     auto wanted = ha::wanted_slots(input);
-    bool due = now - slots_synced_ >= state_.seen.config.loop_wait;
-    if (wanted == slots_ && !due) return;
+    if (wanted == slots_ && !is_due(slots_synced_)) return;
     syncing_slots_ = true;
     slots_synced_ = now;
     slots_ = wanted;
     instance_.port().sync_slots(std::move(wanted), scope_.bind([this](Status result) {
         syncing_slots_ = false;
-        if (!result)
-            log_.warning("slots", with_context(result.error(), "cannot keep the replication slots").message);
+        if (result) return;
+        stirred_at_ = clock_.now();
+        log_.warning("slots", with_context(result.error(), "cannot keep the replication slots").message);
     }));
 }
 
@@ -90,8 +103,7 @@ void SlotKeeper::keep_logical_slots() {
         wanted[name] = {spec, told[name]};
     }
     const bool primary = instance_.state().primary();
-    const bool due = clock_.now() - logical_slots_kept_ >= state_.seen.config.loop_wait;
-    if (!due && positions == logical_slots_ && primary == kept_as_primary_) return;
+    if (!is_due(logical_slots_kept_) && positions == logical_slots_ && primary == kept_as_primary_) return;
     const bool made =
         primary && std::ranges::any_of(positions, [](const auto& slot) { return !slot.second.valid(); });
     logical_slots_ = std::move(positions);

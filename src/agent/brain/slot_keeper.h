@@ -35,6 +35,7 @@ class SlotKeeper {
 
   private:
     std::map<std::string, Lsn> leaders_positions() const;
+    bool is_due(Instant kept) const;
     void keep_physical_slots();
     void keep_logical_slots();
     void await_standbys();
@@ -47,6 +48,10 @@ class SlotKeeper {
     Instance& instance_;
     Clock& clock_;
     Log& log_;
+
+    std::vector<SlotState> seen_slots_;
+    Lsn seen_replayed_;
+    Instant stirred_at_;  // when there last was a reason to look at the slots again
 
     std::map<std::string, Lsn> slots_;  // the physical slots that were last asked for
     Instant slots_synced_;

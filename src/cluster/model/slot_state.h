@@ -22,6 +22,7 @@ struct SlotState {
     std::optional<Lsn> confirmed_flush_lsn;
     bool lost = false;        // wal_status = 'lost'
     bool holds_rows = false;  // it has an xmin: VACUUM keeps what its standby may still read
+    bool operator==(const SlotState&) const = default;
 };
 
 }  // namespace pgherd

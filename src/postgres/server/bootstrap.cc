@@ -206,6 +206,7 @@ Async<void> Instance::become_a_cluster() {
 }
 
 void Instance::registered() {
+    answer_holds_ = false;
     if (const auto removed = remove_file(unregistered_path(data_dir())); !removed)
         log_.warning("postgres-registered", removed.error().message);
 }

@@ -155,7 +155,8 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     const bool asked = postmaster_state() == Postmaster::running;
     const bool as_before = asked && (co_await answers_as_before(deadline)).value_or(false);
     PostgresState state = as_before ? answer_ : PostgresState{};
-    if (const auto looked = look_at_directory(state); !looked) tell_unreadable(state, looked.error());
+    const Status directory = as_before ? Status{} : look_at_directory(state);
+    if (!directory) tell_unreadable(state, directory.error());
     state.room = room_left(data_dir());
     state.postmaster = postmaster_state();
     state.ours = !gone() && !guard_.status().adopted;
@@ -175,7 +176,7 @@ Async<PostgresState> Instance::observe(Instant deadline) {
         const auto answered = co_await ask_server(state, deadline);
         if (!answered) log_.debug("postgres-silent", answered.error().message);
         if (!answered && !state.in_recovery) state.logins = logins_after(answered.error());
-        answer_holds_ = answer_holds_ && answered && is_settled(state);
+        answer_holds_ = answer_holds_ && answered && directory && is_settled(state);
         answer_ = state;
         ask_again_ = after(kLongestTrust);
     }
