@@ -42,6 +42,13 @@ Ailment ailment_of_writes(const AgentState& state) {
                                                                              : Ailment::none;
 }
 
+// The cluster's configuration promises what this server does not keep.
+bool opts_out_by_alter_system(const AgentState& state) {
+    return state.seen.config.synchronous_mode != SynchronousMode::off &&
+           state.seen.pg.altered.contains("synchronous_commit") &&
+           configured_switch(state, "synchronous_commit") == false;
+}
+
 void add_sentence(std::string& text, const std::string& sentence) {
     if (!text.empty()) text += text.ends_with('.') ? " " : "; ";
     text += sentence;
@@ -68,6 +75,10 @@ Ailment own_ailment(const AgentState& state, const Member& member) {
 Troubles own_troubles(const AgentState& state) {
     Troubles all = state.seen.pg.troubles;
     for (const auto& [topic, text] : state.troubles) add_sentence(all[topic], text);
+    if (opts_out_by_alter_system(state))
+        all["synchronous-commit"] =
+            "ALTER SYSTEM has lowered synchronous_commit, so a failover can lose acknowledged commits. Reset "
+            "it there. If you want that, set it with pgherd ctl edit-config instead.";
     if (state.decision.needs_operator) add_sentence(all["agent"], state.decision.text);
     return all;
 }

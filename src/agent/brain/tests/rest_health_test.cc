@@ -197,6 +197,24 @@ TEST(RestHealth, WhateverNeedsAPersonIsShownEverywhere) {
     }
 }
 
+TEST(RestHealth, AlterSystemDoesNotGiveUpSynchronousCommitsUnnoticed) {
+    struct Row {
+        SynchronousMode mode;
+        const char* altered;
+        bool told;
+    };
+    for (const Row& row :
+         {Row{SynchronousMode::quorum, "off", true}, Row{SynchronousMode::on, "local", true},
+          Row{SynchronousMode::on, "remote_apply", false}, Row{SynchronousMode::off, "off", false}}) {
+        Api api(primary());
+        api.state.seen.config.synchronous_mode = row.mode;
+        api.state.seen.config.parameters["synchronous_commit"] = "off";
+        EXPECT_FALSE(api.json("/patroni").contains("troubles"));
+        api.state.seen.pg.altered["synchronous_commit"] = row.altered;
+        EXPECT_EQ(api.json("/patroni").contains("troubles"), row.told) << row.altered;
+    }
+}
+
 TEST(RestHealth, LagCountsReplayedBytesAndUnderstandsUnits) {
     Api api(replica());
     EXPECT_EQ(api.status("/replica?lag=16"), 200);
