@@ -112,6 +112,21 @@ def test_a_primary_outlives_its_agent_in_a_pause_and_ends_with_the_guard_that_ad
         leader.start()
 
 
+def test_a_pause_that_ends_while_the_primary_has_no_agent_makes_no_second_primary(cluster):
+    leader = cluster.wait_healthy()
+    standbys = [member for member in cluster.members if member is not leader]
+    leader.request("PATCH", "/config", {"pause": True})
+    wait_for("the pause", lambda: all(member.status().get("pause") for member in cluster.members), 30)
+    processes.send(leader.guard, signal.SIGTERM)
+    assert leader.process.wait(30) == 0
+    standbys[0].request("PATCH", "/config", {"pause": False})
+    wait_for("a call for an administrator",
+             lambda: all("The pause has ended" in member.status().get("needs_operator", "") for member in standbys), 30)
+    assert [member.sql("select pg_is_in_recovery()::text") for member in standbys] == ["true", "true"]
+    leader.start()
+    cluster.wait_healthy()
+
+
 def test_brain_stopped_never_leaves_two_primaries(cluster):
     with Run(cluster) as run:
         run.allowed_loss = ASYNC_WINDOW

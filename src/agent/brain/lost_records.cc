@@ -38,7 +38,7 @@ void Agent::observe_trust() {
 
     if (seen.pg.primary()) former_upstream_ = {};
     seen.former_upstream.reset();
-    if (former_upstream_.none() || !seen.cluster || (seen.knows_store && !seen.doubt)) return;
+    if (former_upstream_.none() || !seen.cluster || (!seen.cluster->unlocked() && !seen.doubt)) return;
     const bool is_member = std::ranges::any_of(seen.cluster->members, [&](const auto& entry) {
         return entry.second.host() == former_upstream_.host && entry.second.port() == former_upstream_.port;
     });

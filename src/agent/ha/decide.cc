@@ -114,7 +114,8 @@ std::span<const Table> tables() {
          kTransitionRules},
         {"The name of this member", [](const Facts& f) { return f.down && !f.lock_recorded; }, kNameRules},
         {"The store has lost records", [](const Facts& f) { return f.seen.doubt.has_value(); }, kDoubtRules},
-        {"A standby is new to this store", [](const Facts& f) { return f.doubt.stranger; }, kStrangerRules},
+        {"A primary may run without the lock", [](const Facts& f) { return f.doubt.upstream_unguarded; },
+         kUpstreamRules},
         {"A new cluster",
          [](const Facts& f) {
              return f.memory.bootstrapping || f.seen.pg.unregistered ||

@@ -109,7 +109,8 @@ struct DoubtFacts {
     bool leader_recalls = false;                // the last one has told its latest record `sync`
     bool leases_ended = false;                  // all from before the loss
     bool nobody_has_data = false;
-    bool stranger = false;  // a standby that is new to this store, where nothing speaks for its upstream
+    // The free lock says nothing about the upstream of this standby: it may use another store, or be paused.
+    bool upstream_unguarded = false;
     bool upstream_asked = false;
     bool upstream_leads = false;  // or may do so
 };

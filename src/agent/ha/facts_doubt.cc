@@ -83,12 +83,14 @@ void judge_witnesses(Facts& f) {
         std::ranges::all_of(f.view.members, [&](const auto& entry) { return without_data(entry.first); });
 }
 
-void judge_stranger(Facts& f) {
+void judge_upstream(Facts& f) {
     const PostgresState& pg = f.seen.pg;
     DoubtFacts& facts = f.doubt;
-    facts.stranger = f.unlocked && !f.seen.knows_store && f.seen.former_upstream && f.data_valid &&
-                     pg.standby_configured && !pg.unregistered && !f.wrong_system && !f.standby_cluster &&
-                     !f.paused && (!f.view.initialize || !f.seen.former_upstream->is_member);
+    if (!f.unlocked || !f.seen.former_upstream) return;
+    const bool is_new = !f.seen.knows_store && (!f.view.initialize || !f.seen.former_upstream->is_member);
+    facts.upstream_unguarded = (is_new || f.memory.leader_may_be_paused) && f.data_valid &&
+                               pg.standby_configured && !pg.unregistered && !f.wrong_system &&
+                               !f.standby_cluster && !f.paused;
     const auto& answer = f.seen.upstream;
     facts.upstream_asked =
         answer && answer->member == former_upstream() && f.now - answer->at < kUpstreamIsFresh;
@@ -105,7 +107,7 @@ void derive_doubt(Facts& f) {
     if (f.seen.doubt)
         judge_witnesses(f);
     else
-        judge_stranger(f);
+        judge_upstream(f);
     // Who wins the lock has just asked the others. Who finds it in the store has not.
     if (f.lock_recorded && !f.lock_held) f.memory.lock_unchecked = true;
     if (!f.lock_recorded || (f.lock_held && (f.race.asked_lately || f.race.others.empty())))

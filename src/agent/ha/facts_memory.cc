@@ -151,6 +151,8 @@ void note_lock(Facts& f) {
     if (f.standby && !f.busy) m.returns_in_pause = false;
     // A cluster that becomes a standby cluster compares its history with the remote primary's.
     if (f.lock_recorded && f.primary && !f.standby_cluster) m.rewind_for = Revision();
+    const Member* leader = f.unlocked ? nullptr : f.view.leader_member();
+    if (f.paused || f.lock_recorded || (leader && !leader->pause)) m.leader_may_be_paused = f.paused;
     if (f.paused) m.resumed = false;
     if (!f.paused && !m.resumed) {
         m.resumed = true;

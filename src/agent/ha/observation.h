@@ -280,6 +280,8 @@ struct Memory {
     bool handover_timed_out = false;
     bool checkpoint_due = false;  // after a promotion: others wait for it before they rewind
     bool resumed = true;          // the cluster was not paused the last time
+    // The leader has not shown that it knows the end of a pause. Until then no guard stops its primary.
+    bool leader_may_be_paused = false;
     // This member has had the right to lead, without a break, since PostgreSQL last became a primary here.
     bool led = false;
     bool lock_unchecked = false;    // the others have not been asked since the lock came to count

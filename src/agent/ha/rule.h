@@ -47,7 +47,7 @@ extern const std::span<const Rule> kUnreadRules;
 extern const std::span<const Rule> kSilenceRules;
 extern const std::span<const Rule> kTransitionRules;
 extern const std::span<const Rule> kDoubtRules;
-extern const std::span<const Rule> kStrangerRules;
+extern const std::span<const Rule> kUpstreamRules;
 extern const std::span<const Rule> kBootstrapRules;
 extern const std::span<const Rule> kDataRules;
 extern const std::span<const Rule> kPauseRules;

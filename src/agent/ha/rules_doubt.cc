@@ -121,7 +121,12 @@ constexpr Rule kDoubt[] = {
 
 void stay_with_upstream(const Facts& f, Decision& d) {
     const std::string& address = f.seen.former_upstream->address;
-    if (f.doubt.upstream_leads || (f.doubt.upstream_asked && f.seen.pg.streaming()))
+    if (f.doubt.upstream_leads && f.memory.leader_may_be_paused)
+        say(d,
+            "The pause has ended, but {} still runs without the lock. This standby goes on following it. "
+            "Start the agent there and let it reach the store, or stop that server.",
+            address);
+    else if (f.doubt.upstream_leads || (f.doubt.upstream_asked && f.seen.pg.streaming()))
         say(d,
             "This standby follows {}, which runs but does not lead in this store. It goes on following. "
             "Start the agent of the primary, or correct the scope, the namespace or the store in the file of "
@@ -138,16 +143,16 @@ void stay_with_upstream(const Facts& f, Decision& d) {
         act(d, AskUpstream{former_upstream()});
 }
 
-constexpr Rule kStranger[] = {
+constexpr Rule kUpstream[] = {
     {"start-with-the-former-upstream",
-     "This member has never seen a leader in this store, and its data is a standby's. PostgreSQL starts and "
+     "Nobody leads, and this standby is new to the store or a pause has just ended. PostgreSQL starts and "
      "follows the server that it has followed before.",
-     "A store that the member has never used", true, [](const Facts& f) { return f.down; }, start_as_before},
+     "A primary without the lock", true, [](const Facts& f) { return f.down; }, start_as_before},
 
     {"upstream-leads-elsewhere",
-     "This member has never seen a leader in this store. It asks the server that it follows, and does not "
-     "take over beside a primary, or in a store that does not know the cluster.",
-     "A store that the member has never used", true,
+     "This standby is new to the store, or a pause has just ended. It asks the server that it follows, and "
+     "does not take over beside a primary, or in a store that does not know the cluster.",
+     "A primary without the lock", true,
      [](const Facts& f) {
          const bool may_register = f.forced && !f.seen.pg.streaming();
          return !f.down &&
@@ -159,6 +164,6 @@ constexpr Rule kStranger[] = {
 }  // namespace
 
 constinit const std::span<const Rule> kDoubtRules = kDoubt;
-constinit const std::span<const Rule> kStrangerRules = kStranger;
+constinit const std::span<const Rule> kUpstreamRules = kUpstream;
 
 }  // namespace pgherd::ha

@@ -154,6 +154,7 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"handover_timed_out", show(m.handover_timed_out)},
             {"checkpoint_due", show(m.checkpoint_due)},
             {"resumed", show(m.resumed)},
+            {"leader_may_be_paused", show(m.leader_may_be_paused)},
             {"led", show(m.led)},
             {"seen_initialized", show(m.seen_initialized)},
             {"failsafe_asked", show(m.failsafe_asked)},

@@ -206,6 +206,11 @@ inline void set_doubt(World& w, const std::vector<std::string>& words) {
         .apply(words);
 }
 
+// This member has followed a server that is no longer in the store.
+inline void set_followed(World& w, const std::vector<std::string>& /*words*/) {
+    w.seen.former_upstream = {"db1:5432", false};
+}
+
 // This member has never seen a leader in the store, and has followed another server before.
 inline void set_stranger(World& w, const std::vector<std::string>& words) {
     w.seen.knows_store = false;
@@ -584,6 +589,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
            {"claim_used", [&](auto&) { m.claim_used = Revision(8); }},
            {"checkpoint_due", [&](auto&) { m.checkpoint_due = true; }},
            {"paused", [&](auto&) { m.resumed = false; }},
+           {"leader_may_be_paused", [&](auto&) { m.leader_may_be_paused = true; }},
            {"checkpoint_made", [&](auto&) { m.checkpoint_made = true; }},
            {"poolers_asked", [&](auto& v) { m.poolers_asked = instant(v); }},
            {"request_seen",
@@ -603,6 +609,7 @@ inline void apply(World& world, const std::string& line) {
                                                       {"store", plain.operator()<set_store>()},
                                                       {"doubt", plain.operator()<set_doubt>()},
                                                       {"stranger", plain.operator()<set_stranger>()},
+                                                      {"followed", plain.operator()<set_followed>()},
                                                       {"member", set_member},
                                                       {"config", plain.operator()<set_config>()},
                                                       {"lock", plain.operator()<set_lock>()},
