@@ -249,6 +249,18 @@ def test_a_kubelet_that_restarts_harms_nobody(pg, kube, harm):
     fault.expect(gap=1, terms=0)
 
 
+def test_the_members_write_deleted_configmaps_again(pg, harm):
+    def settings():
+        found = pg.kubectl("get", "configmap", f"{pg.name}-config", "--ignore-not-found", "-o", "jsonpath={.metadata.annotations.config}")
+        return json.loads(found or "{}")
+    before = settings()
+    assert before["synchronous_mode"] == "quorum"
+    with harm("ConfigMaps deleted") as fault:
+        pg.kubectl("delete", "configmap", f"--selector=cluster-name={pg.name}")
+        wait_for("the same settings", lambda: settings() == before, 60)
+    fault.expect(gap=5)
+
+
 def test_all_pods_are_deleted_at_once(pg, harm):
     with harm("all pods deleted") as fault:
         before = {name: uid(pg, name) for name in pg.addresses}
