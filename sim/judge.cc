@@ -92,6 +92,7 @@ void Judge::seen(const Snapshot& snapshot) {
     if (!era.lost && era.number > era_) store_lost_ = false;
     if (!store_lost_) era_ = era.number;
     const auto* config = value("config");
+    store_says_paused_ = config != nullptr && config->contains(R"("pause":true)");
     const bool in_force =
         config != nullptr &&
         (!store_lost_ || (era.lost && era.number > era_ &&

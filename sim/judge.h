@@ -64,6 +64,8 @@ class Judge final : public Witness {
     std::optional<int> leader() const { return leader_; }    // as the store says
     const SyncRecord& synchronous() const { return sync_; }  // as the store says
     bool paused() const;
+    // Also by a configuration that a restored store has brought back.
+    bool store_says_paused() const { return store_says_paused_; }
     bool sync_mode() const { return sync_mode_; }
     bool standby_cluster() const { return standby_cluster_; }
     std::uint64_t acknowledged_count() const { return acknowledgements_.size(); }
@@ -115,6 +117,7 @@ class Judge final : public Witness {
     bool store_lost_ = false;
     std::int64_t era_ = 0;
     bool pause_ = false;
+    bool store_says_paused_ = false;
     bool failsafe_ = false;
     bool sync_mode_ = false;
     bool standby_cluster_ = false;

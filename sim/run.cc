@@ -285,7 +285,7 @@ void Run::live_on() {
                                                        to_text(clock_.now() - begin), state));
         }
         if (clock_.now() - begin > seconds(40) + shape_.ttl) losses_.answer_calls(faults_);
-        if (judge_.paused() && (clock_.now() - begin) / seconds(1) % 10 == 9)
+        if ((judge_.paused() || judge_.store_says_paused()) && (clock_.now() - begin) / seconds(1) % 10 == 9)
             faults_.request(static_cast<int>(dice_.below(members_.size())), "PATCH", "/config",
                             {{"pause", nullptr}});
     }
