@@ -52,6 +52,7 @@ struct RaceFacts {
     bool primary_is_newer = false;        // … on a higher timeline than ours
     std::optional<MemberName> ahead;      // has more WAL than this member, and may lead
     std::optional<MemberName> preferred;  // has as much WAL and a higher priority
+    std::optional<MemberName> undecided;  // it still reads its own WAL, and may have more
     std::optional<MemberName> missing;    // a former voter that may have more WAL
     std::optional<MemberName> source;     // has more WAL and may not lead, so this member fetches from it
     bool votes_suffice = true;            // with quorum commit: no acknowledged commit is missing here

@@ -49,12 +49,17 @@ bool has_all_of_a_bystander(const Facts& f) {
     });
 }
 
+// For a moment after the leader has gone, a member waits for one that might be the better leader.
+bool is_early(const Facts& f) {
+    const auto since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
+    return since && f.now < *since + kBetterPlaced;
+}
+
 // Whether a member with as much WAL is the better leader. Patroni compares priorities alone, and must not
 // wait for this member while this one waits for it. So slots and replay count for a moment only.
 bool is_better_placed(const Facts& f, const PeerAnswer& answer) {
     const PostgresState& pg = f.seen.pg;
-    const auto since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
-    const bool early = since && f.now < *since + kBetterPlaced;
+    const bool early = is_early(f);
     const auto rank = [&](bool room, bool lacks_slots, bool backlog, int priority, bool held) {
         return std::tuple(room, !(early && lacks_slots), !(early && backlog), priority, !(early && held));
     };
@@ -150,6 +155,8 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
     bool ahead =
         f.primary ? answer.position.timeline > f.position.timeline : is_ahead(answer.position, f.position);
     if (ahead && !race.ahead && !leads_alone(f)) race.ahead = name;
+    const bool reads = answer.position.timeline.known() && !answer.position.lsn.valid();
+    if (reads && !f.synchronous && !f.primary && is_early(f)) race.undecided = name;
     bool equal = answer.position.lsn == f.position.lsn && !f.primary;
     bool former_leader = f.view.sync.leader == f.self() && f.synchronous;
     if (equal && !former_leader && is_better_placed(f, answer) && !race.preferred) race.preferred = name;

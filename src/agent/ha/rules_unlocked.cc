@@ -180,6 +180,14 @@ constexpr Rule kRace[] = {
      "Who may take the lock", true, [](const Facts& f) { return f.race.ahead && !f.request.wants_me; },
      [](const Facts& f, Decision& d) { stay_out_because(f, d, *f.race.ahead, "has more WAL"); }},
 
+    {"peer-reads-its-own-wal",
+     "Replication is asynchronous, and another member has just started and may have more WAL. It gets three "
+     "seconds to tell.",
+     "Who may take the lock", false, [](const Facts& f) { return f.race.undecided && !f.request.wants_me; },
+     [](const Facts& f, Decision& d) {
+         stay_out_because(f, d, *f.race.undecided, "still reads its WAL, and may have more");
+     }},
+
     {"preferred-peer-goes-first",
      "Another member has as much WAL and is better placed: by room on its disk, copies of the logical slots, "
      "what is left to replay, or its priority. It goes first.",
