@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/ha/facts.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
@@ -141,6 +142,7 @@ void Judge::seen(const Snapshot& snapshot) {
     if (leader == leader_) return;
     const auto before = leader_;
     leader_ = leader;
+    if (!leader) unlocked_at_ = clock_.now();
     trace_.note(Trace::kNobody, "leader record", leader ? static_cast<std::uint64_t>(*leader) + 1 : 0,
                 [&] { return name == nullptr ? "none" : *name; });
     if (leader_) deposed_.erase(*leader_);
@@ -253,6 +255,8 @@ void Judge::check_choice(const Server& server) {
     for (const Server* other : servers_) {
         if (other == &server || !other->standby() || !well(*other) || never_lead_.contains(other->member()))
             continue;
+        // One that cannot tell its position yet is waited for only a moment.
+        if (other->reads_own_wal() && now - unlocked_at_ >= ha::kBetterPlaced) continue;
         for (const auto& commit : acknowledgements_) {
             if (commit.lost || now - commit.at < seconds(8) ||
                 server.disk().wal.holds(commit.place, commit.id))
@@ -303,7 +307,7 @@ void Judge::promoting(Server& server) {
 void Judge::fenced(Server& server) {
     const bool well = could_stop && could_stop(server.member());
     if (paused() || !well || server.stuck() || leader_ != server.member() || !server.writable() ||
-        server.process() != Server::Process::running)
+        server.process() != Server::Process::running || server.told_to_stop())
         return;
     violation(kFence, server.name() + " has let its lease run out");
 }

@@ -105,6 +105,7 @@ class Judge final : public Witness {
     std::map<int, Instant> last_acknowledged_;
     std::map<std::uint32_t, int> timelines_;
     std::optional<int> leader_;
+    Instant unlocked_at_;
     std::optional<int> robbed_;  // of its leader record
     // Whose lock was taken before its lease had ended, and when. Such a primary may run on for as long as its
     // lease lasts, but acknowledges nothing any more once its successor takes writes.
