@@ -1,5 +1,6 @@
 // What the agent observes and forgets when the store has lost records, and what it says of the store.
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -28,7 +29,12 @@ void Agent::forget_revisions() {
 void Agent::observe_trust() {
     ha::Observation& seen = state_.seen;
     const Recollection& own = state_.recalls = trust_.own();
-    seen.doubt = trust_.doubt();
+    const bool doubted = std::exchange(seen.doubt, trust_.doubt()).has_value();
+    if (doubted && !seen.doubt) {
+        // Members that were down when they were last asked have been waited for, and may have the most WAL.
+        questions_.forget_answers();
+        seen.peers = {};
+    }
     if (seen.doubt) seen.doubt->right_until = former_right_;
     seen.peer_knows_more = trust_.checks_a_rumour();
     seen.knows_store = !own.empty();

@@ -38,10 +38,13 @@ bool has_spoken(const Facts& f, const MemberName& name) {
 
 // The next leader after the recalled one is a member that is recalled with it, and recalls that itself. So
 // when all of them have spoken, the newest records are known. A member of `sync` that has lost its data may
-// have lost that knowledge and commits with it.
+// have lost that knowledge and commits with it. One that nobody recalls, but that is here now, may have come
+// back and led unseen.
 void miss_witnesses(Facts& f) {
-    const Doubt& doubt = *f.seen.doubt;
-    for (const MemberName& name : doubt.witnesses) {
+    std::vector<MemberName> all = f.seen.doubt->witnesses;
+    for (const auto& [name, member] : f.view.members)
+        if (member.tags.may_lead() && std::ranges::count(all, name) == 0) all.push_back(name);
+    for (const MemberName& name : all) {
         const bool had_commits = f.view.sync.leader == name || f.view.sync.contains(name);
         if (name != f.self() && !has_spoken(f, name) && (had_commits || !has_no_data(f, name)))
             f.doubt.missing.push_back(name);

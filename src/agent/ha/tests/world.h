@@ -200,6 +200,7 @@ inline void set_doubt(World& w, const std::vector<std::string>& words) {
     Words({{"since", [&](auto& v) { doubt.since = instant(v); }},
            {"leader", [&](auto& v) { doubt.last_leader = MemberName(v); }},
            {"right_until", [&](auto& v) { doubt.right_until = instant(v); }},
+           {"witnesses", [&](auto& v) { doubt.witnesses = names(v); }},
            {"unswept", [&](auto&) { doubt.swept = false; }},
            {"no_config", [&](auto&) { w.view.config_revision.reset(); }},
            {"empty", [&](auto&) { doubt.store_is_empty = true; }}})
