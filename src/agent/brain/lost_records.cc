@@ -58,10 +58,8 @@ void Agent::note_store_trouble() {
     if (seen.doubt && seen.now >= seen.doubt->since + seen.config.ttl && !state_.decision.needs_operator)
         trouble = fmt::format(
             "The store has lost records, and no member with data has written them again. Start those "
-            "members. "
-            "To create a new cluster instead, stop all agents, delete {}.voters on each member and run "
-            "pgherd "
-            "ctl remove.",
+            "members. To create a new cluster instead, stop all agents, delete {}.voters on each member and "
+            "run pgherd ctl remove.",
             state_.config.postgres.data_dir);
     if (!mirror_.refusal().empty())
         trouble = fmt::format("The store refuses writes, so no member can take over: {}.", mirror_.refusal());

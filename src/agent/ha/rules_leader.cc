@@ -146,8 +146,7 @@ constexpr Rule kLeader[] = {
 
     {"candidate-catches-up",
      "A switchover is due, and the candidate has not answered yet, or has not received and replayed the "
-     "primary's WAL. It is "
-     "asked again.",
+     "primary's WAL. It is asked again.",
      "A planned switchover", false,
      [](const Facts& f) { return request(f) && !f.request.possible && f.request.may_become_possible; },
      [](const Facts& f, Decision& d) {
@@ -197,8 +196,7 @@ constexpr Rule kLeader[] = {
 
     {"leading-beside-a-stranger",
      "This member leads. A receiver that is no member uses the name of a standby, which cannot be "
-     "synchronous "
-     "until an administrator has renamed that receiver.",
+     "synchronous until an administrator has renamed that receiver.",
      "Who counts as a member", false, [](const Facts& f) { return !f.impersonated.empty(); },
      [](const Facts& f, Decision& d) {
          say(d,
@@ -418,8 +416,7 @@ constexpr Rule kDuties[] = {
 
     {"ask-whether-it-could-stream",
      "For a while this standby has neither streamed nor replayed. The leader is asked whether it would let "
-     "it "
-     "stream.",
+     "it stream.",
      "A standby that cannot serve", false,
      [](const Facts& f) {
          return f.stuck.ask_leader && (!f.seen.upstream || f.now - f.seen.upstream->at >= kCompareAgain);

@@ -58,8 +58,7 @@ class Inspection {
         if (config_.pause)
             add(Kind::paused, {},
                 "The cluster is paused, so nobody takes over if the leader fails. Run `pgherd ctl resume` "
-                "when "
-                "the maintenance is over.");
+                "when the maintenance is over.");
         if (!view_.config_error.empty())
             add(Kind::store, {},
                 "The configuration in the store is invalid: {}. Correct it with `pgherd ctl edit-config`.",
@@ -119,8 +118,7 @@ class Inspection {
         else if (report.knows_no_leader && !view_.unlocked())
             add(Kind::disagreement, record.name,
                 "The store names {} as the leader, but {} knows of none. If that lasts, check whether both "
-                "use "
-                "the same store.",
+                "use the same store.",
                 leader_name().text(), name);
         else if (report.misses_leader && !view_.unlocked())
             add(Kind::no_answer, record.name,
@@ -155,8 +153,7 @@ class Inspection {
         if (report && ailment == Ailment::none && report->receivers < streaming)
             add(Kind::not_streaming, leader.name,
                 "{} sends WAL to only {} of the {} standbys that say they stream. Check the network, and "
-                "whom "
-                "they follow.",
+                "whom they follow.",
                 leader.name.text(), report->receivers, streaming);
     }
 
@@ -213,8 +210,7 @@ class Inspection {
         if (too_few)
             add(Kind::member_gone, {},
                 "The cluster has {} of its {} members. Start the others. If they were removed on purpose, "
-                "run "
-                "`pgherd ctl edit-config --set {}={}`.",
+                "run `pgherd ctl edit-config --set {}={}`.",
                 present, expected, kMembersKey, present);
         somebody_is_gone_ = too_few || !traces.empty();
     }

@@ -59,8 +59,7 @@ void Caretaker::see(const Room& room) {
     if (room.nearly_full() && (!revision || !compaction_failure_.empty()))
         warning = fmt::format(
             "The database of {} has reached {:.0f} % of its quota, and no member can take over once it is "
-            "full: "
-            "run etcd with --auto-compaction-retention or a larger --quota-backend-bytes{}.",
+            "full: run etcd with --auto-compaction-retention or a larger --quota-backend-bytes{}.",
             gateway_.describe(), 100 * room.used / room.quota, compaction_failure_);
     ask_for_alarms(std::move(warning));
     const bool watchful = revision || !warning_.empty();

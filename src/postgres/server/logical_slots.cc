@@ -198,8 +198,8 @@ void Instance::Slots::tell_troubles() {
     for (const std::string& name : noted(kMissedSlots))
         troubles.push_back(
             fmt::format("The logical slot {} was made anew because this member had no copy of it when it "
-                        "took over, so its "
-                        "consumer has missed changes: drop the slot, and synchronize the consumer again.",
+                        "took over, so its consumer has missed changes: drop the slot, and synchronize the "
+                        "consumer again.",
                         name));
     for (const SlotState& slot : observed_) {
         if (wanted_.contains(slot.name) && slot.lost && was_primary_)

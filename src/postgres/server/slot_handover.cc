@@ -72,8 +72,7 @@ Async<void> Instance::Slots::catch_up(Instant deadline) {
         if (!copy || !copy->logical || copy->lost || copy->confirmed_flush_lsn >= slot.confirmed) continue;
         const std::string behind = fmt::format(
             "SELECT FROM pg_replication_slots WHERE slot_name = {0} AND confirmed_flush_lsn < {1}::pg_lsn "
-            "AND "
-            "{1}::pg_lsn <= greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())",
+            "AND {1}::pg_lsn <= greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())",
             quote_literal(name), quote_literal(to_string(slot.confirmed)));
         while (true) {
             const Status advanced = co_await advance(name, slot, deadline);

@@ -93,8 +93,7 @@ Async<bool> Instance::OwnAccounts::regain_rights(Connection& session, Instant de
     if (taken && !taken->rows.empty()) co_return true;
     server_.troubles_["accounts"] = fmt::format(
         "{0} is no superuser any more, so the agent cannot see its server; run ALTER ROLE {0} SUPERUSER on "
-        "the "
-        "primary, as another superuser or in single-user mode",
+        "the primary, as another superuser or in single-user mode",
         quote_identifier(server_.config_.postgres.superuser.username));
     co_return false;
 }
