@@ -48,7 +48,7 @@ def test_pebble_in_a_pod_lists_the_exporter(charm):
 
 def test_a_service_that_somebody_deletes_comes_back_without_a_hook(charm):
     before = charm.service("pgherd-primary")
-    charm.kubectl("delete", "service", "pgherd-primary")
+    charm.kubectl("delete", "service", "pgherd-primary", "--wait=false")
     after = wait_for("the Service", lambda: charm.service("pgherd-primary"), 10)
     assert after["metadata"]["uid"] != before["metadata"]["uid"] and after["spec"] == before["spec"]
 
@@ -68,7 +68,7 @@ def test_no_write_is_lost_with_the_primary(charm):
     uri = charm.login("database:4")["uris"]
     pods, primary = charm.pods(), charm.juju.action("pgherd/1", "get-primary")[0]["primary"]
     with charm.writes(uri, "the primary's pod lost"):
-        charm.kubectl("delete", "pod", primary.replace("/", "-"), "--force", "--grace-period=0")
+        charm.kubectl("delete", "pod", primary.replace("/", "-"), "--force", "--grace-period=0", "--wait=false")
         # It may lead again, if it is back before another one has taken over.
         charm.until("another pod", lambda: len(set(charm.pods()) - set(pods)) == 1 and charm.is_active(), 180)
 

@@ -256,7 +256,7 @@ def test_the_members_write_deleted_configmaps_again(pg, harm):
     before = settings()
     assert before["synchronous_mode"] == "quorum"
     with harm("ConfigMaps deleted") as fault:
-        pg.kubectl("delete", "configmap", f"--selector=cluster-name={pg.name}")
+        pg.kubectl("delete", "configmap", f"--selector=cluster-name={pg.name}", "--wait=false")
         wait_for("the same settings", lambda: settings() == before, 60)
     fault.expect(gap=5)
 

@@ -127,7 +127,7 @@ def test_pods_find_each_other_by_name_and_balance_over_a_service(kube, keepers):
 
 def test_a_volume_outlives_its_pod_and_the_power_of_its_node(kube, keepers):
     node, before, pod = keepers.node_of("keeper-1"), keepers.starts("keeper-1"), keepers.pod("keeper-1")
-    kube.kubectl("delete", "pod", "keeper-1", f"--namespace={keepers.namespace}")
+    kube.kubectl("delete", "pod", "keeper-1", f"--namespace={keepers.namespace}", "--wait=false")
     wait_for("another pod", lambda: keepers.pod("keeper-1")["metadata"]["uid"] != pod["metadata"]["uid"])
     keepers.wait_ready()
     assert keepers.starts("keeper-1") == before + 1

@@ -151,8 +151,10 @@ class Cluster:
     # --- use ---------------------------------------------------------------------------------------------------------------
 
     def kubectl(self, *words, check=True, **options):
-        """Runs kubectl as the administrator; returns what it prints. Fails with what it says."""
-        options = {"capture_output": True, "text": True, **options}
+        """Runs kubectl as the administrator; returns what it prints. Fails with what it says.
+
+        Delete with --wait=false what comes back at once: kubectl can miss the moment between the two, and then waits for ever."""
+        options = {"capture_output": True, "text": True, "timeout": 300, **options}
         done = subprocess.run([self.programs["kubectl"], f"--kubeconfig={self.kubeconfig}", *words], **options)
         if check and done.returncode:
             raise RuntimeError(f"kubectl {' '.join(words)}: exit code {done.returncode}: {(done.stderr or '').strip()}")
