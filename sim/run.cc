@@ -184,6 +184,7 @@ Run::Run(const RunOptions& options)
     }
     if (options.scenario) {
         world_.pre_promote = options.scenario->pre_promote;
+        world_.guard_answer = options.scenario->guard_answer;
         world_.slow_checkpoint = options.scenario->slow_checkpoint;
         director_.emplace(Cluster{world_, judge_, health_, members_, shape_.ttl}, faults_, store_server_,
                           *options.scenario);

@@ -74,6 +74,7 @@ Status read_line(Scenario& scenario, const Words& words) {
         return {};
     }
     if (what == "pre-promote") return take(duration(words), scenario.pre_promote);
+    if (what == "guard-answer") return take(duration(words), scenario.guard_answer);
     if (what == "slow-checkpoint") return take(duration(words), scenario.slow_checkpoint);
     if (what == "when-promoting") return event(scenario, std::nullopt, Words(words.begin() + 1, words.end()));
     if ((what != "at" && what != "until") || words.size() < 2) return fail("\"" + what + "\" is unknown");

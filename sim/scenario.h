@@ -8,6 +8,7 @@
 //     set ttl 10                      # a key of the dynamic configuration, and its value in JSON
 //     nofailover                      # the last member has this tag
 //     pre-promote 500ms               # how long the user's pre_promote takes
+//     guard-answer 50ms               # how long the guard needs to take a deadline
 //     slow-checkpoint 20s
 //     at 12.5 cut first store         # seconds after the cluster was at rest
 //     when-promoting cut new store    # whenever a member begins to promote
@@ -40,6 +41,7 @@ struct Scenario {
     JsonObject dcs;
     bool last_may_not_lead = false;
     Duration pre_promote = std::chrono::microseconds(100);
+    Duration guard_answer = std::chrono::microseconds(150);
     Duration slow_checkpoint{};
     Duration until{};
     std::vector<ScenarioEvent> events;

@@ -442,8 +442,8 @@ void Server::sync_slots(std::set<std::string> wanted, Done<void> done) {
 // --- the guard
 
 void Server::arm(Instant deadline, Done<void> done) {
-    world_.clock.after(world_.dice.about(microseconds(150)), [this, deadline,
-                                                              done = std::move(done)]() mutable {
+    world_.clock.after(world_.dice.about(world_.guard_answer), [this, deadline,
+                                                                done = std::move(done)]() mutable {
         if (!guard_alive_) return;
         // A deadline that has passed already needs no watchdog.
         if (guard_refuses_ && deadline > world_.clock.now()) return done(fail("the watchdog cannot be used"));
@@ -459,7 +459,7 @@ void Server::arm(Instant deadline, Done<void> done) {
 }
 
 void Server::disarm(Done<void> done) {
-    world_.clock.after(world_.dice.about(microseconds(150)), [this, done = std::move(done)]() mutable {
+    world_.clock.after(world_.dice.about(world_.guard_answer), [this, done = std::move(done)]() mutable {
         if (!guard_alive_) return;
         note("disarmed");
         armed_until_.reset();

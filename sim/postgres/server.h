@@ -59,6 +59,7 @@ struct World {
     Duration stream_timeout = std::chrono::seconds(6);
     // What a scenario makes slow.
     Duration pre_promote = std::chrono::microseconds(100);
+    Duration guard_answer = std::chrono::microseconds(150);
     Duration slow_checkpoint{};  // one that is asked for takes this much longer
     bool guard_fences = true;    // false: a guard that forgets its deadlines
 
