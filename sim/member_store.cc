@@ -1,6 +1,7 @@
 #include "sim/member_store.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "lib/ports/pending.h"
@@ -9,6 +10,17 @@ namespace pgherd::sim {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+namespace {
+
+template <class T>
+Revision revision_in(const Result<T>& answer) {
+    if constexpr (std::is_same_v<T, SnapshotPtr>) return (*answer)->revision;
+    if constexpr (std::is_same_v<T, Revision>) return *answer;
+    return {};
+}
+
+}  // namespace
 
 template <class T, class Request>
 void MemberStore::ask(bool write, Instant deadline, Done<T> done, Request request) {
@@ -32,7 +44,9 @@ void MemberStore::ask(bool write, Instant deadline, Done<T> done, Request reques
         request([this, call](Result<T> result) {
             if (dice_.chance(health_.lost_answer)) return;
             clock_.after(delay(), [this, call, result = std::move(result)]() mutable {
-                if (heard()) call->answer(std::move(result));
+                if (!heard()) return;
+                if (result) answered_ = std::max(answered_, revision_in(result));
+                call->answer(std::move(result));
             });
         });
     });
@@ -112,6 +126,10 @@ class MemberStore::Feed final : public Watch, public std::enable_shared_from_thi
         if (ended_ || !latest_ || !connected() || stalled() || latest_ == delivered_) return;
         delivered_ = latest_;
         broken_ = false;
+        // A restore ends the connection, and the client compares what it reads then with all that it has
+        // heard.
+        if (std::exchange(life_, owner_.health_.life) != owner_.health_.life)
+            shown_ = std::max(shown_, std::exchange(owner_.answered_, {}));
         if (std::exchange(shown_, latest_->revision) > latest_->revision)
             tell(fail(ErrorCode::conflict, "the store has gone back"));
         tell(latest_);
@@ -147,6 +165,7 @@ class MemberStore::Feed final : public Watch, public std::enable_shared_from_thi
     SnapshotPtr latest_;
     SnapshotPtr delivered_;
     Revision shown_;
+    int life_ = owner_.health_.life;
     bool under_way_ = false;
     bool broken_ = false;
     bool ended_ = false;
@@ -171,6 +190,7 @@ class Handle final : public Watch {
 }  // namespace
 
 std::unique_ptr<Watch> MemberStore::watch(Seen seen) {
+    answered_ = {};
     auto feed = std::make_shared<Feed>(*this, std::move(seen));
     feed->begin();
     return std::make_unique<Handle<std::shared_ptr<Feed>>>(std::move(feed));

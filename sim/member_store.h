@@ -63,6 +63,7 @@ class MemberStore final : public Store {
     Dice dice_;
     int member_;
     GatePtr gate_;
+    Revision answered_;  // the highest that a read or a write has shown to this brain
 };
 
 }  // namespace pgherd::sim

@@ -49,6 +49,7 @@ class EtcdStore final : public Store {
     void write(std::string path, std::string body, Repeat repeat, Instant deadline, std::string what,
                Parse parse, Done<T> done);
     void resync();
+    void note(Revision revision);
 
     EventLoop& loop_;
     std::string prefix_;
@@ -60,6 +61,11 @@ void EtcdStore::resync() {
     std::erase_if(watchers_, [](const auto& weak) { return weak.expired(); });
     for (const auto& weak : watchers_)
         if (const auto watcher = weak.lock()) watcher->resync();
+}
+
+void EtcdStore::note(Revision revision) {
+    for (const auto& weak : watchers_)
+        if (const auto watcher = weak.lock()) watcher->note(revision);
 }
 
 // After a failed write the watches may be behind, so they read everything again.
@@ -77,10 +83,11 @@ void EtcdStore::write(std::string path, std::string body, Repeat repeat, Instant
 }
 
 void EtcdStore::load(Instant deadline, Done<SnapshotPtr> done) {
-    auto answered = [prefix = prefix_, done = std::move(done)](Result<JsonObject> answer) mutable {
+    auto answered = [this, done = std::move(done)](Result<JsonObject> answer) mutable {
         Result<Snapshot> snapshot =
-            answer ? parse_range(*answer, prefix) : Result<Snapshot>(std::unexpected(answer.error()));
+            answer ? parse_range(*answer, prefix_) : Result<Snapshot>(std::unexpected(answer.error()));
         if (!snapshot) return done(std::unexpected(with_context(snapshot.error(), "cannot read the store")));
+        note(snapshot->revision);
         done(std::make_shared<const Snapshot>(std::move(*snapshot)));
     };
     gateway_.call("/kv/range", range_message(prefix_), Repeat::reading, deadline, std::move(answered));
@@ -96,7 +103,11 @@ std::unique_ptr<Watch> EtcdStore::watch(Seen seen) {
 void EtcdStore::swap(Swap swap, Instant deadline, Done<Revision> done) {
     std::string body = txn_message(prefix_, swap);
     std::string what = fmt::format("cannot write \"{}\"", swap.key);
-    auto parse = [key = std::move(swap.key)](const JsonObject& answer) { return parse_txn(answer, key); };
+    auto parse = [this, key = std::move(swap.key)](const JsonObject& answer) {
+        Result<Revision> revision = parse_txn(answer, key);
+        if (revision) note(*revision);
+        return revision;
+    };
     write<Revision>("/kv/txn", std::move(body), Repeat::never, deadline, std::move(what), std::move(parse),
                     std::move(done));
 }

@@ -36,14 +36,16 @@ void Watcher::load() {
     again_.reset();
     stream_.reset();
     line_.clear();
+    const Revision before = last_ ? std::max(last_->revision, answered_) : answered_;
     gateway_->call("/kv/range", range_message(prefix_), Repeat::reading, loop_.clock().now() + kLimit,
-                   [weak = weak_from_this(), round = round_](Result<JsonObject> answer) {
+                   [weak = weak_from_this(), round = round_, before](Result<JsonObject> answer) {
                        const auto self = weak.lock();
-                       if (self && !self->ended() && self->round_ == round) self->loaded(std::move(answer));
+                       if (self && !self->ended() && self->round_ == round)
+                           self->loaded(std::move(answer), before);
                    });
 }
 
-void Watcher::loaded(Result<JsonObject> answer) {
+void Watcher::loaded(Result<JsonObject> answer, Revision before) {
     loading_ = false;
     Result<Snapshot> snapshot = fail("");
     if (answer)
@@ -52,8 +54,8 @@ void Watcher::loaded(Result<JsonObject> answer) {
         snapshot = std::unexpected(answer.error());
     if (!snapshot) return trouble(std::move(snapshot).error());
     // What etcd answers is never older than what it has shown, unless it was restored or is another one.
-    const Revision before = last_ ? last_->revision : Revision();
     const bool other_history = snapshot->revision < before;
+    if (other_history) answered_ = {};
     const bool news = !last_ || interrupted_ || other_history || last_->records != snapshot->records;
     last_ = std::make_shared<const Snapshot>(std::move(*snapshot));
     follow();

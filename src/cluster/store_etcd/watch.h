@@ -5,6 +5,7 @@
 // reached, it tries again within a second.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -21,13 +22,15 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     void begin();
     // Reads everything again, because the stream may have missed something.
     void resync();
+    // Another call has shown this revision. The stream is often behind it: it tells only of its own keys.
+    void note(Revision revision) { answered_ = std::max(answered_, revision); }
     // No result is reported and the gateway is not used any more.
     void end();
     bool ended() const { return gateway_ == nullptr; }
 
   private:
     void load();
-    void loaded(Result<JsonObject> answer);
+    void loaded(Result<JsonObject> answer, Revision before);
     void follow();
     void take(std::string_view chunk);
     void trouble(Error error);
@@ -38,6 +41,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     std::string prefix_;
     Store::Seen seen_;
     SnapshotPtr last_;
+    Revision answered_;
     std::string line_;  // of the stream, not complete yet
     std::unique_ptr<HttpStream> stream_;
     Timer again_;

@@ -145,6 +145,25 @@ TEST_F(EtcdStoreTest, AWatchTellsThatEtcdHasLostItsData) {
                                               "0 records"}));
 }
 
+TEST_F(EtcdStoreTest, AWatchTellsThatEtcdIsBehindWhatOnlyAReadHasShown) {
+    EtcdServer server;
+    const auto store = open(server.config());
+    ASSERT_TRUE(caller_.reachable(*store));
+    std::string told;
+    const auto watch = store->watch([&](Result<SnapshotPtr> result) {
+        if (result && told.empty()) told = "read";
+        if (!result && result.error().code == ErrorCode::conflict) told = result.error().message;
+    });
+    ASSERT_TRUE(run_until([&] { return told == "read"; }));
+    post(server, "/v3/kv/put", R"({"key":"b3RoZXI="})");  // not of this cluster
+    ASSERT_TRUE(caller_.load(*store));
+    server.stop();
+    server.lose_data();
+    server.start();
+    ASSERT_TRUE(run_until([&] { return told != "read"; }));
+    EXPECT_EQ(told, "etcd has gone back from revision 2 to 1");
+}
+
 TEST_F(EtcdStoreTest, AWatchMovesAwayFromAnEndpointThatFailsAWrite) {
     EtcdServer server;
     Proxy working(loop_, server.port());
