@@ -36,7 +36,11 @@ std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
     if (is_locked_out(f)) return kUnanswered;
     if (!f.standby) return std::nullopt;
     if (!pg.replay_held) return should_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
-    if (pg.replayed == f.memory.restarted_at) return std::nullopt;
+    // A process that hangs with nothing to replay is not held up by a record, which a restart would meet
+    // again.
+    const bool only_hangs =
+        pg.replay_held == ReplayObstacle::unknown && !pg.reads_own_wal && pg.replayed >= pg.received;
+    if (pg.replayed == f.memory.restarted_at && !only_hangs) return std::nullopt;
     switch (*pg.replay_held) {
         case ReplayObstacle::low_limits: return Duration{};
         case ReplayObstacle::unknown: return needed ? kUnanswered : kLongestRecord;

@@ -386,6 +386,7 @@ inline void set_postgres(World& w, const std::vector<std::string>& words) {
            {"lacks_slots", [&](auto&) { w.seen.lacks_slots = true; }},
            {"would_lose_slots", [&](auto&) { w.seen.would_lose_slots = true; }},
            {"replayed", [&](auto& v) { pg.replayed = lsn(v); }},
+           {"received", [&](auto& v) { pg.received = lsn(v); }},
            {"locked_out", [&](auto&) { pg.troubles["accounts"] = "why"; }},
            {"hangs", [&](auto&) { pg.logins = Logins::unanswered; }},
            {"held",
