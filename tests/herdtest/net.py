@@ -54,10 +54,8 @@ class Host:
         self._drop("output", "ip", "daddr", other.address)
 
     def _drop(self, hook, *what):
-        nft = self.command(["nft"])
-        sh(*nft, "add", "table", "inet", "cut")
-        sh(*nft, "add", "chain", "inet", "cut", hook, f"{{ type filter hook {hook} priority 0 ; }}")
-        sh(*nft, "add", "rule", "inet", "cut", hook, *what, "drop")
+        chain = f"add chain inet cut {hook} {{ type filter hook {hook} priority 0 ; }}"
+        sh(*self.command(["nft", f"add table inet cut; {chain}; add rule inet cut {hook} {' '.join(what)} drop"]))
 
 
 class Net:

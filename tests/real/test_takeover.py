@@ -106,8 +106,9 @@ def test_a_candidate_fetches_what_only_another_standby_has(cluster):
     store = cluster.net["store"]
     for host in (candidate.host, store):
         host.cut_from(leader.host)
-    leader.host.cut_from(other.host)
+    # The takeover begins with the last cut, and by then the other one must not see the store.
     other.host.cut_from(store)
+    leader.host.cut_from(other.host)
     try:
         wait_for("the candidate to wait for the other standby", lambda: candidate.times_decided("recruit-before-promotion") > recruited, 30)
         leader.host.heal()
