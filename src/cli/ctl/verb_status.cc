@@ -66,13 +66,16 @@ std::vector<DutySeen> agent_rows(const Member& member, const JsonObject& body) {
 }
 
 // The judgement of the cluster. If only some members were asked, the part of it that concerns them.
-std::vector<DutySeen> cluster_rows(const ClusterView& view, const health::Reports& reports, bool whole) {
+// Programs expect a name in each row: what concerns no single member has the leader's, or the cluster's.
+std::vector<DutySeen> cluster_rows(const ClusterView& view, const std::string& scope,
+                                   const health::Reports& reports, bool whole) {
+    const std::string& leader = view.unlocked() ? scope : view.leader->name.text();
     std::vector<DutySeen> rows;
     for (auto& [kind, member, text] : health::judge(view, reports))
         if (whole || reports.contains(member))
-            rows.push_back({member.text(), kClusterDuty, "failing", "", std::move(text)});
+            rows.push_back(
+                {member.empty() ? leader : member.text(), kClusterDuty, "failing", "", std::move(text)});
     if (!rows.empty() || !whole) return rows;
-    const std::string& leader = view.leader->name.text();
     const bool standby_cluster = view.config && view.config->standby_cluster;
     const std::size_t standbys = view.members.size() - 1;
     return {{leader, kClusterDuty, kWell, "",
@@ -109,7 +112,7 @@ Status status(Context& context, const std::vector<std::string>& names, Format fo
         std::ranges::move(agent_rows(*member, *body), std::back_inserter(of_agents));
     }
     const bool needed = needs_stewards(loaded, of_stewards);
-    std::vector<DutySeen> rows = cluster_rows(loaded.view, reports, whole);
+    std::vector<DutySeen> rows = cluster_rows(loaded.view, context.scope, reports, whole);
     std::ranges::move(of_stewards, std::back_inserter(rows));
     std::ranges::move(of_agents, std::back_inserter(rows));
     Table table{.caption = "", .columns = {{"Member"}, {"Duty"}, {"State"}, {"Since"}, {"Text"}}, .rows = {}};

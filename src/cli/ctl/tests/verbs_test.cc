@@ -128,6 +128,17 @@ TEST_F(Verbs, StatusFailsWhileAMemberIsDownUnlessOnlyOthersAreAskedFor) {
     EXPECT_EQ(run({"status", "a"}), 0) << terminal.printed;
 }
 
+TEST_F(Verbs, StatusForProgramsHasAMemberInEveryRow) {
+    make_whole([](const Member&) { return answer(404, "not found"); });
+    standby_says = R"("state":"stopped","role":"replica")";
+    EXPECT_EQ(run({"status", "--format", "json"}), 1);
+    EXPECT_TRUE(printed(R"({"Member":"a","Duty":"cluster","State":"failing","Text":"Nobody could)"))
+        << terminal.printed;
+    remote.records.clear();
+    EXPECT_EQ(run({"status", "--format", "json"}), 1);
+    EXPECT_FALSE(printed(R"({"Duty")")) << terminal.printed;
+}
+
 TEST_F(Verbs, StatusFailsWithoutAnyMember) {
     remote.records.clear();
     EXPECT_EQ(run({"status"}), 1);
