@@ -26,10 +26,11 @@ constexpr Duration kMembersConnect = std::chrono::seconds(30);
 
 // Ends the newest WAL sender that serves no standby of this cluster.
 constexpr const char* kEndOutsider =
-    "SELECT application_name, pg_terminate_backend(pid) FROM (SELECT * FROM pg_stat_replication WHERE "
-    "application_name <> 'pgherd' AND sync_priority = 0 AND NOT (usename = {0} AND pid IN (SELECT active_pid "
-    "FROM pg_replication_slots WHERE active AND slot_type = 'physical' AND NOT temporary)) ORDER BY usename "
-    "= {0}, backend_start DESC LIMIT 1) outsider";
+    "SELECT application_name, pg_terminate_backend(pid) FROM (SELECT * FROM pg_stat_replication "
+    "WHERE application_name <> 'pgherd' AND sync_priority = 0 AND NOT (usename = {0} AND pid IN "
+    "(SELECT active_pid FROM pg_replication_slots "
+    "WHERE active AND slot_type = 'physical' AND NOT temporary)) "
+    "ORDER BY usename = {0}, backend_start DESC LIMIT 1) outsider";
 
 // The kernel names the function in which a process sleeps. It says "0" if it runs, or if that is kept secret.
 bool waits_for_connections(pid_t postmaster) {

@@ -110,12 +110,15 @@ Async<std::vector<Instance::Slots::Copy>> Instance::Slots::plan_copies(Connectio
             const Table found,
             co_await source.query(
                 fmt::format(
-                    "SELECT encode(pg_read_binary_file('pg_replslot/' || slot_name || '/state'), 'hex') AS "
-                    "state, (SELECT bytes_per_wal_segment FROM pg_control_init()) AS segment_size, (SELECT "
-                    "string_agg(f, ' ' ORDER BY right(f, 16) DESC)  FROM pg_ls_dir('pg_wal', true, false) f) "
-                    "AS wal, (SELECT string_agg(f, ' ') FROM pg_ls_dir('pg_logical/mappings', true, false) "
-                    "f) AS maps FROM pg_replication_slots WHERE slot_name = {} AND confirmed_flush_lsn IS "
-                    "NOT NULL AND NOT temporary",
+                    "SELECT encode(pg_read_binary_file('pg_replslot/' || slot_name || '/state'), 'hex') "
+                    "AS state, "
+                    "(SELECT bytes_per_wal_segment FROM pg_control_init()) AS segment_size, "
+                    "(SELECT string_agg(f, ' ' ORDER BY right(f, 16) DESC) "
+                    " FROM pg_ls_dir('pg_wal', true, false) f) AS wal, "
+                    "(SELECT string_agg(f, ' ') "
+                    "FROM pg_ls_dir('pg_logical/mappings', true, false) f) AS maps "
+                    "FROM pg_replication_slots WHERE slot_name = {} AND confirmed_flush_lsn IS NOT NULL "
+                    "AND NOT temporary",
                     quote_literal(name)),
                 deadline));
         if (found.rows.empty() || oldest.empty()) continue;
