@@ -182,9 +182,9 @@ class Server {
     void hang(Hang how);
     // Its disk is full: it refuses its clients, and may neither start nor stop in order.
     void fill(bool full);
-    // Its disk does not let it stop in time, or did not a moment ago.
     bool reads_own_wal() const { return reads_own_wal_; }
     bool told_to_stop() const { return busy_ && operation_.starts_with("stop"); }
+    // Its disk does not let it stop in time, or did not a moment ago.
     bool stuck() const {
         return hang_ == Hang::stuck || !wait_for_the_disk_.empty() || world_.clock.now() < stuck_until_;
     }

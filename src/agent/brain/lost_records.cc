@@ -31,7 +31,7 @@ void Agent::observe_trust() {
     const Recollection& own = state_.recalls = trust_.own();
     const bool doubted = std::exchange(seen.doubt, trust_.doubt()).has_value();
     if (doubted && !seen.doubt) {
-        // Members that were down when they were last asked have been waited for, and may have the most WAL.
+        // The answers so far may lack a member that has started since, and it may have the most WAL.
         questions_.forget_answers();
         seen.peers = {};
     }

@@ -42,7 +42,7 @@ Ailment ailment_of_writes(const AgentState& state) {
                                                                              : Ailment::none;
 }
 
-// The cluster's configuration promises what this server does not keep.
+// Replication is synchronous, but ALTER SYSTEM lets this server commit without waiting for a standby.
 bool opts_out_by_alter_system(const AgentState& state) {
     return state.seen.config.synchronous_mode != SynchronousMode::off &&
            state.seen.pg.altered.contains("synchronous_commit") &&

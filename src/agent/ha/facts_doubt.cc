@@ -38,8 +38,8 @@ bool has_spoken(const Facts& f, const MemberName& name) {
 
 // The next leader after the recalled one is a member that is recalled with it, and recalls that itself. So
 // when all of them have spoken, the newest records are known. A member of `sync` that has lost its data may
-// have lost that knowledge and commits with it. One that nobody recalls, but that is here now, may have come
-// back and led unseen.
+// have lost that knowledge and commits with it. A member that is in the store now is asked even if nobody
+// recalls it, because it may have led while the others were away.
 void miss_witnesses(Facts& f) {
     std::vector<MemberName> all = f.seen.doubt->witnesses;
     for (const auto& [name, member] : f.view.members)

@@ -36,8 +36,8 @@ std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
     if (is_locked_out(f)) return kUnanswered;
     if (!f.standby) return std::nullopt;
     if (!pg.replay_held) return should_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
-    // A process that hangs with nothing to replay is not held up by a record, which a restart would meet
-    // again.
+    // A second restart at one position would meet the same record. With nothing left to replay there is
+    // no such record, so a restart can still help.
     const bool only_hangs =
         pg.replay_held == ReplayObstacle::unknown && !pg.reads_own_wal && pg.replayed >= pg.received;
     if (pg.replayed == f.memory.restarted_at && !only_hangs) return std::nullopt;

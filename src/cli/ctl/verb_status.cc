@@ -66,7 +66,8 @@ std::vector<DutySeen> agent_rows(const Member& member, const JsonObject& body) {
 }
 
 // The judgement of the cluster. If only some members were asked, the part of it that concerns them.
-// Programs expect a name in each row: what concerns no single member has the leader's, or the cluster's.
+// Programs expect a member in each row. A row about the whole cluster names the leader, or the cluster if
+// nobody leads.
 std::vector<DutySeen> cluster_rows(const ClusterView& view, const std::string& scope,
                                    const health::Reports& reports, bool whole) {
     const std::string& leader = view.unlocked() ? scope : view.leader->name.text();

@@ -22,7 +22,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     void begin();
     // Reads everything again, because the stream may have missed something.
     void resync();
-    // Another call has shown this revision. The stream is often behind it: it tells only of its own keys.
+    // A read or a write has returned this revision. The watch is often behind it, because it sees only
+    // changes of the cluster's own keys.
     void note(Revision revision) { answered_ = std::max(answered_, revision); }
     // No result is reported and the gateway is not used any more.
     void end();

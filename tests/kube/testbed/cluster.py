@@ -153,7 +153,7 @@ class Cluster:
     def kubectl(self, *words, check=True, **options):
         """Runs kubectl as the administrator; returns what it prints. Fails with what it says.
 
-        Delete with --wait=false what comes back at once: kubectl can miss the moment between the two, and then waits for ever."""
+        Use --wait=false to delete an object that is created again at once. kubectl can miss that it was gone, and then waits for ever."""
         options = {"capture_output": True, "text": True, "timeout": 300, **options}
         done = subprocess.run([self.programs["kubectl"], f"--kubeconfig={self.kubeconfig}", *words], **options)
         if check and done.returncode:
