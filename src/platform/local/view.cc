@@ -13,8 +13,10 @@ namespace {
 // The states in which a cluster starts or goes over have words of their own here, for newcomers.
 std::string state_of(const ClusterView& cluster, const Member& member, const Listing& listing) {
     const bool leads = cluster.led_by(member.name);
-    if (leads && member.running() && member.role != Role::primary && member.role != Role::standby_leader)
-        return "being promoted";
+    // A leader calls itself primary from the beginning of its promotion, and tells a replay position until
+    // its end.
+    const bool recovers = member.role != Role::primary || member.replay_lsn.has_value();
+    if (leads && member.running() && recovers && member.role != Role::standby_leader) return "being promoted";
     if (!leads && member.running() && member.role == Role::primary) return "running as primary";
     if (member.role == Role::uninitialized && member.state == MemberState::stopped) return "no data yet";
     return std::string(listing.state);

@@ -107,6 +107,12 @@ TEST(LocalView, ALeaderThatIsNotYetAPrimaryIsBeingPromoted) {
                   R"({"state":"running","role":"replica","replication_state":"streaming"})"}}),
         {});
     EXPECT_EQ(members[1].state, "being promoted");
+    members = describe_members(
+        three(),
+        cluster({{"leader", "member-2"},
+                 {"members/member-2", R"({"state":"running","role":"primary","replay_lsn":50332000})"}}),
+        {});
+    EXPECT_EQ(members[1].state, "being promoted");
 }
 
 TEST(LocalView, EveryChangeButTheLagIsALine) {
