@@ -324,7 +324,13 @@ Async<void> Instance::rewind(Upstream source, Progress progress) {
     PGHERD_CO_CHECK(co_await write_configuration());
     control_.reset();
     crashed_ = false;
-    co_return clear_journal(data_dir());
+    PGHERD_CO_CHECK(clear_journal(data_dir()));
+    // The standby is consistent only when it has read a record behind the source's position. An idle source
+    // that has just switched its WAL file would write none for a long time.
+    if (const auto session = co_await log_in_as_rewind(source))
+        static_cast<void>(
+            co_await (*session)->query("SELECT pg_catalog.txid_current()", after(std::chrono::seconds(5))));
+    co_return Status{};
 }
 
 Async<void> Instance::quarantine() {

@@ -234,6 +234,19 @@ TEST_F(ReplicationTest, EndsWhatAnInterruptedCloneHasLeftRunning) {
     EXPECT_TRUE(two.becomes([](const PostgresState& now) { return now.standby() && now.streaming(); }));
 }
 
+TEST_F(ReplicationTest, ARewindLeavesARecordBehindTheEndOfAnIdleSource) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_DONE(two.stop(StopMode::fast));
+    one.sql("SELECT pg_switch_wal()");
+    const std::string end = one.sql("SELECT pg_current_wal_insert_lsn()");
+    ASSERT_DONE(
+        two.act([&](Done<void> done) { two.postgres().rewind(one.upstream(), nullptr, std::move(done)); }));
+    EXPECT_NE(one.sql("SELECT pg_current_wal_insert_lsn()"), end);
+}
+
 // Paths as in the examples of Patroni, relative to where the agent was started.
 TEST_F(ReplicationTest, UnderstandsRelativePathsAndKnowsHowFarARewindCame) {
     Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
