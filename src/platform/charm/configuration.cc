@@ -66,9 +66,11 @@ RepositoryWish repository(const Bag& s3) {
     wish.path = path.starts_with('/') ? path : "/" + path;
     const std::string address = value_in(s3, "endpoint");
     std::string_view endpoint = address;
-    for (const std::string_view scheme : {"https://", "http://"})
-        if (endpoint.starts_with(scheme)) endpoint.remove_prefix(scheme.size());
     while (endpoint.ends_with('/')) endpoint.remove_suffix(1);
+    // A server without TLS keeps its scheme, so that the steward can tell whether pgBackRest speaks to it.
+    const bool has_tls = endpoint.ends_with(":443") || endpoint.ends_with(".amazonaws.com");
+    if (endpoint.starts_with("https://") || (endpoint.starts_with("http://") && has_tls))
+        endpoint.remove_prefix(endpoint.find("//") + 2);
     wish.endpoint = endpoint.empty() ? "s3.amazonaws.com" : std::string(endpoint);
     if (!value_in(s3, "region").empty()) wish.region = value_in(s3, "region");
     wish.host_style = value_in(s3, "s3-uri-style") == "host";
