@@ -1,6 +1,7 @@
 #include "cli/ctl/remote.h"
 
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <set>
 
@@ -14,6 +15,7 @@
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/loop.h"
+#include "lib/eventloop/signals.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -100,6 +102,11 @@ class ConnectedRemote final : public Remote {
         loop_->run_until([] { return false; }, duration);
     }
 
+    void catch_interrupts() override {
+        signals_.emplace(*loop_, std::vector{SIGINT, SIGTERM}, [this](int) { ++interrupts_; });
+    }
+    int interrupts() const override { return interrupts_; }
+
     void wait_for_change(const ClusterView& view, Duration otherwise) override {
         std::vector<std::string> urls;
         for (const auto& [name, member] : view.members)
@@ -132,6 +139,8 @@ class ConnectedRemote final : public Remote {
     std::unique_ptr<EventLoop> loop_;
     std::unique_ptr<Store> store_;
     bool changed_ = false;
+    std::optional<Signals> signals_;
+    int interrupts_ = 0;
     MemberClient members_;
 };
 

@@ -36,6 +36,9 @@ class Remote {
     // have received the request.
     virtual Result<HttpResponse> call(const Member& member, const RestCall& call) = 0;
     virtual void sleep(Duration duration) = 0;
+    // From now on SIGINT and SIGTERM do not end the program, but are counted.
+    virtual void catch_interrupts() = 0;
+    virtual int interrupts() const = 0;
     // Waits until a member reports by its events that something in the cluster has changed. Patroni's members
     // have no events; if no member reports any, it waits for the time `otherwise`.
     virtual void wait_for_change(const ClusterView& view, Duration otherwise) = 0;

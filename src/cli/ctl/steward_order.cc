@@ -25,6 +25,9 @@ Result<JsonObject> duty_at(Context& context, const Member& member, std::string_v
     if (answer.status != 200)
         return fail(ErrorCode::unavailable, fmt::format("{}: {}", member.name.text(), answer.body));
     PGHERD_TRY(const JsonObject duties, parse_json_object(answer.body));
+    if (const JsonObject* silent = object_in(duties, "steward"))
+        return fail(ErrorCode::unavailable,
+                    fmt::format("{}: {}", member.name.text(), text_in(*silent, "text")));
     return object_or_empty(duties, duty);
 }
 
@@ -37,44 +40,57 @@ Status hand_over(Context& context, const Member& member, const std::string& wish
         PGHERD_TRY(const HttpResponse taken, context.remote.call(member, {"POST", "steward", wish}));
         if (taken.status / 100 == 2) return {};
         // A member that has just started has no steward yet.
-        if (taken.status != 503 || waited >= kStewardPatience)
+        if (taken.status != 503 || waited >= kStewardPatience || context.remote.interrupts() > 0)
             return fail(fmt::format("{}: {}", member.name.text(), taken.body));
         context.remote.sleep(kAskSteward);
     }
 }
 
-// A steward that was being restarted has not heard of the order, so it gets it again. One that has taken it
-// does not do it twice. If that one is restarted in the middle, its successor is not told: then a person
-// decides.
-Result<std::string> order_at(Context& context, const Member& member, std::string_view duty, JsonObject wish) {
-    const std::string id = new_id();
-    wish["duty"] = Json(duty);
-    wish["id"] = id;
-    PGHERD_CHECK(hand_over(context, member, to_text(wish)));
+std::string cancellation(std::string_view duty, const std::string& id) {
+    return to_text(JsonObject{{"duty", Json(duty)}, {"id", id}, {"do", "cancel"}});
+}
+
+// Prints each new state of an order until it has ended. A steward that was being restarted has not heard of
+// `request`, so it gets that again; it does nothing twice. Ctrl-C cancels the order.
+Result<std::string> follow(Context& context, const Member& member, std::string_view duty,
+                           const std::string& id, std::string request) {
+    const std::string cancel = cancellation(duty, id);
+    context.remote.catch_interrupts();
+    PGHERD_CHECK(hand_over(context, member, request));
     std::string shown;
     Duration silent{};
     bool taken = false;
-    while (true) {
+    for (Duration waited = kAskSteward;; waited += kAskSteward) {
+        if (context.remote.interrupts() > 0 && std::exchange(request, cancel) != cancel) {
+            context.terminal.complain("Cancelling; a restore that has begun to take over goes on");
+            static_cast<void>(hand_over(context, member, cancel));
+        }
+        if (context.remote.interrupts() > 1)
+            return fail(ErrorCode::cancelled, "it may go on; `pgherd ctl backups` shows what is under way");
         context.remote.sleep(kAskSteward);
         const auto now = duty_at(context, member, duty);
         const JsonObject* state = now ? object_in(object_or_empty(*now, "orders"), id) : nullptr;
         silent = state ? Duration{} : silent + kAskSteward;
         if (silent >= kStewardPatience)
             return fail(ErrorCode::timeout,
-                        fmt::format("{} says nothing of this any more{}", member.name.text(),
-                                    now ? "; its steward was restarted" : ": " + now.error().message));
-        if (!state) {
-            if (now && !taken && silent % kHandAgain == Duration{})
-                PGHERD_CHECK(hand_over(context, member, to_text(wish)));
-            continue;
-        }
-        taken = true;
-        const std::string word = text_in(*state, "state"), text = text_in(*state, "text");
+                        fmt::format("{} says nothing of this any more, and it may go on{}",
+                                    member.name.text(), now ? "" : ": " + now.error().message));
+        taken = taken || state != nullptr;
+        const std::string word = state ? text_in(*state, "state") : "",
+                          text = state ? text_in(*state, "text") : "";
         if (word == "done") return text;
         if (word == "failed") return fail(text);
-        if (!text.empty() && text != shown) context.say("{}", text);
-        shown = text;
+        if (!text.empty() && std::exchange(shown, text) != text) context.say("{}", text);
+        if (now && (!taken || request == cancel) && waited % kHandAgain == Duration{})
+            PGHERD_CHECK(hand_over(context, member, request));
     }
+}
+
+Result<std::string> order_at(Context& context, const Member& member, std::string_view duty, JsonObject wish) {
+    const std::string id = new_id();
+    wish["duty"] = Json(duty);
+    wish["id"] = id;
+    return follow(context, member, duty, id, to_text(wish));
 }
 
 }  // namespace
@@ -90,6 +106,26 @@ Result<std::vector<JsonObject>> ask_duty_everywhere(Context& context, std::strin
     for (const auto& [name, member] : loaded.view.members)
         if (auto answer = duty_at(context, member, duty)) answers.push_back(std::move(*answer));
     return answers;
+}
+
+Result<int> cancel_orders(Context& context, std::string_view duty) {
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    int count = 0;
+    for (const auto& [name, member] : loaded.view.members) {
+        const JsonObject orders =
+            object_or_empty(duty_at(context, member, duty).value_or(JsonObject()), "orders");
+        for (const auto& [key, value] : orders) {
+            const std::string id(key);
+            const JsonObject& order = object_or_empty(orders, id);
+            if (text_in(order, "state") != "waiting" && text_in(order, "state") != "running") continue;
+            const auto ended = follow(context, member, duty, id, cancellation(duty, id));
+            if (ended) return fail(ErrorCode::conflict, "it was too late to cancel: " + *ended);
+            if (ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+            context.say("{} on {}: {}", text_in(order, "do"), name.text(), ended.error().message);
+            ++count;
+        }
+    }
+    return count;
 }
 
 Result<std::string> order(Context& context, std::string_view duty, JsonObject wish) {

@@ -1,4 +1,4 @@
-// backup, backups, verify, restore.
+// backup, backups, verify, restore, cancel.
 #include <map>
 
 #include <fmt/format.h>
@@ -76,6 +76,7 @@ Status backups(Context& context, Format format) {
     if (!people) return {};
     for (const auto& [label, proof] : proved)
         if (!proof.empty() && !flag_in(proof, "good")) context.say("{}", text_in(proof, "text"));
+    if (const std::string work = text_in(duty, "work"); !work.empty()) context.say("under way: {}", work);
     context.say("{}", text_in(duty, "text"));
     return {};
 }
@@ -94,7 +95,8 @@ struct RestoreOptions {
 Status restore(Context& context, const RestoreOptions& options) {
     if (options.to.empty())
         return invalid(
-            "say to which moment: --to latest, a time with its zone, an LSN, a transaction or a name");
+            "say to which moment: --to latest, a time with its zone, a backup, an LSN, a transaction or a "
+            "name");
     if (!options.force)
         PGHERD_CHECK(
             confirm(context.terminal,
@@ -107,7 +109,20 @@ Status restore(Context& context, const RestoreOptions& options) {
     return {};
 }
 
+Status cancel(Context& context) {
+    PGHERD_TRY(const int others, cancel_orders(context, "backup"));
+    PGHERD_TRY(const int verifications, cancel_orders(context, "verify"));
+    if (others + verifications == 0) context.say("No backup, verification or restore was asked for");
+    return {};
+}
+
 }  // namespace
+
+void add_cancel(CommandLine& line) {
+    VerbLine verb =
+        line.verb("cancel", "Cancel a backup, a verification, or a restore that has not taken over");
+    verb.runs([](Context& context) { return cancel(context); });
+}
 
 void add_backup(CommandLine& line) {
     auto type = std::make_shared<std::string>();
@@ -136,7 +151,8 @@ void add_restore(CommandLine& line) {
     auto options = std::make_shared<RestoreOptions>();
     VerbLine verb = line.verb("restore", "Restore the whole cluster to a point in time");
     verb.text("--to", options->to,
-              "latest, a time with its time zone, an LSN, a transaction ID, or a restore point's name",
+              "latest, a time with its time zone, a backup's label, an LSN, a transaction ID, or a restore "
+              "point's name",
               "MOMENT");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(

@@ -6,6 +6,7 @@
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/files.h"
 #include "lib/command_line/argument_parser.h"
+#include "steward/backup/origin.h"
 
 namespace pgherd::app {
 namespace {
@@ -23,7 +24,9 @@ Status check(const std::string& path) {
             document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
         return refused_parameters(document, bin);
     };
-    PGHERD_CHECK(read_cluster_document(text, path, refused));
+    PGHERD_TRY(const ClusterDocument document, read_cluster_document(text, path, refused));
+    if (const Status usable = steward::check_backup_spec(document); !usable)
+        return std::unexpected(with_context(usable.error(), path + ": backup"));
     fmt::print("{}: good\n", path);
     return {};
 }

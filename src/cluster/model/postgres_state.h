@@ -45,6 +45,7 @@ struct ControlData {
     Lsn checkpoint;        // location of the latest checkpoint record
     Lsn min_recovery_end;  // 0/0 when none
     Timeline min_recovery_timeline;
+    std::uint32_t next_transaction = 0;  // at the latest checkpoint, without its epoch
     bool checksums = false;
     bool wal_log_hints = false;
     std::map<std::string, std::string> limits;  // max_connections, … that a standby must not go below

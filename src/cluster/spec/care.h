@@ -103,9 +103,9 @@ struct BackupWish {
     std::string full = "0 1 * * 0";
     std::string differential;
     std::string incremental = "0 1 * * 1-6";
-    std::string verify;     // when the newest one is restored for a proof
-    std::string time_zone;  // of these lines, as PostgreSQL names it; empty = UTC
-    Duration jitter{};      // each cluster begins so much later at most, and always as much
+    std::string verify = "0 4 * * 0";  // when the newest one is restored for a proof
+    std::string time_zone;             // of these lines, as PostgreSQL names it; empty = UTC
+    Duration jitter{};                 // each cluster begins so much later at most, and always as much
     // Bytes of WAL that may wait for a repository that is away. What is beyond is thrown away, so that the
     // disk does not fill up, and a new backup closes the gap.
     std::int64_t queue = std::int64_t(4) << 30;

@@ -37,6 +37,8 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
 
 // The section `pgherd` of the cluster's configuration. `config`: the whole record. No section: an empty care.
 Result<Care> read_care(const JsonObject& config);
+// For a configuration that is about to be written. It refuses all that a document would be refused for.
+Status check_new_care(const JsonObject& config);
 
 // How the configuration of a running cluster should be, given how it is: the document's keys are replaced,
 // what it has no keys for (`ttl`, `pause`, `pg_hba`, …) stays. Users must have their passwords in the form of

@@ -122,8 +122,8 @@ void form(auto& show, RepositoryWish& repository) {
 
 void form(auto& show, OriginWish& origin) {
     show("to", origin.to,
-         "The moment that a new cluster begins with: `latest`, a time with its zone, an LSN, a transaction "
-         "or a restore point.");
+         "The moment that a new cluster begins with: `latest`, a time with its zone, an LSN, a transaction, "
+         "a restore point or the label of a backup.");
     show("cluster", origin.cluster, "Whose backups they are, if that cluster has another name.");
     show("repository", origin.repository, "Where they are, if not in the first repository of this cluster.");
 }
@@ -136,7 +136,7 @@ void form(auto& show, BackupWish& backup) {
     show("incremental", backup.incremental, "When backups begin of what no earlier one has.");
     show("verify", backup.verify,
          "When the newest backup is restored beside a standby, started and read in whole, to prove that it "
-         "is good. That needs as much disk space as the data.");
+         "is good. That needs as much disk space as the data, and is left out where there is none.");
     show("time_zone", backup.time_zone,
          "Of these schedules, such as `Europe/Berlin`. Without it they are in UTC.");
     show("jitter", backup.jitter,

@@ -176,6 +176,27 @@ void check_backup(const BackupWish& backup, const Section& section) {
     if (backup.keep < std::chrono::hours(24)) section.mistake("keep", "expected at least a day (1d)");
 }
 
+// pgBackRest's configuration and the manifests of its backups have one entry in each line. A configuration
+// that a cluster has already is read without this check.
+void check_lines(const Care& care, const Section& section) {
+    const auto check = [](const RepositoryWish& repository, const Section& place) {
+        for (const auto& [key, value] : {std::pair{"path", &repository.path},
+                                         {"bucket", &repository.bucket},
+                                         {"endpoint", &repository.endpoint},
+                                         {"region", &repository.region},
+                                         {"ca_file", &repository.ca_file}})
+            if (value->contains('\n')) place.mistake(key, "expected one line");
+    };
+    const Section backup = section.section("backup");
+    check(care.backup.origin.repository, backup.section("origin").section("repository"));
+    for (const auto& [name, repository] : care.backup.repositories)
+        check(repository, backup.section("repositories").section(name));
+    for (const auto& [name, database] : care.databases)
+        if (name.contains('\n') && !database.absent && !care.backup.repositories.empty())
+            section.section("databases")
+                .mistake(name, "pgBackRest cannot back up a database with a line break in its name");
+}
+
 void check_care(const Care& care, const Section& section) {
     check_databases(care, section.section("databases"));
     check_users(care, section.section("users"));
@@ -208,6 +229,7 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
     if (document.name.find('/') != std::string::npos)
         top.mistake("name", fmt::format("\"{}\" must not contain \"/\"", document.name));
     check_care(document.care, top);
+    check_lines(document.care, top);
     if (refused && !document.parameters.empty())
         for (const auto& [name, why] : refused(document)) top.section("parameters").mistake(name, why);
     PGHERD_CHECK(mistakes.all());
@@ -222,6 +244,13 @@ Result<Care> read_care(const JsonObject& config) {
     check_care(care, section);
     PGHERD_CHECK(mistakes.status());
     return care;
+}
+
+Status check_new_care(const JsonObject& config) {
+    PGHERD_TRY(const Care care, read_care(config));
+    Mistakes mistakes;
+    check_lines(care, Section(config, "", mistakes).section("pgherd"));
+    return mistakes.status();
 }
 
 }  // namespace pgherd

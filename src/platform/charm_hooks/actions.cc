@@ -157,7 +157,9 @@ Result<std::string> order_backup(Call& call, JsonObject order, std::string_view 
         call.world.wait(kBetweenLooks);
         const auto duties = agent.get(url);
         const JsonObject* state =
-            duties ? object_in(object_or_empty(object_or_empty(*duties, "backup"), "orders"), id) : nullptr;
+            duties && !duties->contains("steward")
+                ? object_in(object_or_empty(object_or_empty(*duties, "backup"), "orders"), id)
+                : nullptr;
         silence = state ? Duration{} : silence + kBetweenLooks;
         if (silence >= kStewardSilence) return fail("the steward beside the primary does not answer");
         if (!state) continue;
@@ -217,10 +219,12 @@ Result<Results> restore(Call& call) {
         PGHERD_TRY(const Repository repository, look_at_backups(call));
         for (const Json& backup : repository.backups)
             if (backup.is_object() && charm::backup_id(text_in(backup.get_object(), "label")) == id)
-                moment = text_in(backup.get_object(), "lsn");
+                moment = text_in(backup.get_object(), "label");
         if (moment.empty()) return fail("Invalid backup-id: " + id);
     }
-    PGHERD_CHECK(order_backup(call, {{"do", "restore"}, {"to", moment}}, "running"));
+    // The absent users are those of relations that have ended.
+    PGHERD_CHECK(
+        order_backup(call, {{"do", "restore"}, {"to", moment}, {"remove_absent_users", true}}, "running"));
     return Results{{"restore-status", "restore started"}};
 }
 

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include <fmt/format.h>
 
-#include "cluster/spec/cron.h"
-#include "lib/base/hash.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 
@@ -25,94 +24,121 @@ constexpr std::array<KindWord, 3> kKinds{{{"full", "full", BackupKind::full},
 // pgBackRest's codes of a repository's state.
 constexpr std::int64_t kMissingStanza = 1;
 constexpr std::int64_t kNoBackup = 2;
+constexpr std::int64_t kEmptyStanza = 3;
 
 WallTime moment(std::int64_t seconds) {
     return WallTime(std::chrono::seconds(seconds));
 }
 
-// The first eight digits of a WAL file's name.
-Timeline timeline_of(std::string_view wal_file) {
-    std::uint32_t number = 0;
-    for (const char digit : wal_file.substr(0, 8))
-        number = number * 16 + std::uint32_t(is_digit(digit) ? digit - '0' : (digit | 32) - 'a' + 10);
-    return {number};
+// Warnings stand in lines before the answer.
+Result<Json> parse_answer(std::string_view output) {
+    const std::string_view text = trim(output);
+    return parse_json(text.substr(text.rfind('\n') + 1));
+}
+
+std::vector<JsonObject> objects_in(const JsonObject& object, std::string_view key) {
+    std::vector<JsonObject> objects;
+    for (const Json& entry : list_in(object, key))
+        if (entry.is_object()) objects.push_back(entry.get_object());
+    return objects;
+}
+
+// Old versions of pgBackRest name only the files.
+WalPosition position_of(const JsonObject& backup, std::string_view which, std::uint64_t offset) {
+    const WalFile file =
+        WalFile::named(text_in(object_or_empty(backup, "archive"), which)).value_or(WalFile{});
+    return {file.timeline, parse_lsn(text_in(object_or_empty(backup, "lsn"), which))
+                               .value_or(Lsn{file.begin(kDefaultSegmentSize).value + offset})};
 }
 
 BackupSeen read_backup(const JsonObject& object) {
     const JsonObject& info = object_or_empty(object, "info");
     const JsonObject& times = object_or_empty(object, "timestamp");
-    return {.label = text_in(object, "label"),
-            .repository = int(number_in(object_or_empty(object, "database"), "repo-key", 1)),
-            .kind = parse_backup_kind(text_in(object, "type")).value_or(BackupKind::full),
-            .began = moment(number_in(times, "start")),
-            .ended = moment(number_in(times, "stop")),
-            .end = {timeline_of(text_in(object_or_empty(object, "archive"), "stop")),
-                    parse_lsn(text_in(object_or_empty(object, "lsn"), "stop")).value_or(Lsn{})},
-            .last_file = text_in(object_or_empty(object, "archive"), "stop"),
-            .size = number_in(info, "size"),
-            .stored = number_in(object_or_empty(info, "repository"), "delta"),
-            .damaged = flag_in(object, "error")};
+    BackupSeen backup{.label = text_in(object, "label"),
+                      .kind = parse_backup_kind(text_in(object, "type")).value_or(BackupKind::full),
+                      .began = moment(number_in(times, "start")),
+                      .ended = moment(number_in(times, "stop")),
+                      .begin = position_of(object, "start", 0).lsn,
+                      .end = position_of(object, "stop", kDefaultSegmentSize),
+                      .size = number_in(info, "size"),
+                      .stored = number_in(object_or_empty(info, "repository"), "delta"),
+                      .damaged = flag_in(object, "error")};
+    for (const Json& label : list_in(object, "reference"))
+        if (label.is_string()) backup.references.emplace_back(label.get_string());
+    return backup;
 }
 
-Inventory::Repository read_repository(const JsonObject& object) {
+// The repository does not say it, but a backup has the name of the segment in which it began.
+void learn_segment_size(Repository& repository, const JsonObject& backup, Lsn begin) {
+    const auto file = WalFile::named(text_in(object_or_empty(backup, "archive"), "start"));
+    if (file && file->low > 0)
+        repository.segment_size =
+            std::max<std::uint64_t>(std::bit_floor((begin.value & 0xFFFFFFFF) / file->low), 1U << 20);
+}
+
+Repository read_repository(const JsonObject& stanza, const JsonObject& object) {
     const JsonObject& status = object_or_empty(object, "status");
     const std::int64_t code = number_in(status, "code");
-    Inventory::Repository repository{.number = int(number_in(object, "key", 1)),
-                                     .has_stanza = code != kMissingStanza};
-    if (code != 0 && code != kMissingStanza && code != kNoBackup)
+    Repository repository{.number = static_cast<int>(number_in(object, "key", 1)),
+                          .has_stanza = code != kMissingStanza && code != kEmptyStanza};
+    if (code != 0 && code != kNoBackup && repository.has_stanza)
         repository.trouble = text_in(status, "message");
+    std::int64_t id = 0;
+    for (const JsonObject& database : objects_in(stanza, "db")) {
+        if (number_in(database, "repo-key", 1) != repository.number || number_in(database, "id") < id)
+            continue;
+        id = number_in(database, "id");
+        repository.system_id = static_cast<std::uint64_t>(number_in(database, "system-id"));
+        repository.major = static_cast<int>(number_in(database, "version"));
+        repository.archive = fmt::format("{}-{}", text_in(database, "version"), id);
+    }
+    const auto is_current = [&](const JsonObject& entry) {
+        const JsonObject& database = object_or_empty(entry, "database");
+        return number_in(database, "repo-key", 1) == repository.number && number_in(database, "id") == id;
+    };
+    for (const JsonObject& archive : objects_in(stanza, "archive"))
+        if (is_current(archive)) repository.archive = text_in(archive, "id");
+    for (const JsonObject& backup : objects_in(stanza, "backup")) {
+        if (!is_current(backup)) continue;
+        repository.backups.push_back(read_backup(backup));
+        learn_segment_size(repository, backup, repository.backups.back().begin);
+    }
+    std::ranges::sort(repository.backups, {},
+                      [](const BackupSeen& backup) { return std::pair(backup.ended, backup.end); });
     return repository;
 }
 
-// When the latest backup began that has everything which one of `kind` would have. Nothing: there is none.
-std::optional<WallTime> latest_of(const Inventory& inventory, int repository, BackupKind kind) {
-    std::optional<WallTime> latest;
-    for (const BackupSeen& backup : inventory.backups)
-        if (backup.repository == repository && backup.kind <= kind)
-            latest = std::max(latest.value_or(backup.began), backup.began);
-    return latest;
+// A segment is stored as NAME-CHECKSUM.zst. One that is being written has a further suffix.
+std::optional<WalFile> stored_segment(std::string_view name) {
+    if (name.ends_with(".pgbackrest.tmp") || !name.contains('-')) return std::nullopt;
+    return WalFile::named(name.substr(0, name.find('-')));
 }
 
-// Whether all backups are older than this WAL file.
-bool ends_before(const Inventory& inventory, int repository, std::string_view file) {
-    return std::ranges::none_of(inventory.backups, [&](const BackupSeen& backup) {
-        return backup.repository == repository && backup.last_file >= file;
-    });
-}
-
-// Whether the WAL position is on the way to the present.
-bool on_the_line(WalPosition at, WalPosition now, const std::vector<HistoryLine>& history) {
-    if (at.timeline == now.timeline) return true;
-    return std::ranges::any_of(
-        history, [&](const HistoryLine& line) { return line.timeline == at.timeline && at.lsn <= line.lsn; });
+void add_file(Repository& repository, std::string_view name, WallTime written) {
+    const auto note = [&](Timeline timeline) {
+        WallTime& first = repository.first_archived.try_emplace(timeline, written).first->second;
+        first = std::min(first, written);
+    };
+    if (const auto segment = stored_segment(name)) {
+        repository.segments.insert(*segment);
+        repository.last_archived = std::max(repository.last_archived, written);
+        note(segment->timeline);
+    } else if (const auto number = parse_hex_word(name.substr(0, 8));
+               number && name == history_name({*number})) {
+        repository.histories.try_emplace({*number});
+        note({*number});
+    }
+    if (name == kSealName) repository.has_seal = true;
 }
 
 }  // namespace
 
-bool is_due(const std::string& schedule, std::optional<WallTime> latest, WallTime now, Duration shift) {
-    const auto whole = std::chrono::floor<std::chrono::seconds>(shift);
-    const auto cron = parse_cron(schedule);
-    const auto moment = cron ? latest_moment(*cron, now + whole) : std::nullopt;
-    return moment && latest && *latest + whole < *moment;
-}
-
-Duration delay_of(std::string_view cluster, Duration jitter) {
-    const std::int64_t most = jitter / std::chrono::seconds(1);
-    if (most <= 0) return {};
-    return std::chrono::seconds(hash_of(cluster) % (std::uint64_t(most) + 1));
-}
-
-Timeline newest_timeline(std::string_view names) {
-    Timeline newest{1};
-    for (const std::string& line : split(names, '\n'))
-        if (const std::string_view name = trim(line);
-            name.size() >= 16 && name.find_first_not_of("0123456789ABCDEF") >= 8)
-            newest = std::max(newest, timeline_of(name));
-    return newest;
-}
-
 std::string_view to_string(BackupKind kind) {
     return std::ranges::find(kKinds, kind, &KindWord::kind)->word;
+}
+
+std::string_view short_word(BackupKind kind) {
+    return std::ranges::find(kKinds, kind, &KindWord::kind)->short_word;
 }
 
 std::optional<BackupKind> parse_backup_kind(std::string_view word) {
@@ -121,134 +147,96 @@ std::optional<BackupKind> parse_backup_kind(std::string_view word) {
     return std::nullopt;
 }
 
-Result<Inventory> read_inventory(std::string_view output) {
-    // Warnings stand in lines before the answer.
-    const std::string_view text = trim(output);
-    const auto begin = text.rfind('\n');
-    PGHERD_TRY(const Json stanzas,
-               parse_json(begin == std::string_view::npos ? text : text.substr(begin + 1)));
-    Inventory inventory;
+std::string BackupSeen::why_useless() const {
+    return fmt::format("the backup {} is of no use: {}", label,
+                       flaw.empty() ? "the database had pages with a wrong checksum" : flaw);
+}
+
+std::string write_seal(const Seal& seal) {
+    JsonObject object{{"founded", to_iso(seal.founding.time)},
+                      {"founded_on_timeline", seal.founding.timeline.value},
+                      {"home", seal.home},
+                      {"written", to_iso(seal.written)}};
+    if (seal.complete)
+        object["complete"] = JsonObject{{"time", to_iso(seal.complete->time)},
+                                        {"timeline", seal.complete->position.timeline.value},
+                                        {"lsn", pgherd::to_string(seal.complete->position.lsn)}};
+    return to_text(object) + "\n";
+}
+
+Result<Seal> read_seal(std::string_view text) {
+    PGHERD_TRY(const Json json, parse_answer(text));
+    if (!json.is_object()) return invalid("it is no JSON object");
+    const JsonObject& object = json.get_object();
+    const auto timeline = [](const JsonObject& in, std::string_view key) {
+        return Timeline{static_cast<std::uint32_t>(number_in(in, key))};
+    };
+    Seal seal{.founding = {.timeline = timeline(object, "founded_on_timeline")},
+              .home = text_in(object, "home")};
+    PGHERD_TRY(seal.founding.time, parse_iso(text_in(object, "founded")));
+    PGHERD_TRY(seal.written, parse_iso(text_in(object, "written")));
+    if (const JsonObject* complete = object_in(object, "complete")) {
+        PGHERD_TRY(const WallTime time, parse_iso(text_in(*complete, "time")));
+        PGHERD_TRY(const Lsn lsn, parse_lsn(text_in(*complete, "lsn")));
+        seal.complete = Checkmark{time, {timeline(*complete, "timeline"), lsn}};
+    }
+    return seal;
+}
+
+Timeline Repository::newest_timeline() const {
+    return first_archived.empty() ? Timeline{} : first_archived.rbegin()->first;
+}
+
+Line Repository::line(Timeline tip) const {
+    const auto found = histories.find(tip);
+    return {tip, found == histories.end() ? "" : found->second.value_or("")};
+}
+
+Result<std::vector<Repository>> read_info(std::string_view output) {
+    PGHERD_TRY(const Json stanzas, parse_answer(output));
     if (!stanzas.is_array() || stanzas.get_array().empty() || !stanzas.get_array()[0].is_object())
         return fail("pgBackRest's answer names no stanza");
     const JsonObject& stanza = stanzas.get_array()[0].get_object();
-    for (const Json& repository : list_in(stanza, "repo"))
-        if (repository.is_object())
-            inventory.repositories.push_back(read_repository(repository.get_object()));
-    for (const Json& backup : list_in(stanza, "backup"))
-        if (backup.is_object()) inventory.backups.push_back(read_backup(backup.get_object()));
-    for (const Json& archive : list_in(stanza, "archive"))
-        if (archive.is_object()) inventory.archive = text_in(archive.get_object(), "id");
-    std::ranges::sort(inventory.backups, {}, &BackupSeen::ended);
-    return inventory;
+    std::vector<Repository> repositories;
+    for (const JsonObject& repository : objects_in(stanza, "repo"))
+        repositories.push_back(read_repository(stanza, repository));
+    return repositories;
 }
 
-std::string trouble_of(const Inventory& inventory) {
+Status add_archived(Repository& repository, std::string_view output, std::set<std::string>& folders) {
+    PGHERD_TRY(const Json files, parse_answer(output));
+    if (!files.is_object()) return fail("pgBackRest's answer is no list of files");
+    for (const auto& [key, file] : files.get_object()) {
+        const std::string_view path = key;
+        if (!file.is_object()) continue;
+        if (text_in(file.get_object(), "type") == "path")
+            folders.emplace(path);
+        else
+            add_file(repository, path.substr(path.rfind('/') + 1),
+                     moment(number_in(file.get_object(), "time")));
+    }
+    return {};
+}
+
+void mark_missing_backups(Repository& repository, const std::set<std::string>& folders) {
+    for (BackupSeen& backup : repository.backups) {
+        for (const std::string& label : backup.references)
+            if (!folders.contains(label)) backup.flaw = fmt::format("it builds on {}, which is gone", label);
+        if (!folders.contains(backup.label)) backup.flaw = "its files are gone";
+    }
+}
+
+std::string trouble_of(const std::vector<Repository>& repositories) {
     std::vector<std::string> troubles;
-    for (const Inventory::Repository& repository : inventory.repositories)
+    for (const Repository& repository : repositories)
         if (!repository.trouble.empty())
             troubles.push_back(
                 fmt::format("repository {} cannot be used: {}", repository.number, repository.trouble));
     return join(troubles, "; ");
 }
 
-bool is_usable(const Inventory& inventory) {
-    return std::ranges::any_of(inventory.repositories, &std::string::empty, &Inventory::Repository::trouble);
-}
-
-std::optional<DueBackup> due_backup(const BackupWish& wish, const Inventory& inventory, WallTime now,
-                                    std::string_view lost, Duration shift) {
-    for (const Inventory::Repository& repository : inventory.repositories) {
-        if (!repository.trouble.empty()) continue;
-        const auto latest = [&](BackupKind kind) { return latest_of(inventory, repository.number, kind); };
-        const auto due = [&](BackupKind kind, std::string_view why) {
-            return DueBackup{repository.number, kind, why};
-        };
-        const auto last = latest(BackupKind::incremental);
-        if (!latest(BackupKind::full)) return due(BackupKind::full, "there is none yet");
-        if (is_due(wish.full, latest(BackupKind::full), now, shift))
-            return due(BackupKind::full, "its time has come");
-        if (is_due(wish.differential, latest(BackupKind::differential), now, shift))
-            return due(BackupKind::differential, "its time has come");
-        if (ends_before(inventory, repository.number, lost))
-            return due(BackupKind::incremental, "WAL was thrown away since the last one");
-        if (is_due(wish.incremental, last, now, shift))
-            return due(BackupKind::incremental, "its time has come");
-    }
-    return std::nullopt;
-}
-
-std::string last_lost_file(std::string_view log) {
-    constexpr std::string_view kWords = "dropped WAL file '";
-    const auto at = log.rfind(kWords);
-    if (at == std::string_view::npos) return {};
-    const std::string_view rest = log.substr(at + kWords.size());
-    return std::string(rest.substr(0, rest.find('\'')));
-}
-
-Result<Target> parse_target(std::string_view text) {
-    text = trim(text);
-    Target target{.text = std::string(text)};
-    if (text.empty()) return invalid("no moment is named");
-    if (text == "latest") return target;
-    if (const auto time = parse_iso(text)) {
-        target.kind = Target::Kind::time;
-        target.time = *time;
-        target.text = to_iso(*time);
-    } else if (parse_iso(std::string(text) + "Z")) {
-        return invalid(fmt::format("the time \"{}\" needs a zone, such as \"{}Z\" for UTC", text, text));
-    } else if (const auto lsn = parse_lsn(text)) {
-        target.kind = Target::Kind::lsn;
-        target.lsn = *lsn;
-    } else {
-        target.kind = parse_uint(text) ? Target::Kind::transaction : Target::Kind::name;
-    }
-    return target;
-}
-
-Result<std::vector<BackupSeen>> backups_for(const Target& target, const Inventory& inventory,
-                                            WalPosition position, const std::vector<HistoryLine>& history,
-                                            WallTime now) {
-    std::vector<BackupSeen> usable = inventory.backups;
-    std::erase_if(usable, [&](const BackupSeen& backup) {
-        return backup.damaged || !on_the_line(backup.end, position, history);
-    });
-    if (usable.empty()) return fail(ErrorCode::not_found, "there is no backup of this cluster's history");
-    const BackupSeen oldest = usable.front();
-    const bool by_time = target.kind == Target::Kind::time, by_lsn = target.kind == Target::Kind::lsn;
-    if (by_time && target.time > now)
-        return invalid(fmt::format("{} is in the future; now it is {}", target.text, to_iso(now)));
-    if (by_lsn && target.lsn > position.lsn)
-        return invalid(fmt::format("{} is not written yet; the WAL ends at {}", target.text,
-                                   pgherd::to_string(position.lsn)));
-    // pgBackRest tells whole seconds, rounded down.
-    std::erase_if(usable, [&](const BackupSeen& backup) {
-        return (by_time && backup.ended + std::chrono::seconds(1) > target.time) ||
-               (by_lsn && backup.end.lsn > target.lsn);
-    });
-    if (usable.empty())
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("{} is before the end of the oldest backup; the earliest that can be restored "
-                        "is {} ({})",
-                        target.text, to_iso(oldest.ended + std::chrono::seconds(1)),
-                        pgherd::to_string(oldest.end.lsn)));
-    std::ranges::reverse(usable);
-    const bool place_unknown = target.kind == Target::Kind::transaction || target.kind == Target::Kind::name;
-    if (!place_unknown) usable.resize(1);
-    return usable;
-}
-
-std::map<std::string, std::string> recovery_settings(const Target& target, Timeline timeline) {
-    std::map<std::string, std::string> settings{{"recovery_target_timeline", std::to_string(timeline.value)},
-                                                {"recovery_target_action", "promote"}};
-    switch (target.kind) {
-        case Target::Kind::latest: break;
-        case Target::Kind::time: settings["recovery_target_time"] = target.text; break;
-        case Target::Kind::lsn: settings["recovery_target_lsn"] = target.text; break;
-        case Target::Kind::transaction: settings["recovery_target_xid"] = target.text; break;
-        case Target::Kind::name: settings["recovery_target_name"] = target.text; break;
-    }
-    return settings;
+bool any_is_usable(const std::vector<Repository>& repositories) {
+    return std::ranges::any_of(repositories, &std::string::empty, &Repository::trouble);
 }
 
 }  // namespace pgherd::care

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "lib/json/fields.h"
+#include "postgres/server/identity.h"
 
 namespace pgherd::postgres {
 namespace {
@@ -25,14 +26,30 @@ std::string pgbackrest_command(const AgentConfig& agent) {
 }
 
 void add_archiving(const AgentConfig& agent, const DynamicConfig& dynamic, Parameters& parameters) {
-    if (steward_directory(agent).empty() || parameters.contains("archive_mode") ||
-        parameters.contains("archive_command") || parameters.contains("archive_library"))
+    if (steward_directory(agent).empty() || parameters.contains("archive_command") ||
+        parameters.contains("archive_library"))
         return;
     const JsonObject& backup = object_or_empty(object_or_empty(dynamic.document, "pgherd"), "backup");
-    parameters["archive_mode"] = "on";
-    parameters["archive_command"] = object_or_empty(backup, "repositories").empty()
-                                        ? "/bin/true"
-                                        : pgbackrest_command(agent) + " archive-push \"%p\"";
+    if (object_or_empty(backup, "repositories").empty()) {
+        if (parameters.emplace("archive_mode", "on").second) parameters["archive_command"] = kNoArchive;
+        return;
+    }
+    parameters.emplace("archive_mode", "on");
+    parameters.emplace("archive_timeout", "60");
+    parameters["archive_command"] = push_command(agent);
+}
+
+std::string push_command(const AgentConfig& agent) {
+    return fmt::format("test -e {} && {} archive-push \"%p\"", command_word(archive_permit(agent)),
+                       pgbackrest_command(agent));
+}
+
+std::string archive_permit(const AgentConfig& agent) {
+    return steward_directory(agent) + "/pgbackrest/may-archive";
+}
+
+Status withdraw_archive_permit(const AgentConfig& agent) {
+    return steward_directory(agent).empty() ? Status{} : remove_file(archive_permit(agent));
 }
 
 // PostgreSQL gives up if a command ends by a signal or is not found, so all failures become a plain one.

@@ -14,11 +14,19 @@
 
 namespace pgherd::postgres {
 
-// Sets archive_mode and archive_command, if users have not set them themselves.
+// Sets archive_mode, archive_command and archive_timeout, if users have not set them themselves.
 //
 // Archiving is switched on from the start, as that takes a restart. Without a repository the command is
-// /bin/true, with which PostgreSQL keeps no WAL for it.
+// kNoArchive, with which PostgreSQL keeps no WAL for it.
 void add_archiving(const AgentConfig& agent, const DynamicConfig& dynamic, Parameters& parameters);
+inline constexpr std::string_view kNoArchive = "/bin/true";
+std::string push_command(const AgentConfig& agent);  // with a repository
+
+// WAL is archived only while this file exists. The steward makes it when it has seen that the repositories
+// are this cluster's. It is withdrawn at each start of PostgreSQL, because the files may be a copy by then,
+// or another cluster may have taken the repositories over.
+std::string archive_permit(const AgentConfig& agent);
+Status withdraw_archive_permit(const AgentConfig& agent);
 
 // How pgBackRest is called here, as words of a shell command.
 std::string pgbackrest_command(const AgentConfig& agent);

@@ -14,6 +14,26 @@ constexpr Duration kLongestCopy = std::chrono::hours(24 * 7);
 // For the steward of a new member to write pgBackRest's configuration.
 constexpr Duration kStewardBegins = std::chrono::seconds(20);
 
+// Its repository and its label. Only a backup of the source's own history will do: others belong to another
+// cluster, or were left behind by a failover or a restore.
+Result<std::pair<int, std::string>> newest_backup(const std::vector<care::Repository>& repositories,
+                                                  const UpstreamHistory& source) {
+    std::vector<HistoryLine> history;
+    for (const auto& [timeline, lsn] : source.switchpoints) history.push_back({timeline, lsn, "", "", {}});
+    const care::Line line(source.timeline, history);
+    const care::BackupSeen* newest = nullptr;
+    int number = 0;
+    for (const care::Repository& repository : repositories)
+        for (const care::BackupSeen& backup : repository.backups)
+            if (repository.system_id == source.system_id.value() && backup.good() &&
+                line.contains(backup.end) && (!newest || newest->ended < backup.ended)) {
+                newest = &backup;
+                number = repository.number;
+            }
+    if (!newest) return fail(ErrorCode::not_found, "there is no backup of this cluster's history");
+    return std::pair(number, newest->label);
+}
+
 }  // namespace
 
 bool Instance::copies_backups() const {
@@ -21,7 +41,6 @@ bool Instance::copies_backups() const {
     return care && care->backup.new_members && !care->backup.repositories.empty();
 }
 
-// Only a backup of the source's own history will do: others were left behind by a failover or a restore.
 Async<void> Instance::copy_backup(const Upstream& source, const Progress& progress) {
     const std::string configuration = pgbackrest_configuration(config_);
     for (const Instant deadline = after(kStewardBegins); !exists(configuration);) {
@@ -32,26 +51,26 @@ Async<void> Instance::copy_backup(const Upstream& source, const Progress& progre
         arguments.insert(arguments.begin(), {"/usr/bin/env", "pgbackrest", "--config=" + configuration,
                                              "--stanza=" + config_.scope});
         const std::string command = arguments.back();
+        std::string output;  // the list of backups may be longer than what is kept of an output
         PGHERD_CO_TRY(const ChildResult result,
-                      co_await run_child(
-                          identity_, {.argv = std::move(arguments), .environment = filling_environment({})},
-                          after(limit)));
+                      co_await run_child(identity_,
+                                         {.argv = std::move(arguments),
+                                          .environment = filling_environment({}),
+                                          .on_output = [&](std::string_view piece) { output += piece; }},
+                                         after(limit)));
         if (!result.succeeded())
             co_return fail(fmt::format("cannot copy a backup: pgbackrest {} {}", command, result.describe()));
-        co_return result.output;
+        co_return output;
     };
     PGHERD_CO_TRY(const std::string known, co_await run({"--output=json", "info"}, std::chrono::minutes(2)));
-    PGHERD_CO_TRY(const care::Inventory inventory, care::read_inventory(known));
+    PGHERD_CO_TRY(const auto repositories, care::read_info(known));
     PGHERD_CO_TRY(const UpstreamHistory there,
                   co_await upstream_history(source, after(std::chrono::seconds(10))));
-    std::vector<HistoryLine> history;
-    for (const auto& [timeline, lsn] : there.switchpoints) history.push_back({timeline, lsn, "", "", {}});
-    PGHERD_CO_TRY(const auto backups, care::backups_for({}, inventory, {there.timeline, there.position},
-                                                        history, loop_.clock().wall()));
-    const care::BackupSeen& newest = backups.front();
-    if (progress) progress("restoring the backup " + newest.label);
-    PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", newest.repository), "--set=" + newest.label,
-                                  "--type=none", "--pg1-path=" + data_dir(), "restore"},
+    PGHERD_CO_TRY(const auto newest, newest_backup(repositories, there));
+    const auto& [repository, label] = newest;
+    if (progress) progress("restoring the backup " + label);
+    PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", repository), "--set=" + label, "--type=none",
+                                  "--pg1-path=" + data_dir(), "restore"},
                                  kLongestCopy));
     co_return Status{};
 }

@@ -27,12 +27,9 @@ constexpr std::size_t kKeptOutput = 64 * 1024;
 // Kills the child and its group if they still run when the coroutine is left.
 class Group {
   public:
-    explicit Group(pid_t pid) : pid_(pid) { ::setpgid(pid, pid); }
+    Group(pid_t pid, int end_signal) : pid_(pid), end_signal_(end_signal) { ::setpgid(pid, pid); }
     ~Group() {
-        if (pid_ <= 0) return;
-        ::kill(-pid_, SIGKILL);
-        int status = 0;
-        for (int i = 0; i < 100 && ::waitpid(pid_, &status, WNOHANG) == 0; ++i) ::usleep(1000);
+        if (pid_ > 0 && !end_by(end_signal_) && end_signal_ != SIGKILL) end_by(SIGKILL);
     }
     Group(const Group&) = delete;
     Group& operator=(const Group&) = delete;
@@ -44,7 +41,16 @@ class Group {
     }
 
   private:
+    bool end_by(int signal) const {
+        ::kill(-pid_, signal);
+        int status = 0;
+        for (int i = 0; i < 100; ++i, ::usleep(1000))
+            if (::waitpid(pid_, &status, WNOHANG) != 0) return true;
+        return false;
+    }
+
     pid_t pid_;
+    int end_signal_;
 };
 
 void keep(std::string& output, std::string_view piece) {
@@ -99,12 +105,12 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
                                        .uid = identity.uid,
                                        .gid = identity.gid,
                                        .groups = identity.groups,
-                                       .death_signal = SIGKILL,
+                                       .death_signal = spec.end_signal,
                                        .inherited_fd = spec.inherited_fd});
     ::close(ends[1]);
     if (!child)
         co_return std::unexpected(with_context(std::move(child).error(), "cannot run " + spec.argv[0]));
-    Group group(child->pid);
+    Group group(child->pid, spec.end_signal);
     const int pidfd = static_cast<int>(::syscall(SYS_pidfd_open, child->pid, 0));
     if (pidfd < 0) co_return fail(fmt::format("cannot watch {}: {}", spec.argv[0], std::strerror(errno)));
     StreamDescriptor process(executor, pidfd);
@@ -163,6 +169,9 @@ std::vector<std::string> server_environment(const Identity& identity) {
     return environment;
 }
 
+namespace {
+
+// Fails if they cannot be looked at now.
 Result<std::vector<pid_t>> processes_with(const std::string& variable) {
     const auto processes = all_processes();
     if (processes.empty()) return fail("cannot look at the processes of this machine");
@@ -177,6 +186,26 @@ Result<std::vector<pid_t>> processes_with(const std::string& variable) {
             found.push_back(process.pid);
     }
     return found;
+}
+
+}  // namespace
+
+Async<void> end_processes_with(std::string variable) {
+    const Instant deadline = after(std::chrono::seconds(5));
+    while (true) {
+        const auto left = processes_with(variable);
+        if (left && left->empty()) co_return Status{};
+        if (boottime_now() >= deadline) {
+            if (!left) co_return std::unexpected(left.error());
+            co_return fail(
+                ErrorCode::conflict,
+                fmt::format("process {}, which an interrupted operation has left behind, does not end",
+                            left->front()));
+        }
+        if (left)
+            for (const pid_t pid : *left) ::kill(pid, SIGKILL);
+        co_await pause_for(std::chrono::milliseconds(10));
+    }
 }
 
 }  // namespace pgherd::postgres

@@ -2,6 +2,7 @@
 // process. When the wait is cancelled or its deadline passes, the whole process group is killed.
 #pragma once
 
+#include <csignal>
 #include <functional>
 #include <string>
 #include <vector>
@@ -16,7 +17,9 @@ struct ChildSpec {
     std::vector<std::string> environment;             // see tool_environment()
     std::string working_directory = "/";              // empty: that of this process
     std::function<void(std::string_view)> on_output;  // gets each piece of output
-    int inherited_fd = -1;                            // stays open in the child
+    // Ends it when the wait is over or this process dies. Another one than SIGKILL lets it clean up.
+    int end_signal = SIGKILL;
+    int inherited_fd = -1;  // stays open in the child
 };
 
 struct ChildResult {
@@ -41,7 +44,8 @@ std::vector<std::string> tool_environment(const Identity& identity, const std::v
 // The same for the postmaster, without the guard's mark.
 std::vector<std::string> server_environment(const Identity& identity);
 
-// The processes that were started with this variable, "NAME=value". Fails if they cannot be looked at now.
-Result<std::vector<pid_t>> processes_with(const std::string& variable);
+// Kills the processes that were started with this variable, "NAME=value", and waits some seconds for their
+// end.
+Async<void> end_processes_with(std::string variable);
 
 }  // namespace pgherd::postgres

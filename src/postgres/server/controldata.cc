@@ -79,6 +79,8 @@ Result<ControlData> parse_controldata(std::string_view text) {
     PGHERD_TRY(data.checkpoint, lsn_field(fields, "Latest checkpoint location"));
     PGHERD_TRY(data.min_recovery_end, lsn_field(fields, "Minimum recovery ending location"));
     PGHERD_TRY(data.min_recovery_timeline, timeline_field(fields, "Min recovery ending loc's timeline"));
+    const std::string next = field(fields, "Latest checkpoint's NextXID").value_or("");
+    data.next_transaction = static_cast<std::uint32_t>(parse_uint(split(next, ':').back()).value_or(0));
     PGHERD_TRY(const std::string checksums, field(fields, "Data page checksum version"));
     data.checksums = checksums != "0";
     PGHERD_TRY(const std::string hints, field(fields, "wal_log_hints setting"));

@@ -21,6 +21,7 @@
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
+#include "postgres/backups/line.h"
 #include "postgres/server/tablespaces.h"
 
 namespace pgherd::postgres {
@@ -308,30 +309,9 @@ Status remove_stale_locks(const std::string& data_dir, const std::vector<std::st
     return {};
 }
 
-std::vector<HistoryLine> parse_history(std::string_view text) {
-    std::vector<HistoryLine> history;
-    for (const auto& line : split(text, '\n')) {
-        const std::string_view content = trim(line);
-        if (content.empty() || content[0] == '#') continue;
-        const auto fields = split(content, '\t');
-        if (fields.size() < 2) continue;
-        const auto timeline = parse_uint(trim(fields[0]));
-        const auto lsn = parse_lsn(trim(fields[1]));
-        if (!timeline || !lsn) continue;
-        history.push_back({.timeline = {static_cast<std::uint32_t>(*timeline)},
-                           .lsn = *lsn,
-                           .reason = fields.size() > 2 ? fields[2] : ""});
-    }
-    return history;
-}
-
 namespace {
 
 constexpr std::string_view kPassedOver = "# pgherd passed over this number\n";
-
-std::string history_path(const std::string& data_dir, Timeline timeline) {
-    return fmt::format("{}/pg_wal/{:08X}.history", data_dir, timeline.value);
-}
 
 Result<std::vector<Timeline>> history_files(const std::string& data_dir) {
     PGHERD_TRY(const std::vector<std::string> names, names_in_wal(data_dir));
@@ -356,6 +336,16 @@ bool was_passed_over(const std::string& data_dir, Timeline timeline) {
 Result<Timeline> newest_timeline(const std::string& data_dir) {
     PGHERD_TRY(const auto found, history_files(data_dir));
     return found.empty() ? Timeline{} : std::ranges::max(found);
+}
+
+std::string history_path(const std::string& data_dir, Timeline timeline) {
+    return data_dir + "/pg_wal/" + care::history_name(timeline);
+}
+
+Status add_to_history(const Identity& identity, const std::string& data_dir, std::string_view comment) {
+    PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
+    PGHERD_TRY(const std::string history, read_file(history_path(data_dir, newest)));
+    return write_file(identity, history_path(data_dir, newest), history + std::string(comment));
 }
 
 Status pass_over_timelines(const Identity& identity, const std::string& data_dir, Timeline current,
@@ -396,7 +386,7 @@ Result<std::vector<std::string>> names_in_wal(const std::string& data_dir) {
 Result<std::vector<HistoryLine>> read_history(const std::string& data_dir, Timeline timeline) {
     if (timeline.value <= 1) return std::vector<HistoryLine>{};
     PGHERD_TRY(const auto text, read_if_there(history_path(data_dir, timeline)));
-    return parse_history(text.value_or(""));
+    return care::parse_history(text.value_or(""));
 }
 
 }  // namespace pgherd::postgres

@@ -82,8 +82,9 @@ Result<std::optional<pid_t>> running_single_user(const std::string& data_dir);
 Status remove_stale_locks(const std::string& data_dir, const std::vector<std::string>& socket_dirs,
                           std::uint16_t port);
 
-// "1\t0/3000000\tno recovery target specified" lines, oldest first.
-std::vector<HistoryLine> parse_history(std::string_view text);
+std::string history_path(const std::string& data_dir, Timeline timeline);
+// Appends to the history of the newest timeline of a stopped instance, which nobody has copied yet.
+Status add_to_history(const Identity& identity, const std::string& data_dir, std::string_view comment);
 // The highest timeline that has a history file; 0 if there is none.
 Result<Timeline> newest_timeline(const std::string& data_dir);
 

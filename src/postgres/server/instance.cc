@@ -152,24 +152,10 @@ Result<bool> Instance::in_use() const {
 // pg_basebackup, which keeps the slot, or the server that pg_rewind recovers with. They would write into the
 // next copy, so they are killed here.
 Async<void> Instance::take_directory(std::string_view purpose) {
-    const Instant deadline = after(std::chrono::seconds(5));
     PGHERD_CO_TRY(const bool interrupted, is_there(journal_path(data_dir())));
-    while (interrupted) {
-        const auto left = processes_with(fill_mark(data_dir()));
-        if (left && left->empty()) break;
-        if (boottime_now() >= deadline) {
-            if (!left)
-                co_return std::unexpected(with_context(left.error(), fmt::format("cannot {}", purpose)));
-            co_return fail(
-                ErrorCode::conflict,
-                fmt::format("cannot {}: process {}, which an interrupted operation has left behind, "
-                            "does not end",
-                            purpose, left->front()));
-        }
-        if (left)
-            for (const pid_t pid : *left) ::kill(pid, SIGKILL);
-        co_await pause_for(std::chrono::milliseconds(10));
-    }
+    if (interrupted)
+        if (const Status ended = co_await end_processes_with(fill_mark(data_dir())); !ended)
+            co_return std::unexpected(with_context(ended.error(), fmt::format("cannot {}", purpose)));
     PGHERD_CO_TRY(const bool used, in_use());
     if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
     if (inspect(data_dir()) == DataDirectory::valid && !exists(unregistered_path(data_dir())))

@@ -279,6 +279,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
 
     // restored.cc
     Async<void> check_restored();
+    Async<void> record_takeover();
     Async<void> start_restored(StartSpec spec, Instant deadline);
 
     // backup_copy.cc

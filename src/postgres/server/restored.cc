@@ -11,9 +11,11 @@
 #include <sys/stat.h>
 
 #include "lib/base/assert.h"
+#include "postgres/backups/line.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/unarchived_wal.h"
 
 namespace pgherd::postgres {
 namespace {
@@ -75,6 +77,20 @@ Async<void> Instance::check_restored() {
     co_return Status{};
 }
 
+// The history of the restored instance gets the moment from which it counts, and the end of the WAL that it
+// sets aside. That WAL is archived to its end, so that a later restore can go back into it.
+Async<void> Instance::record_takeover() {
+    PGHERD_CO_TRY(const ControlData former, co_await read_control());
+    co_await unarchived_->keep();
+    PGHERD_CO_TRY(const Timeline newest, newest_timeline(data_dir()));
+    care::Takeover takeover{.time = wall_now(),
+                            .former = std::max(former.timeline, newest),
+                            .first_unused = former.next_transaction};
+    if (former.state == ControlState::shut_down)
+        takeover.former_end = {*takeover.time, {former.timeline, former.checkpoint}};
+    co_return add_to_history(identity_, restored_path(data_dir()), care::takeover_comment(takeover));
+}
+
 Async<void> Instance::start_restored(StartSpec spec, Instant deadline) {
     const std::string restored = restored_path(data_dir());
     const auto exchange = [&] {
@@ -82,7 +98,8 @@ Async<void> Instance::start_restored(StartSpec spec, Instant deadline) {
         control_.reset();
         return exchange_directories(data_dir(), restored);
     };
-    Status started = exchange();
+    Status started = co_await record_takeover();
+    if (started) started = exchange();
     if (started) {
         started = forget_kept_settings();
         if (started)

@@ -12,6 +12,7 @@
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/file_events.h"
+#include "postgres/server/archive.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
@@ -124,6 +125,8 @@ Async<void> Instance::launch_once(bool as_primary, Instant deadline) {
     if (const auto control = co_await read_control(); !control) co_return std::unexpected(control.error());
     PGHERD_CO_CHECK(co_await write_configuration());
     PGHERD_CO_CHECK(remove_former_locks());
+    if (const Status withdrawn = withdraw_archive_permit(config_); !withdrawn)
+        log_.warning("archive-permit", withdrawn.error().message);
     guard::StartOrder order{.argv = {programs.path("postgres"), "-D", data_dir(),
                                      "--config-file=" + config_dir() + "/postgresql.conf"},
                             .environment = server_environment(identity_),

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/line.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 
@@ -27,7 +28,7 @@ Async<UpstreamHistory> identify(Connection& link, Instant deadline) {
     if (timeline > 1) {
         PGHERD_CO_TRY(const Table lines,
                       co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), deadline));
-        for (const auto& line : parse_history(lines.at(0, "content")))
+        for (const auto& line : care::parse_history(lines.at(0, "content")))
             history.switchpoints.emplace_back(line.timeline, line.lsn);
     }
     co_return history;

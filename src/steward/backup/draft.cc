@@ -31,14 +31,9 @@ constexpr Duration kLongestRecovery = 24h * 7;  // of many terabytes
 constexpr Duration kLookForDraft = 50ms;
 constexpr std::string_view kConfineFailed = "pgherd confine-wal: ";
 
-// What PostgreSQL says when there is no such moment in what was archived, or when this backup is too young
-// for it.
-bool target_is_elsewhere(std::string_view output) {
-    return output.find("recovery ended before configured recovery target was reached") !=
-               std::string_view::npos ||
-           output.find("requested recovery stop point is before consistent recovery point") !=
-               std::string_view::npos;
-}
+// What PostgreSQL says when there is no such moment in what was archived, and when the backup is too young.
+constexpr std::string_view kWalEnded = "recovery ended before configured recovery target was reached";
+constexpr std::string_view kTooYoung = "requested recovery stop point is before consistent recovery point";
 
 // What follows the last of these marks in its line.
 std::string last_after(std::string_view mark, const std::string& output) {
@@ -95,24 +90,38 @@ Result<postgres::Binaries> Draft::binaries() const {
     return postgres::find_binaries(tools_.settings.agent.postgres, version);
 }
 
-Async<void> Draft::fetch(const care::BackupSeen& backup, std::string tablespaces) {
+// Its mark is in the environment of all that it starts, also of what pgBackRest sends into the background.
+std::vector<std::string> Draft::environment(const postgres::Identity& identity,
+                                            std::vector<std::string> more) const {
+    more.insert(more.end(), {"LC_ALL=C", mark()});
+    return postgres::tool_environment(identity, more);
+}
+
+Async<void> Draft::clear(std::string tablespaces) const {
+    if (!postgres::exists(place_)) co_return Status{};
+    PGHERD_CO_CHECK(co_await postgres::end_processes_with(mark()));
+    PGHERD_CO_CHECK(postgres::remove_made_tablespaces(place_, tablespaces));
+    std::error_code error;
+    std::filesystem::remove_all(place_, error);
+    if (error) co_return fail(fmt::format("cannot remove {}: {}", place_, error.message()));
+    co_return Status{};
+}
+
+Async<void> Draft::fetch(int repository, std::string label, std::string tablespaces) {
     tablespaces_ = std::move(tablespaces);
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    repository_ = repository;
+    PGHERD_CO_CHECK(co_await clear(tablespaces_));
     PGHERD_CO_CHECK(postgres::make_directory(identity, place_));
-    PGHERD_CO_CHECK(postgres::remove_made_tablespaces(place_, tablespaces_));
-    std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(place_, error))
-        if (!error) std::filesystem::remove_all(entry.path(), error);
-    if (error) co_return fail(fmt::format("cannot empty {}: {}", place_, error.message()));
     std::vector<std::string> words{"restore",
-                                   fmt::format("--repo={}", backup.repository),
-                                   "--set=" + backup.label,
+                                   fmt::format("--repo={}", repository),
+                                   "--set=" + label,
                                    "--type=none",
                                    "--pg1-path=" + place_,
                                    "--tablespace-map-all=" + tablespaces_};
     if (in_background_) words.push_back("--process-max=1");
-    PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery));
-    co_return Status{};
+    PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery, {}, {mark()}));
+    co_return prepare();
 }
 
 Async<postgres::Parameters> Draft::limits() const {
@@ -126,41 +135,41 @@ Async<postgres::Parameters> Draft::limits() const {
                       after(10s)));
     if (!result.succeeded()) co_return fail(fmt::format("cannot read pg_control: {}", result.describe()));
     PGHERD_CO_TRY(const auto control, postgres::parse_controldata(result.output));
-    postgres::Parameters limits(control.limits.begin(), control.limits.end());
-    if (!tools_.server_address()) co_return limits;
-    const Instant deadline = after(10s);
-    PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
-    for (const auto& [name, value] : control.limits) {
-        PGHERD_CO_TRY(const auto answer, co_await session->query("SHOW " + name, deadline));
-        const std::int64_t today = parse_int(answer.at(0, name)).value_or(0);
-        limits[name] = std::to_string(std::max(today, parse_int(value).value_or(0)));
-    }
-    co_return limits;
+    co_return postgres::Parameters(control.limits.begin(), control.limits.end());
 }
 
-// All recovery settings are in a file of their own, so that nothing of them is left in the instance. What was
-// altered in the cluster of the backup waits until the end: it could override them, archive WAL to the
-// cluster's own archive, or load a library that works for the cluster.
-Status Draft::prepare(const care::Target& target, Timeline from, int program) const {
+// What was altered in the cluster of the backup waits until the end: it could override the settings of the
+// recovery, or archive WAL to the cluster's own archive.
+Status Draft::prepare() const {
     PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    for (std::uint32_t number = 2; number <= from.value; ++number) {
-        const std::string name = fmt::format("/pg_wal/{:08X}.history", number);
-        const auto text = read_file(tools_.settings.agent.postgres.data_dir + name);
-        if (text) PGHERD_CHECK(postgres::write_file(identity, place_ + name, *text));
-    }
     PGHERD_CHECK(postgres::write_file(identity, place_ + "/recovery.signal", ""));
     PGHERD_CHECK(postgres::make_directory(identity, own_files()));
     PGHERD_CHECK(confine_copied_wal());
     PGHERD_CHECK(move_if_there(place_ + kAltered, own_files() + kAltered));
-    PGHERD_CHECK(postgres::write_file(identity, own_files() + "/hba.conf", "local all all trust\n"));
-    postgres::Parameters settings = care::recovery_settings(target, from);
-    settings["restore_command"] = fetch_command(program);
-    settings["hba_file"] = own_files() + "/hba.conf";
-    // WAL of the new timeline waits here until the instance has taken over.
-    settings["archive_mode"] = "on";
-    settings["archive_command"] = "";
-    settings["allow_in_place_tablespaces"] = "on";
-    settings["recovery_init_sync_method"] = "syncfs";
+    return postgres::write_file(identity, own_files() + "/hba.conf", "local all all trust\n");
+}
+
+// All settings are in a file of their own, so that nothing of them is left in the instance. The address is a
+// socket in a directory that nobody else can enter.
+Status Draft::configure(postgres::Parameters settings, int program) const {
+    settings.insert_or_assign("restore_command", fetch_command(program));
+    const postgres::Parameters own{{"hot_standby", "off"},
+                                   {"listen_addresses", ""},
+                                   {"unix_socket_directories", place_},
+                                   {"port", "5432"},
+                                   {"hba_file", own_files() + "/hba.conf"},
+                                   {"allow_in_place_tablespaces", "on"},
+                                   {"recovery_init_sync_method", "syncfs"},
+                                   // WAL of the new timeline waits here until the instance has taken over.
+                                   {"archive_mode", "on"},
+                                   {"archive_command", ""},
+                                   // Subscriptions would take the changes that the cluster's own are waiting
+                                   // for, and the workers of extensions would run the cluster's jobs again.
+                                   {"max_logical_replication_workers", "0"},
+                                   {"max_worker_processes", "0"},
+                                   {"autovacuum", "off"}};
+    for (const auto& [name, value] : own) settings[name] = value;
+    PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     return postgres::write_file(identity, configuration_, postgres::conf_lines(settings));
 }
 
@@ -189,87 +198,63 @@ Status Draft::confine_copied_wal() const {
 // for a program that it cannot run are above 125, too.
 std::string Draft::fetch_command(int program) const {
     const std::string data = "--pg1-path=" + place_, lock = "--lock-path=" + own_files();
+    const std::string from = fmt::format("--repo={}", repository_);
     return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }}; )"
                        R"(/proc/self/fd/{} confine-wal %f "%p" {})",
-                       pgbackrest_.command({data, lock, "--spool-path=" + own_files(), "--archive-timeout=10",
-                                            "archive-get"}),
-                       pgbackrest_.command({data, lock, "--no-archive-async", "archive-get"}), program,
+                       pgbackrest_.command({data, lock, from, "--spool-path=" + own_files(),
+                                            "--archive-timeout=10", "archive-get"}),
+                       pgbackrest_.command({data, lock, from, "--no-archive-async", "archive-get"}), program,
                        postgres::command_word(own_files()));
 }
 
-Async<void> Draft::remove_own_files() const {
-    PGHERD_CO_CHECK(move_if_there(own_files() + kAltered, place_ + kAltered));
-    // pgBackRest may still write and rename files there that it fetches ahead.
-    const Instant deadline = after(10s);
+Status Draft::remove_own_files() const {
+    PGHERD_CHECK(move_if_there(own_files() + kAltered, place_ + kAltered));
     std::error_code error;
-    const auto changes_meanwhile = [&] {
-        return error == std::errc::directory_not_empty || error == std::errc::no_such_file_or_directory;
-    };
     std::filesystem::remove_all(own_files(), error);
-    while (changes_meanwhile() && boottime_now() < deadline) {
-        co_await pause_for(50ms);
-        std::filesystem::remove_all(own_files(), error);
-    }
-    if (error) co_return fail(fmt::format("cannot remove {}: {}", own_files(), error.message()));
-    co_return Status{};
+    if (error) return fail(fmt::format("cannot remove {}: {}", own_files(), error.message()));
+    return {};
 }
 
-// The address is a socket in a directory that nobody else can enter. Subscriptions would take the changes
-// that the cluster's own are waiting for.
-std::vector<std::string> Draft::server_command(const postgres::Binaries& programs,
-                                               const postgres::Parameters& limits) const {
-    std::vector<std::string> argv{programs.path("postgres"), "-D", place_, "--config-file=" + configuration_};
-    postgres::Parameters parameters{{"hot_standby", "off"},
-                                    {"listen_addresses", ""},
-                                    {"unix_socket_directories", place_},
-                                    {"port", "5432"},
-                                    {"log_destination", "stderr"},
-                                    {"logging_collector", "off"},
-                                    {"ssl", "off"},
-                                    {"max_logical_replication_workers", "0"}};
-    parameters.insert(limits.begin(), limits.end());
-    for (const auto& [name, value] : parameters) {
-        argv.push_back("-c");
-        argv.push_back(name + "=" + value);
-    }
-    return politely(std::move(argv));
-}
-
-Async<void> Draft::run(const care::Target& target, Timeline from, const postgres::Parameters& limits,
-                       const Work& work) const {
+// After SIGQUIT the postmaster ends its children, and gives its shared memory back.
+Async<std::string> Draft::run(postgres::Parameters settings, Work work) const {
     using namespace asio::experimental::awaitable_operators;
     const Descriptor program(::open("/proc/self/exe", O_PATH | O_CLOEXEC));
     if (!program) co_return fail(fmt::format("cannot open this program's file: {}", std::strerror(errno)));
-    PGHERD_CO_CHECK(prepare(target, from, program.get()));
+    PGHERD_CO_CHECK(configure(std::move(settings), program.get()));
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
-    const std::vector<std::string> argv = server_command(programs, limits);
+    const postgres::ChildSpec spec{
+        .argv = politely({programs.path("postgres"), "-D", place_, "--config-file=" + configuration_}),
+        .environment = environment(identity, {}),
+        .end_signal = SIGQUIT,
+        .inherited_fd = program.get()};
     bool ended = false, recovered = false;
     const auto serve = [&]() -> Async<postgres::ChildResult> {
-        auto result =
-            co_await postgres::run_child(identity,
-                                         {.argv = argv,
-                                          .environment = postgres::tool_environment(identity, {"LC_ALL=C"}),
-                                          .inherited_fd = program.get()},
-                                         after(kLongestRecovery));
+        auto result = co_await postgres::run_child(identity, spec, after(kLongestRecovery));
         ended = true;
         co_return result;
     };
     const auto [server, worked] = co_await (serve() && work_and_stop(ended, recovered, work));
     if (!server) co_return std::unexpected(server.error());
+    if (!work && server->succeeded()) co_return server->output;
     if (worked && server->succeeded()) {
+        PGHERD_CO_CHECK(co_await postgres::end_processes_with(mark()));
         PGHERD_CO_CHECK(postgres::move_tablespaces_out(place_, tablespaces_));
-        co_return co_await remove_own_files();
+        PGHERD_CO_CHECK(remove_own_files());
+        co_return server->output;
     }
     if (recovered && !worked) co_return std::unexpected(worked.error());
-    if (target_is_elsewhere(server->output))
-        co_return fail(ErrorCode::not_found,
-                       fmt::format("there is no \"{}\" in the archived WAL", target.text));
+    if (server->output.contains(kWalEnded)) co_return fail(ErrorCode::not_found, std::string(kWalEnded));
+    if (server->output.contains(kTooYoung)) co_return fail(ErrorCode::conflict, std::string(kTooYoung));
     const std::string fatal = last_fatal(server->output);
-    co_return fail(fmt::format("the backup does not recover to {}: {}", target.text,
-                               !fatal.empty() ? fatal
-                               : !worked      ? worked.error().message
-                                              : server->describe()));
+    co_return fail("the recovery has failed: " + (!fatal.empty() ? fatal
+                                                  : !worked      ? worked.error().message
+                                                                 : server->describe()));
+}
+
+std::string Draft::session_settings() const {
+    const int major = postgres::data_version(place_).value_or(0).value_or(0);
+    return sql::superuser_settings() + sql::newer_superuser_settings(major);
 }
 
 // Whoever has made the cluster may have called its superuser otherwise: `operator` is that of Canonical's
@@ -283,7 +268,7 @@ Async<std::unique_ptr<sql::Connection>> Draft::connect() const {
                                                        {"port", "5432"},
                                                        {"user", name},
                                                        {"dbname", "postgres"},
-                                                       {"options", sql::superuser_settings()}},
+                                                       {"options", session_settings()}},
                                                       after(1min));
         if (session) co_return session;
         if (name == own) why = std::move(session).error();
@@ -314,9 +299,15 @@ Async<void> Draft::set_passwords(sql::Connection& session, std::vector<Credentia
     co_return Status{};
 }
 
-Async<void> Draft::check() const {
+// pg_amcheck passes over a database that allows no connections, and installs its extension in all others. No
+// setting and no event trigger of theirs has a say in that.
+Async<void> Draft::check(sql::Connection& session) const {
+    PGHERD_CO_CHECK(co_await session.query(
+        "UPDATE pg_database SET datallowconn = true WHERE NOT datallowconn AND datname <> 'template0'",
+        after(1min)));
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
+    const std::string settings = session_settings() + " -c session_replication_role=replica";
     const std::string& superuser = tools_.settings.agent.postgres.superuser.username;
     PGHERD_CO_TRY(
         const auto result,
@@ -324,7 +315,7 @@ Async<void> Draft::check() const {
             identity,
             {.argv = politely({programs.path("pg_amcheck"), "--host=" + place_, "--port=5432",
                                "--username=" + superuser, "--no-password", "--all", "--install-missing"}),
-             .environment = postgres::tool_environment(identity, {"LC_ALL=C"})},
+             .environment = environment(identity, {"PGOPTIONS=" + settings})},
             after(kLongestRecovery)));
     if (!result.succeeded()) co_return fail(fmt::format("pg_amcheck {}", result.describe()));
     co_return Status{};
@@ -334,7 +325,7 @@ Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work&
     while (true) {
         if (ended) co_return fail("PostgreSQL has ended");
         const auto lock = postgres::read_lock_file(place_);
-        if (lock && *lock && (*lock)->status == "ready") break;
+        if (work && lock && *lock && (*lock)->status == "ready") break;
         co_await pause_for(kLookForDraft);
     }
     const auto session = co_await connect();

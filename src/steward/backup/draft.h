@@ -1,15 +1,15 @@
 // An instance that is made from a backup in a directory of its own, and runs there for itself.
 //
 // It listens on a socket in that directory only, so nobody else reaches it. It archives nothing, and its
-// subscriptions rest. Its tablespaces are in directories of its own, also those that were created after the
-// backup (postgres/server/wal_confinement.h). Whoever has made it decides what becomes of the directory.
+// subscriptions and background workers rest. Its tablespaces are in directories of its own, also those that
+// were created after the backup (postgres/server/wal_confinement.h). Whoever has made it decides what becomes
+// of the directory.
 #pragma once
 
 #include <functional>
 #include <string>
 #include <vector>
 
-#include "postgres/backups/catalog.h"
 #include "postgres/server/binaries.h"
 #include "postgres/server/identity.h"
 #include "postgres/server/rendering.h"
@@ -26,20 +26,23 @@ class Draft {
           bool in_background = false);
 
     const std::string& place() const { return place_; }
-    // Empties the directory, and gets the files of the backup. Tablespaces go to directories whose names
-    // begin with `tablespaces`.
-    Async<void> fetch(const care::BackupSeen& backup, std::string tablespaces);
-    // Of its own and of this member's server, if that runs, whichever is higher: max_connections and the
-    // like.
+    // Ends the processes that an interrupted attempt has left, and removes the directory with the tablespaces
+    // whose paths begin with `tablespaces`.
+    Async<void> clear(std::string tablespaces) const;
+    // Clears it, and gets the files of the backup. Its WAL will come from the same repository. Tablespaces go
+    // to directories whose names begin with `tablespaces`.
+    Async<void> fetch(int repository, std::string label, std::string tablespaces);
+    // max_connections and the like, as they were at the point that its recovery has reached.
     Async<postgres::Parameters> limits() const;
 
     // What is done with the instance once it takes writes.
     using Work = std::function<Async<void>(sql::Connection&)>;
-    // Recovers along the timeline `from` to the target, on a new one, does the work, and stops in order.
-    // `limits` are parameters that the instance needs. Error: not_found, if this backup does not lead to the
-    // target.
-    Async<void> run(const care::Target& target, Timeline from, const postgres::Parameters& limits,
-                    const Work& work) const;
+    // Recovers with these settings, begins a new timeline, does the work, and stops in order. Gives the end
+    // of the server's log. Without work, the settings must make it stop by itself.
+    //
+    // Errors: not_found, if the WAL ends before the target; conflict, if the target lies before the end of
+    // the backup. After these, and after a run without work, the recovery can go on with other settings.
+    Async<std::string> run(postgres::Parameters settings, Work work) const;
 
     // To be used in `work`: makes the superuser of this member if the cluster of the backup had none of that
     // name …
@@ -47,20 +50,23 @@ class Draft {
     // … gives these users the passwords of today, which members and stewards know …
     Async<void> set_passwords(sql::Connection& session, std::vector<Credentials> users) const;
     // … and reads all tables and indexes, and fails if something is damaged.
-    Async<void> check() const;
+    Async<void> check(sql::Connection& session) const;
 
   private:
     // What only the recovery needs, in the directory of the instance.
     std::string own_files() const { return place_ + "/draft"; }
-    Async<void> remove_own_files() const;
+    Status remove_own_files() const;
     // `program` is a descriptor of this program's file, which the server inherits.
     std::string fetch_command(int program) const;
-    Status prepare(const care::Target& target, Timeline from, int program) const;
+    Status prepare() const;
+    Status configure(postgres::Parameters settings, int program) const;
     Status confine_copied_wal() const;
-    std::vector<std::string> server_command(const postgres::Binaries& programs,
-                                            const postgres::Parameters& limits) const;
+    std::vector<std::string> environment(const postgres::Identity& identity,
+                                         std::vector<std::string> more) const;
+    std::string mark() const { return "PGHERD_SCRATCH=" + place_; }
     // `recovered`: whether the instance has come so far that there was work to do.
     Async<void> work_and_stop(const bool& ended, bool& recovered, const Work& work) const;
+    std::string session_settings() const;
     Async<std::unique_ptr<sql::Connection>> connect() const;
     std::vector<std::string> politely(std::vector<std::string> argv) const;
     Result<postgres::Binaries> binaries() const;
@@ -70,6 +76,7 @@ class Draft {
     std::string place_;
     std::string tablespaces_;
     std::string configuration_;
+    int repository_ = 1;
     bool in_background_;
 };
 

@@ -4,11 +4,13 @@
 
 #include <fmt/format.h>
 
-#include "cluster/spec/cluster_document.h"
+#include "cluster/patroni/dynamic_config.h"
 #include "lib/eventloop/log.h"
+#include "postgres/backups/versions.h"
+#include "postgres/backups/window.h"
 #include "postgres/server/datadir.h"
-#include "steward/backup/draft.h"
-#include "steward/backup/pgbackrest.h"
+#include "steward/backup/recovery.h"
+#include "steward/backup/survey.h"
 #include "steward/core/tools.h"
 
 namespace pgherd::steward {
@@ -25,54 +27,70 @@ BackupWish wish_for(const BackupWish& cluster) {
     return wish;
 }
 
-// The history of the newest timeline in the archive. Numbers may be missing between it and the backup's, so
-// PostgreSQL would not find it by itself.
-Async<WalPosition> find_end(const PgBackRest& pgbackrest, const care::Inventory& inventory,
-                            std::vector<HistoryLine>& history) {
-    const std::string archive = fmt::format("archive/{}/{}", pgbackrest.stanza(), inventory.archive);
-    PGHERD_CO_TRY(const std::string names, co_await pgbackrest.run({"repo-ls", archive}, 1min));
-    const Timeline newest = care::newest_timeline(names);
-    if (newest.value > 1) {
-        PGHERD_CO_TRY(const std::string text,
-                      co_await pgbackrest.run(
-                          {"repo-get", fmt::format("{}/{:08X}.history", archive, newest.value)}, 1min));
-        history = postgres::parse_history(text);
-    }
-    co_return WalPosition{newest, Lsn{std::numeric_limits<std::uint64_t>::max()}};
+// The new cluster parts from all that the repository has, so it takes a timeline that is not in there. Its
+// history says up to where the repository had the cluster that it comes from.
+Status record_founding(const Tools& tools, const care::Repository& repository, const std::string& place,
+                       std::uint32_t next) {
+    PGHERD_TRY(const auto identity, postgres::find_identity(tools.settings.agent.postgres.run_as));
+    PGHERD_TRY(const Timeline begun, postgres::newest_timeline(place));
+    const care::Era former = care::eras_of(repository).front();
+    // This machine's clock may be behind that of the other cluster.
+    const WallTime now = std::max({tools.loop.clock().wall(), repository.last_archived,
+                                   repository.seal ? repository.seal->written : WallTime{}});
+    return postgres::add_to_history(
+        identity, place,
+        care::restored_comment({now, begun}, next) +
+            care::takeover_comment(
+                {.time = now, .former = former.line().tip(), .former_end = former.complete}));
 }
 
-Async<void> fetch_first_data(const Tools& tools, BackupWish cluster) {
+Async<void> fetch_first_data(const Tools& tools, Care care) {
+    const BackupWish& cluster = care.backup;
     const OriginWish& origin = cluster.origin;
     const Settings& settings = tools.settings;
     const std::string& data = settings.agent.postgres.data_dir;
     const PgBackRest pgbackrest(tools, origin.cluster.empty() ? settings.agent.scope : origin.cluster,
                                 settings.directory + "/origin.conf");
+    PGHERD_CO_CHECK(co_await pgbackrest.check_version(0, wish_for(cluster)));
     PGHERD_CO_CHECK(pgbackrest.configure(wish_for(cluster), {}));
-    PGHERD_CO_TRY(const care::Target target, care::parse_target(origin.to));
-    PGHERD_CO_TRY(const care::Inventory inventory, co_await pgbackrest.inventory());
-    std::vector<HistoryLine> history;
-    PGHERD_CO_TRY(const WalPosition end, co_await find_end(pgbackrest, inventory, history));
-    PGHERD_CO_TRY(const auto backups,
-                  care::backups_for(target, inventory, end, history, tools.loop.clock().wall()));
+    const WallTime now = tools.loop.clock().wall();
+    PGHERD_CO_TRY(const care::Target target, co_await read_target(origin.to, now));
+    Survey survey(pgbackrest);
+    PGHERD_CO_TRY(const auto repositories, co_await survey.read(Survey::Depth::whole, {}));
+    if (repositories.empty()) co_return fail("pgBackRest knows no repository");
+    const care::Repository& repository = repositories.front();
+    if (!repository.has_stanza)
+        co_return fail(fmt::format("the repository has no backups of a cluster \"{}\"", pgbackrest.stanza()));
+    PGHERD_CO_CHECK(co_await pgbackrest.check_version(repository.major, {}));
+    PGHERD_CO_TRY(auto routes, care::routes_to(target, repositories, std::nullopt, now));
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(settings.agent.postgres.run_as));
+    PGHERD_CO_TRY(const DynamicConfig dynamic, parse_dynamic_config(settings.agent.bootstrap.dcs));
     // The agent would take a server in the data directory for its own.
     Draft draft(tools, pgbackrest, data + ".restoring", settings.directory + "/origin-recovery.conf");
-    Status recovered;
-    for (const care::BackupSeen& backup : backups) {
-        tools.log.info("first-data", fmt::format("restoring the backup {}", backup.label));
-        PGHERD_CO_CHECK(co_await draft.fetch(backup, data + ".tablespaces"));
-        PGHERD_CO_TRY(const postgres::Parameters limits, co_await draft.limits());
-        // The agent makes the other users, or changes them.
-        recovered =
-            co_await draft.run(target, end.timeline, limits, [&](sql::Connection& session) -> Async<void> {
-                PGHERD_CO_CHECK(co_await draft.make_superuser(session));
-                // The cluster of the backup may still live and need them. pg_dump leaves them so, too.
-                PGHERD_CO_CHECK(
-                    co_await session.query("UPDATE pg_subscription SET subenabled = false", after(1min)));
-                co_return co_await draft.set_passwords(session, {settings.agent.postgres.superuser});
-            });
-        if (recovered || recovered.error().code != ErrorCode::not_found) break;
-    }
+    const auto prepare = [&](const care::Route& route) {
+        return postgres::pass_over_timelines(identity, draft.place(), route.timeline,
+                                             {repository.newest_timeline().value + 1});
+    };
+    std::uint32_t next = 0;
+    // The agent makes the other users, or changes them.
+    const auto work = [&](sql::Connection& session) -> Async<void> {
+        PGHERD_CO_CHECK(co_await check_absent(session, care));
+        PGHERD_CO_TRY(next, co_await next_transaction(session));
+        PGHERD_CO_CHECK(co_await draft.make_superuser(session));
+        // The cluster of the backup may still live and need them. pg_dump leaves them so, too.
+        PGHERD_CO_CHECK(co_await session.query("UPDATE pg_subscription SET subenabled = false", after(1min)));
+        co_return co_await draft.set_passwords(session, {settings.agent.postgres.superuser});
+    };
+    Recovery recovery(draft,
+                      {.tablespaces = data + ".tablespaces",
+                       .settings = postgres::user_settings(settings.agent.postgres, dynamic).parameters,
+                       .progress = [&](const std::string& text) { tools.log.info("first-data", text); },
+                       .prepare = prepare,
+                       .work = work});
+    const auto recovered = co_await recovery.run(std::move(routes));
+    if (!recovered) PGHERD_CO_CHECK(co_await draft.clear(data + ".tablespaces"));
     PGHERD_CO_CHECK(recovered);
+    PGHERD_CO_CHECK(record_founding(tools, repository, draft.place(), next));
     std::error_code error;
     std::filesystem::remove(data, error);  // it is empty
     std::filesystem::rename(draft.place(), data, error);
@@ -81,7 +99,41 @@ Async<void> fetch_first_data(const Tools& tools, BackupWish cluster) {
     co_return Status{};
 }
 
+Async<void> check_programs(const ClusterDocument& document) {
+    const BackupWish& wish = document.care.backup;
+    if (!wish.origin.to.empty()) PGHERD_CO_CHECK(co_await read_target(wish.origin.to, wall_now()));
+    if (wish.repositories.empty() && wish.origin.to.empty()) co_return Status{};
+    const auto version = co_await pgbackrest_version();
+    if (!version) {
+        fmt::print(stderr,
+                   "whether pgBackRest is new enough for this PostgreSQL, and for S3 without TLS, was not "
+                   "checked: {}\n",
+                   version.error().message);
+        co_return Status{};
+    }
+    // If that PostgreSQL is not installed here, the spec is for another machine.
+    const auto programs =
+        postgres::find_binaries({}, document.postgres != 0 ? std::optional(document.postgres) : std::nullopt);
+    co_return care::check_pgbackrest(*version, programs ? programs->major() : 0, wish);
+}
+
+Status run_to_end(EventLoop& loop, Async<void> work) {
+    std::optional<Status> done;
+    Tasks tasks(loop.context());
+    tasks.spawn([](Async<void> begun, std::optional<Status>& how) -> asio::awaitable<void> {
+        how = co_await std::move(begun);
+    }(std::move(work), done));
+    loop.run_until([&] { return done.has_value(); }, 24h * 7);
+    tasks.close();
+    return done ? *done : fail("it takes too long");
+}
+
 }  // namespace
+
+Status check_backup_spec(const ClusterDocument& document) {
+    EventLoop loop;
+    return run_to_end(loop, check_programs(document));
+}
 
 int first_data_main(const std::vector<std::string>& args) {
     const auto settings = args.size() == 1 ? load_settings(args[0]) : fail("expected a configuration file");
@@ -93,17 +145,8 @@ int first_data_main(const std::vector<std::string>& args) {
     EventLoop loop;
     LogWriter log(settings->agent.name.text() + " first data", LogLevel::info, LogFormat::plain);
     const Tools tools{loop, log, *settings};
-    Status done = care ? fail("it takes too long") : std::unexpected(care.error());
-    if (care) {
-        bool ended = false;
-        Tasks tasks(loop.context());
-        tasks.spawn([](Async<void> work, Status& how, bool& over) -> asio::awaitable<void> {
-            how = co_await std::move(work);
-            over = true;
-        }(fetch_first_data(tools, care->backup), done, ended));
-        loop.run_until([&] { return ended; }, 24h * 7);
-        tasks.close();
-    }
+    const Status done =
+        care ? run_to_end(loop, fetch_first_data(tools, *care)) : std::unexpected(care.error());
     if (!done) fmt::print(stderr, "cannot begin with data from a backup: {}\n", done.error().message);
     return done ? 0 : 1;
 }

@@ -9,6 +9,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/backups/versions.h"
 #include "postgres/server/child.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/identity.h"
@@ -41,6 +42,23 @@ Result<BackupSpec::Secrets> secrets_of(const RepositoryWish& repository) {
     PGHERD_TRY(secrets.key, first_line(repository.key_file, "key file"));
     PGHERD_TRY(secrets.secret, first_line(repository.secret_file, "secret file"));
     return secrets;
+}
+
+std::string one_line(std::string_view text) {
+    std::vector<std::string> lines = split(trim(text), '\n');
+    for (std::string& line : lines) line = trim(line);
+    return join(lines, " ");
+}
+
+// The last error says why, and hints follow it. If no server is found, the cause is in a warning before it.
+std::string why_it_failed(const postgres::ChildResult& result) {
+    const std::string_view output = result.output;
+    const auto error = output.rfind("ERROR: ");
+    if (error == std::string_view::npos) return result.describe();
+    const std::string why = one_line(output.substr(error + 7));
+    const auto cause = output.rfind("unable to check pg", error);
+    if (cause == std::string_view::npos) return why;
+    return fmt::format("{} ({})", why, output.substr(cause, output.find('\n', cause) - cause));
 }
 
 Error told(Error error) {
@@ -103,6 +121,19 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
     return postgres::write_file(identity, configuration_, render_pgbackrest_conf(wish, spec));
 }
 
+bool PgBackRest::is_configured_for(const BackupWish& wish) const {
+    const auto places = [](const std::string& configuration) {
+        std::vector<std::string> lines = split(configuration, '\n');
+        std::erase_if(lines, [](const std::string& line) {
+            const std::string_view key = std::string_view(line).substr(0, line.find('='));
+            return !key.starts_with("repo") ||
+                   !(key.ends_with("-path") || key.ends_with("-bucket") || key.ends_with("-endpoint"));
+        });
+        return lines;
+    };
+    return places(read_file(configuration_).value_or("")) == places(render_pgbackrest_conf(wish, {}));
+}
+
 std::string PgBackRest::session_settings(const AgentConfig& agent) {
     const int major = postgres::data_version(agent.postgres.data_dir).value_or(0).value_or(0);
     return sql::usual_settings() + sql::newer_settings(major);
@@ -120,67 +151,72 @@ std::string PgBackRest::command(std::vector<std::string> arguments) const {
 }
 
 Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration limit,
-                                   std::function<void(std::string_view)> on_output) const {
+                                   std::function<void(std::string_view)> on_output,
+                                   std::vector<std::string> variables) const {
     const AgentConfig& agent = tools_.settings.agent;
     const std::string name = arguments.front();
     PGHERD_CO_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
     std::vector<std::string> argv = words(std::move(arguments));
     argv.front() = program();
+    variables.insert(variables.end(), {"PGPASSFILE=" + postgres::password_file_path(agent),
+                                       "PGOPTIONS=" + session_settings(agent)});
+    std::string output;
+    if (!on_output) on_output = [&output](std::string_view piece) { output += piece; };
     const postgres::ChildSpec child{.argv = std::move(argv),
-                                    .environment = postgres::tool_environment(
-                                        identity, {"PGPASSFILE=" + postgres::password_file_path(agent),
-                                                   "PGOPTIONS=" + session_settings(agent)}),
+                                    .environment = postgres::tool_environment(identity, variables),
                                     .on_output = std::move(on_output)};
     const Instant patience = after(kPatienceForLock);
     auto result = co_await postgres::run_child(identity, child, after(limit));
     while (result && result->status == kLocked && boottime_now() < patience) {
         co_await pause_for(kNextAttempt);
+        output.clear();
         result = co_await postgres::run_child(identity, child, after(limit));
     }
     if (!result) co_return std::unexpected(told(result.error()));
-    if (result->succeeded()) co_return std::move(result->output);
-    // The last error says why; hints follow it.
-    const auto at = result->output.rfind("ERROR: ");
-    const std::string why =
-        at == std::string::npos
-            ? result->describe()
-            : join(split(trim(std::string_view(result->output).substr(at + 7)), '\n'), " ");
-    co_return fail(fmt::format("pgbackrest {} failed: {}", name, why));
+    if (result->succeeded()) co_return output;
+    co_return fail(fmt::format("pgbackrest {} failed: {}", name, why_it_failed(*result)));
 }
 
-std::string PgBackRest::lost_wal() const {
-    const auto log = read_file(fmt::format("{}/pgbackrest/log/{}-archive-push-async.log",
-                                           tools_.settings.directory, tools_.settings.agent.scope));
-    return care::last_lost_file(log.value_or(""));
+Async<void> PgBackRest::check_version(int major, BackupWish wish) const {
+    PGHERD_CO_TRY(const std::string version, co_await pgbackrest_version());
+    co_return care::check_pgbackrest(version, major, wish);
+}
+
+Async<void> PgBackRest::push(std::string file) const {
+    PGHERD_CO_CHECK(co_await run({"archive-push", "--no-archive-async", "--reset-archive-push-queue-max",
+                                  "--io-timeout=3", std::move(file)},
+                                 1min));
+    co_return Status{};
+}
+
+std::string PgBackRest::spool() const {
+    return fmt::format("{}/pgbackrest/spool/archive/{}/out", tools_.settings.directory, stanza_);
 }
 
 // The process that archives leaves a file for each WAL file that it could not push: a number, and in the next
-// line the reason.
+// lines the reason.
 std::string PgBackRest::archive_trouble() const {
-    const std::string folder =
-        fmt::format("{}/pgbackrest/spool/archive/{}/out", tools_.settings.directory, stanza_);
     std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
+    for (const auto& entry : std::filesystem::directory_iterator(spool(), error)) {
         if (entry.path().extension() != ".error") continue;
-        const auto lines = split(read_file(entry.path().string()).value_or(""), '\n');
-        if (lines.size() > 1) return std::string(trim(lines[1]));
+        const std::string text = read_file(entry.path().string()).value_or("");
+        if (text.contains('\n')) return one_line(std::string_view(text).substr(text.find('\n')));
     }
     return {};
 }
 
-Async<void> PgBackRest::is_installed() const {
-    PGHERD_CO_TRY(const postgres::Identity identity,
-                  postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    const auto result = co_await postgres::run_child(
-        identity, {.argv = {program(), "version"}, .environment = postgres::tool_environment(identity, {})},
-        after(std::chrono::seconds(10)));
-    if (!result) co_return std::unexpected(told(result.error()));
-    co_return Status{};
+Status PgBackRest::forget_archived(const std::string& name) const {
+    return postgres::remove_file(fmt::format("{}/{}.ok", spool(), name));
 }
 
-Async<care::Inventory> PgBackRest::inventory() const {
-    PGHERD_CO_TRY(const std::string output, co_await run({"info", "--output=json"}, std::chrono::minutes(2)));
-    co_return care::read_inventory(output);
+Async<std::string> pgbackrest_version() {
+    const postgres::Identity own;
+    const auto result = co_await postgres::run_child(
+        own, {.argv = {PgBackRest::program(), "version"}, .environment = postgres::tool_environment(own, {})},
+        after(10s));
+    if (!result) co_return std::unexpected(told(result.error()));
+    if (!result->succeeded()) co_return fail("pgbackrest version " + result->describe());
+    co_return result->output;
 }
 
 }  // namespace pgherd::steward

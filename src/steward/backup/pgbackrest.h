@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "postgres/backups/catalog.h"
+#include "cluster/spec/care.h"
 #include "steward/core/tools.h"
 
 namespace pgherd::steward {
@@ -31,23 +31,33 @@ class PgBackRest {
     // Writes the configuration file for these repositories. `hosts`: of all members. Errors name the file
     // with a secret that cannot be read.
     Status configure(const BackupWish& wish, std::vector<std::string> hosts) const;
-    // The command comes first. Gives what it has printed; `on_output` gets that piece by piece.
+    // Whether the configuration file names exactly the places of these repositories.
+    bool is_configured_for(const BackupWish& wish) const;
+    // The command comes first. Gives all that it has printed, unless `on_output` takes that piece by piece.
+    // `variables` are added to its environment.
     Async<std::string> run(std::vector<std::string> arguments, Duration limit,
-                           std::function<void(std::string_view)> on_output = {}) const;
-    Async<void> is_installed() const;
-    Async<care::Inventory> inventory() const;
-    // The last WAL file that was thrown away because the repository was away for too long; empty = none.
-    std::string lost_wal() const;
+                           std::function<void(std::string_view)> on_output = {},
+                           std::vector<std::string> variables = {}) const;
+    // Fails unless it is installed, and new enough for this PostgreSQL (0 = any) and these repositories.
+    Async<void> check_version(int major, BackupWish wish) const;
+    // Puts a file that is no WAL segment into the archive, in place of one with that name.
+    Async<void> push(std::string file) const;
     // Why the last attempt to archive WAL has failed; empty = it has not, or there was none.
     std::string archive_trouble() const;
+    // Otherwise it would answer from its notes when PostgreSQL asks it to archive this file again.
+    Status forget_archived(const std::string& name) const;
     // For a command line of the shell in a parameter of PostgreSQL: "pgbackrest … archive-get".
     std::string command(std::vector<std::string> arguments) const;
 
   private:
     std::vector<std::string> words(std::vector<std::string> arguments) const;
+    std::string spool() const;
     const Tools& tools_;
     std::string stanza_;
     std::string configuration_;
 };
+
+// What `pgbackrest version` prints. Error: not_found, if it is not installed.
+Async<std::string> pgbackrest_version();
 
 }  // namespace pgherd::steward

@@ -1,14 +1,14 @@
 #include "steward/backup/restore.h"
 
-#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/json/json.h"
+#include "lib/json/fields.h"
 #include "postgres/server/datadir.h"
-#include "postgres/server/tablespaces.h"
+#include "steward/backup/wal_queue.h"
 
 namespace pgherd::steward {
 namespace {
@@ -16,6 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kLook = 50ms;
+constexpr Duration kTakeover = 5min;
 constexpr Duration kArchived = 2min;
 // WAL counts as archived when all repositories have it. What one of them lacks, the others have soon.
 constexpr Duration kArchivedElsewhere = 10s;
@@ -35,132 +36,150 @@ std::string configuration_file(const Tools& tools) {
 
 }  // namespace
 
-Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, AgentApi& agent,
+Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, AgentApi& agent, const News& news,
                  std::function<void(std::string)> progress)
     : tools_(tools),
-      pgbackrest_(pgbackrest),
       agent_(agent),
+      news_(news),
       progress_(std::move(progress)),
       draft_(tools, pgbackrest, place_of_draft(tools), configuration_file(tools)) {}
 
-Status Restore::clear(const Tools& tools) {
+Async<void> Restore::clear(const Tools& tools) {
     const std::string& data = tools.settings.agent.postgres.data_dir;
     const std::string restored = postgres::restored_path(data);
     // An agent that was killed may have left this mark in data that has taken over.
-    PGHERD_CHECK(postgres::remove_file(postgres::restored_mark(data)));
+    PGHERD_CO_CHECK(postgres::remove_file(postgres::restored_mark(data)));
     std::vector<std::string> places{place_of_draft(tools)};
     if (postgres::exists(postgres::restored_mark(restored)))
         places.push_back(restored);
     else if (postgres::exists(restored))
-        PGHERD_CHECK(postgres::keep_former_data(data));
-    for (const std::string& place : places) {
-        PGHERD_CHECK(postgres::remove_made_tablespaces(place, tablespaces(tools)));
-        std::error_code error;
-        std::filesystem::remove_all(place, error);
-        if (error) return fail(fmt::format("cannot remove {}: {}", place, error.message()));
-    }
-    return {};
+        PGHERD_CO_CHECK(postgres::keep_former_data(data));
+    const PgBackRest pgbackrest(tools);
+    for (const std::string& place : places)
+        PGHERD_CO_CHECK(co_await Draft(tools, pgbackrest, place, "").clear(tablespaces(tools)));
+    co_return Status{};
 }
 
-Async<std::string> Restore::run(care::Target target) {
+Async<std::string> Restore::run(JsonObject order, Repositories repositories, Commit commit) {
     const std::string& data = tools_.settings.agent.postgres.data_dir;
     PGHERD_CO_TRY(identity_, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    PGHERD_CO_TRY(const care::Inventory inventory, co_await pgbackrest_.inventory());
-    const Duration patience = care::trouble_of(inventory).empty() ? kArchived : kArchivedElsewhere;
-    PGHERD_CO_TRY(const WalPosition present,
-                  co_await archive_the_present(target.kind == care::Target::Kind::latest, patience));
-    PGHERD_CO_TRY(const auto history, postgres::read_history(data, present.timeline));
-    PGHERD_CO_TRY(const auto backups,
-                  care::backups_for(target, inventory, present, history, tools_.loop.clock().wall()));
-    PGHERD_CO_TRY(claimed_, co_await claim_timeline());
-    const Status restored = co_await restore(target, present, backups);
-    if (!restored) {
-        PGHERD_CO_CHECK(clear(tools_));
-        co_return std::unexpected(restored.error());
+    JsonObject note = object_or_empty(order, "committed");
+    if (note.empty()) {
+        PGHERD_CO_TRY(const care::Target target, co_await prepare(order, repositories));
+        note = {{"timeline", claimed_.value}, {"target", target.text}};
+        PGHERD_CO_CHECK(commit(note));
     }
-    co_return fmt::format("the cluster is back at {}; the data from before is kept in {}", target.text,
-                          postgres::newest_former_data(data));
+    claimed_ = {static_cast<std::uint32_t>(number_in(note, "timeline"))};
+    PGHERD_CO_CHECK(co_await take_over());
+    co_return fmt::format("the cluster is back at {}; the data from before is kept in {}",
+                          text_in(note, "target"), postgres::newest_former_data(data));
 }
 
-Async<void> Restore::restore(const care::Target& target, WalPosition present,
-                             const std::vector<care::BackupSeen>& backups) {
-    Status recovered;
-    for (const care::BackupSeen& backup : backups) {
-        progress_(fmt::format("fetching the backup {}", backup.label));
-        PGHERD_CO_CHECK(clear(tools_));
-        PGHERD_CO_CHECK(co_await draft_.fetch(backup, tablespaces(tools_) + std::to_string(claimed_.value)));
-        recovered = co_await recover(target, present.timeline);
-        if (recovered || recovered.error().code != ErrorCode::not_found) break;
-    }
-    PGHERD_CO_CHECK(recovered);
-    progress_("the restored data takes over");
-    const std::string place = postgres::restored_path(tools_.settings.agent.postgres.data_dir);
+// Afterwards the restored instance waits where the agent looks for it. Gives the target that it has reached.
+Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repositories) {
+    const WallTime now = tools_.loop.clock().wall();
+    PGHERD_CO_TRY(const care::Target target, co_await read_target(text_in(order, "to"), now));
+    const Duration patience = care::trouble_of(repositories.all()).empty() ? kArchived : kArchivedElsewhere;
+    PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(patience));
+    PGHERD_CO_CHECK(co_await repositories.renew(Survey::Depth::whole));
+    PGHERD_CO_TRY(auto routes, care::routes_to(target, repositories.all(), present, now));
+    PGHERD_CO_TRY(claimed_, co_await claim_timeline());
+    PGHERD_CO_TRY(postgres::Parameters settings, co_await settings_of_server(tools_));
+    // Standbys begin at the last checkpoint before the restored moment, and find that WAL only here.
+    settings["wal_keep_size"] = settings["max_wal_size"];
+    std::uint32_t next = 0;
+    const auto work = [&](sql::Connection& session) -> Async<void> {
+        Care care = news_.latest()->care;
+        if (flag_in(order, "remove_absent_users")) care.users.clear();
+        PGHERD_CO_CHECK(co_await check_absent(session, std::move(care)));
+        PGHERD_CO_TRY(next, co_await next_transaction(session));
+        const PostgresConfig& server = tools_.settings.agent.postgres;
+        co_return co_await draft_.set_passwords(session,
+                                                {server.superuser, server.replication, server.rewind});
+    };
+    Recovery recovery(draft_, {.tablespaces = tablespaces(tools_) + std::to_string(claimed_.value),
+                               .settings = std::move(settings),
+                               .progress = progress_,
+                               .prepare =
+                                   [&](const care::Route& route) {
+                                       return copy_histories(route.timeline, present.timeline);
+                                   },
+                               .work = work});
+    PGHERD_CO_CHECK(co_await clear(tools_));
+    PGHERD_CO_TRY(const care::Target reached, co_await recovery.run(std::move(routes)));
+    PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
+    if (begun != claimed_)
+        co_return fail(fmt::format(
+            "the archive has the timeline {} already, which this cluster has not written", claimed_.value));
+    const care::Line line(repositories.cluster().timeline, repositories.cluster().history);
+    PGHERD_CO_CHECK(
+        postgres::add_to_history(identity_, draft_.place(), care::restored_comment(line.founding(), next)));
     PGHERD_CO_CHECK(postgres::write_file(identity_, postgres::restored_mark(draft_.place()), ""));
+    const std::string place = postgres::restored_path(tools_.settings.agent.postgres.data_dir);
     std::error_code error;
     std::filesystem::rename(draft_.place(), place, error);
     if (error)
         co_return fail(fmt::format("cannot rename {} to {}: {}", draft_.place(), place, error.message()));
+    co_return reached;
+}
+
+// Standbys ask their primary for the history of each number. The promotion takes the first number that has
+// none, which must be the one that was claimed.
+Status Restore::copy_histories(Timeline from, Timeline present) const {
+    for (Timeline timeline{2}; timeline <= present; ++timeline.value)
+        if (const auto text =
+                read_file(postgres::history_path(tools_.settings.agent.postgres.data_dir, timeline)))
+            PGHERD_CHECK(
+                postgres::write_file(identity_, postgres::history_path(draft_.place(), timeline), *text));
+    return postgres::pass_over_timelines(identity_, draft_.place(), from, claimed_);
+}
+
+// When the restored data runs, the agent moves the former data away.
+bool Restore::has_taken_over() const {
+    const std::string& data = tools_.settings.agent.postgres.data_dir;
+    const auto history = postgres::read_history(data, claimed_);
+    return history && !history->empty() && !postgres::exists(postgres::restored_path(data));
+}
+
+// A steward before this one may have asked the agent already.
+Async<void> Restore::take_over() {
+    progress_("the restored data takes over");
     const JsonObject request{{"restored_timeline", claimed_.value}, {"timeout", 120}};
-    const auto answer = co_await agent_.call("POST", "restart", to_text(request), 5min);
-    if (!answer) co_return std::unexpected(answer.error());
+    for (const Instant deadline = after(kTakeover); !has_taken_over();) {
+        const auto answer = co_await agent_.call("POST", "restart", to_text(request), kTakeover);
+        if (answer) break;
+        // PostgreSQL is stopped for the exchange, so the agent may also say that it does not lead.
+        const std::string& why = answer.error().message;
+        const SituationPtr now = news_.latest();
+        const bool under_way =
+            why.contains("already in progress") ||
+            (why.contains("does not lead") && now->primary.value_or(now->self) == now->self);
+        if (!under_way || boottime_now() > deadline) co_return std::unexpected(answer.error());
+        co_await pause_for(kLook);
+    }
     co_return Status{};
 }
 
 // The newest moments can be restored only if the WAL until now is in the repository. A transaction ends each
-// moment before it, also in a cluster where nothing happens. An earlier moment may be there without it, and
-// the recovery fails if it is not.
-Async<WalPosition> Restore::archive_the_present(bool needed, Duration patience) {
+// moment before it, also in a cluster where nothing happens. An earlier moment may be there without it.
+Async<WalPosition> Restore::archive_the_present(Duration patience) {
     progress_("archiving the latest changes");
-    const Instant over = after(patience), deadline = over + 10s;
+    const Instant deadline = after(10s);
     PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
     PGHERD_CO_CHECK(co_await session->query("SELECT txid_current()", deadline));
-    PGHERD_CO_TRY(const auto now, co_await session->query("SELECT pg_walfile_name(pg_switch_wal()) AS file, "
-                                                          "pg_current_wal_insert_lsn() AS lsn",
-                                                          deadline));
-    const std::string file = now.at(0, "file");
-    while (true) {
-        PGHERD_CO_TRY(
-            const auto archived,
-            co_await session->query("SELECT count(*) FILTER (WHERE name LIKE '%.ready') AS waiting FROM "
-                                    "pg_ls_archive_statusdir() WHERE left(name, 24) <= " +
-                                        quote_literal(file),
-                                    deadline));
-        if (archived.at(0, "waiting") == "0" || (!needed && boottime_now() > over)) break;
-        if (boottime_now() > over)
-            co_return fail(ErrorCode::timeout,
-                           "the latest WAL does not reach the repository, so nothing was restored");
-        co_await pause_for(kLook);
-    }
-    std::uint32_t timeline = 0;
-    for (const char digit : file.substr(0, 8))
-        timeline = timeline * 16 + std::uint32_t(is_digit(digit) ? digit - '0' : digit - 'A' + 10);
+    PGHERD_CO_TRY(const auto now,
+                  co_await session->query(
+                      "SELECT lsn, pg_walfile_name(lsn - 1) AS file FROM pg_switch_wal() AS lsn", deadline));
+    const care::WalFile file = care::WalFile::named(now.at(0, "file")).value_or(care::WalFile{});
+    co_await WalQueue(tools_).await_archived(file, after(patience));
     PGHERD_CO_TRY(const Lsn lsn, parse_lsn(now.at(0, "lsn")));
-    co_return WalPosition{{timeline}, lsn};
+    co_return WalPosition{file.timeline, lsn};
 }
 
 Async<Timeline> Restore::claim_timeline() {
     PGHERD_CO_TRY(const std::string answer, co_await agent_.call("POST", "timeline", "", 10s));
     PGHERD_CO_TRY(const std::uint64_t number, parse_uint(answer));
     co_return Timeline{static_cast<std::uint32_t>(number)};
-}
-
-// The limits are those of today's primary: the promotion writes them into the WAL, and standbys refuse to
-// follow one whose limits are above theirs. A backup from a time with higher limits gets those, as it may
-// have as many prepared transactions.
-Async<void> Restore::recover(const care::Target& target, Timeline from) {
-    progress_("recovering to " + target.text);
-    // The promotion at the end takes the first free number: the one that was claimed.
-    PGHERD_CO_CHECK(postgres::pass_over_timelines(identity_, draft_.place(), from, claimed_));
-    PGHERD_CO_TRY(postgres::Parameters limits, co_await draft_.limits());
-    // Standbys begin at the last checkpoint before the restored moment, and find that WAL only here.
-    const Instant deadline = after(10s);
-    PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
-    PGHERD_CO_TRY(const auto between, co_await session->query("SHOW max_wal_size", deadline));
-    limits["wal_keep_size"] = between.at(0, "max_wal_size");
-    const PostgresConfig& server = tools_.settings.agent.postgres;
-    co_return co_await draft_.run(target, from, limits, [this, &server](sql::Connection& restored) {
-        return draft_.set_passwords(restored, {server.superuser, server.replication, server.rewind});
-    });
 }
 
 }  // namespace pgherd::steward

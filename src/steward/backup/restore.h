@@ -10,38 +10,40 @@
 #include <functional>
 #include <string>
 
-#include "postgres/backups/catalog.h"
 #include "postgres/server/identity.h"
-#include "steward/backup/draft.h"
-#include "steward/backup/pgbackrest.h"
+#include "steward/backup/recovery.h"
+#include "steward/backup/repositories.h"
 #include "steward/core/agent_api.h"
-#include "steward/core/tools.h"
+#include "steward/core/duty.h"
 
 namespace pgherd::steward {
 
 class Restore {
   public:
     // `progress` is told in a few words what is going on.
-    Restore(const Tools& tools, const PgBackRest& pgbackrest, AgentApi& agent,
+    Restore(const Tools& tools, const PgBackRest& pgbackrest, AgentApi& agent, const News& news,
             std::function<void(std::string)> progress);
 
-    // Only beside the primary. Gives what has become of it, for people.
-    Async<std::string> run(care::Target target);
+    // The last moment at which the order can be cancelled (Orders::commit).
+    using Commit = std::function<Status(JsonObject)>;
+    // Only beside the primary. `repositories` is what is known of them already. An order that was committed
+    // goes on with its takeover. Gives what has become of it, for people.
+    Async<std::string> run(JsonObject order, Repositories repositories, Commit commit);
     // Removes what an interrupted restore has left, and never the data from before a restore.
-    static Status clear(const Tools& tools);
+    static Async<void> clear(const Tools& tools);
 
   private:
-    // Waits until the repositories have the WAL until now. If they get it too late, that is an error only
-    // where it is `needed`.
-    Async<WalPosition> archive_the_present(bool needed, Duration patience);
-    Async<void> restore(const care::Target& target, WalPosition present,
-                        const std::vector<care::BackupSeen>& backups);
+    // Waits until the repositories have the WAL until now, or the time is over.
+    Async<WalPosition> archive_the_present(Duration patience);
+    Async<care::Target> prepare(const JsonObject& order, Repositories& repositories);
+    Status copy_histories(Timeline from, Timeline present) const;
     Async<Timeline> claim_timeline();
-    Async<void> recover(const care::Target& target, Timeline from);
+    Async<void> take_over();
+    bool has_taken_over() const;
 
     const Tools& tools_;
-    const PgBackRest& pgbackrest_;
     AgentApi& agent_;
+    const News& news_;
     std::function<void(std::string)> progress_;
     Draft draft_;
     postgres::Identity identity_;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/backups/catalog.h"
+#include "postgres/backups/schedule.h"
 
 namespace pgherd::steward {
 

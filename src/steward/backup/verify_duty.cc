@@ -9,7 +9,10 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
+#include "postgres/backups/schedule.h"
 #include "postgres/server/datadir.h"
+#include "steward/backup/backup_report.h"
+#include "steward/backup/recovery.h"
 #include "steward/backup/schedule.h"
 
 namespace pgherd::steward {
@@ -33,6 +36,16 @@ std::string who_verifies(const Situation& now) {
     return chosen ? chosen->name : now.primary.value_or("");
 }
 
+// The cluster goes on archiving meanwhile, so the archive need not be whole beyond the latest seal.
+std::optional<WalPosition> sealed_position(const std::vector<care::Repository>& repositories) {
+    std::optional<WalPosition> latest;
+    for (const care::Repository& repository : repositories)
+        if (const auto eras = care::eras_of(repository); !eras.empty() && eras.front().complete)
+            latest = std::max(latest.value_or(WalPosition{}),
+                              WalPosition{eras.front().line().tip(), eras.front().complete->position.lsn});
+    return latest;
+}
+
 }  // namespace
 
 VerifyDuty::VerifyDuty(const Tools& tools)
@@ -40,40 +53,70 @@ VerifyDuty::VerifyDuty(const Tools& tools)
       pgbackrest_(tools),
       draft_(tools, pgbackrest_, tools.settings.agent.postgres.data_dir + ".verifying",
              tools.settings.directory + "/verify.conf", true),
-      began_(tools.loop.clock().wall()) {}
+      repositories_(tools, pgbackrest_),
+      agent_(tools.loop, tools.settings.agent),
+      orders_(tools, "verify", [this] { on_change(); }),
+      served_(tools.loop.clock().wall()) {}
 
 Async<Report> VerifyDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     const BackupWish& wish = now->care.backup;
     if (!std::exchange(prepared_, true)) {
-        PGHERD_CO_CHECK(clear());
-        PGHERD_CO_CHECK(read_outcome());
+        PGHERD_CO_CHECK(co_await clear());
+        read_outcome();
     }
     orders_.take(*now);
     if (wish.repositories.empty()) {
         orders_.refuse("there are no backups");
         co_return Report{};
     }
-    const auto order = orders_.next();
-    bool due = order.has_value();
-    if (!due && !wish.verify.empty()) {
-        if (who_verifies(*now) != now->self)
-            co_return Report{.text = "another member verifies backups", .again = {}, .elsewhere = true};
+    PGHERD_CO_CHECK(keep_outcome());
+    if (const auto order = orders_.next()) {
+        PGHERD_CO_CHECK(co_await carry_out(news, order));
+    } else if (const std::string verifier = who_verifies(*now); verifier != now->self) {
+        alone_since_.reset();
+        co_return co_await attend_elsewhere(now->member(verifier));
+    } else if (!wish.verify.empty() && !expects_standbys(*now)) {
         PGHERD_CO_TRY(const Duration shift, co_await schedule_shift(tools_, wish));
-        due = care::is_due(wish.verify, latest_ ? latest_->at : began_, tools_.loop.clock().wall(), shift);
+        if (care::is_due(wish.verify, served_, tools_.loop.clock().wall(), shift))
+            PGHERD_CO_CHECK(co_await carry_out(news, std::nullopt));
     }
-    if (due) PGHERD_CO_CHECK(co_await carry_out(news, order));
-    co_return Report{.text = latest_ ? latest_->text : "",
-                     .again = wish.verify.empty() ? std::nullopt : std::optional<Duration>(kLookAtSchedule),
-                     .trouble = latest_ && !latest_->good};
+    const bool failed = latest_ && !latest_->good;
+    co_return Report{.text = latest_ && (failed || left_out_.empty()) ? latest_->text : left_out_,
+                     .again = orders_.next() ? Duration{} : kLookAtSchedule,
+                     .trouble = failed};
 }
 
-// Until this member, which was a standby, is the primary.
-asio::awaitable<void> VerifyDuty::await_office(News& news) {
-    const bool leads = news.latest()->beside_primary();
-    while (leads || !news.latest()->beside_primary()) {
-        co_await news.wait(after(1h));
+// A primary is without standbys for a moment after each start and each failover.
+bool VerifyDuty::expects_standbys(const Situation& now) {
+    if (!now.beside_primary() || number_in(now.config.document, "members") == 1) return false;
+    alone_since_ = alone_since_.value_or(boottime_now());
+    return boottime_now() - *alone_since_ < kLookAtSchedule;
+}
+
+// A verification that has failed here counts until a later one has been made elsewhere.
+Async<Report> VerifyDuty::attend_elsewhere(const MemberSeen* verifier) {
+    if (latest_ && !latest_->good && verifier) {
+        const auto answer = co_await agent_.call_member("GET", verifier->api_url, "steward", "", 5s);
+        const JsonObject duties = parse_json_object(answer.value_or("{}")).value_or(JsonObject());
+        const JsonObject& other = object_or_empty(object_or_empty(duties, "verify"), "latest");
+        if (parse_iso(text_in(other, "at")).value_or(WallTime{}) > latest_->at) {
+            latest_.reset();
+            PGHERD_CO_CHECK(keep_outcome());
+        }
+    }
+    if (latest_ && !latest_->good)
+        co_return Report{.text = latest_->text, .again = kLookAtSchedule, .trouble = true};
+    co_return Report{.text = "another member verifies backups", .again = {}, .elsewhere = true};
+}
+
+asio::awaitable<std::string> VerifyDuty::await_reason_to_stop(News& news) {
+    const bool led = news.latest()->beside_primary();
+    for (;; co_await news.wait(Instant::max())) {
         orders_.take(*news.latest());
+        if (order_ && orders_.is_cancelled(*order_)) co_return kCancelled;
+        if (!led && news.latest()->beside_primary())
+            co_return "this member became the primary, so it has stopped to verify";
     }
 }
 
@@ -87,15 +130,26 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     using namespace asio::experimental::awaitable_operators;
     order_ = std::move(order);
     Outcome attempt{.backup = {}, .at = std::chrono::floor<std::chrono::seconds>(tools_.loop.clock().wall())};
-    auto ended = co_await (verify(attempt) || await_office(news));
+    auto ended = co_await (verify(attempt) || await_reason_to_stop(news));
     work_.clear();
+    left_out_.clear();
+    repositories_.forget();
+    const Status cleared = co_await clear();
     if (ended.index() == 1) {
-        // That says nothing of the backup. A standby begins anew.
-        if (const auto id = std::exchange(order_, std::nullopt))
-            orders_.ended(*id, fail("this member became the primary, so it has stopped to verify"));
-        co_return clear();
+        // That says nothing of the backup. If it was due, a standby begins anew.
+        if (const auto id = std::exchange(order_, std::nullopt)) orders_.ended(*id, fail(std::get<1>(ended)));
+        co_return cleared;
     }
     const Status done = std::get<0>(ended);
+    // No backup was tried. The duty `backup` reports a repository that cannot be used, and the next look
+    // tries that again. Where there is no backup or no room, the schedule asks for nothing.
+    const bool left_out = !done && done.error().code == ErrorCode::cancelled;
+    if (left_out || !attempt.backup.empty()) served_ = attempt.at;
+    if (!done && (left_out || attempt.backup.empty())) {
+        left_out_ = "no backup was verified: " + done.error().message;
+        if (const auto id = std::exchange(order_, std::nullopt)) orders_.ended(*id, fail(left_out_));
+        co_return keep_outcome();
+    }
     attempt.good = done.has_value();
     if (done) {
         attempt.text = fmt::format("the backup {} is good; restoring it took {}", attempt.backup,
@@ -103,89 +157,78 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     } else {
         ++failures_;
         attempt.text =
-            fmt::format("{} could not be verified: {}",
-                        attempt.backup.empty() ? "the newest backup" : "the backup " + attempt.backup,
-                        done.error().message);
+            fmt::format("the backup {} could not be verified: {}", attempt.backup, done.error().message);
     }
     latest_ = std::move(attempt);
     if (const auto id = std::exchange(order_, std::nullopt))
         orders_.ended(*id, done ? Result<std::string>(latest_->text) : fail(latest_->text));
-    PGHERD_CO_CHECK(clear());
+    PGHERD_CO_CHECK(cleared);
     co_return keep_outcome();
 }
 
-// The newest one on the way to the present.
-Async<care::BackupSeen> VerifyDuty::newest_backup(Timeline& timeline) const {
-    const Instant deadline = after(10s);
-    PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
-    PGHERD_CO_TRY(
-        const auto here,
-        co_await session->query(
-            "SELECT greatest((SELECT timeline_id FROM pg_control_checkpoint()), (SELECT received_tli FROM "
-            "pg_stat_wal_receiver)) AS timeline, CASE WHEN pg_is_in_recovery() THEN "
-            "pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END AS lsn",
-            deadline));
-    PGHERD_CO_TRY(const std::uint64_t number, parse_uint(here.at(0, "timeline")));
-    PGHERD_CO_TRY(const Lsn lsn, parse_lsn(here.at(0, "lsn")));
-    timeline = {static_cast<std::uint32_t>(number)};
-    PGHERD_CO_TRY(const care::Inventory inventory, co_await pgbackrest_.inventory());
-    PGHERD_CO_TRY(const auto history,
-                  postgres::read_history(tools_.settings.agent.postgres.data_dir, timeline));
-    PGHERD_CO_TRY(const auto backups,
-                  care::backups_for({}, inventory, {timeline, lsn}, history, tools_.loop.clock().wall()));
-    co_return backups.front();
-}
-
+// Error: cancelled, if it cannot begin for a reason that is no fault of a backup.
 Async<void> VerifyDuty::verify(Outcome& attempt) {
     progress("looking for the newest backup");
-    Timeline timeline;
-    PGHERD_CO_TRY(const care::BackupSeen backup, co_await newest_backup(timeline));
+    PGHERD_CO_CHECK(co_await repositories_.renew(Survey::Depth::whole));
+    const std::vector<care::Repository>& repositories = repositories_.all();
+    if (care::any_is_usable(repositories) && !has_backups(repositories))
+        co_return fail(ErrorCode::cancelled, "there is no backup yet");
+    PGHERD_CO_TRY(const auto routes, care::routes_to({}, repositories, sealed_position(repositories),
+                                                     tools_.loop.clock().wall()));
+    const care::BackupSeen& backup = routes.front().backup;
     attempt.backup = backup.label;
     std::error_code error;
     const auto room = std::filesystem::space(std::filesystem::path(draft_.place()).parent_path(), error);
     if (!error && std::int64_t(room.available) < backup.size + backup.size / 4 + kRoomBeside)
-        co_return fail(fmt::format("it needs {} MB, and too little is free here", backup.size >> 20));
-    progress("restoring the backup " + backup.label);
+        co_return fail(ErrorCode::cancelled,
+                       fmt::format("it needs {} MB, and too little is free here", backup.size >> 20));
     const Instant began = boottime_now();
-    PGHERD_CO_CHECK(co_await draft_.fetch(backup, draft_.place() + ".tablespaces"));
-    PGHERD_CO_TRY(const postgres::Parameters limits, co_await draft_.limits());
-    progress("recovering the backup " + backup.label);
-    PGHERD_CO_TRY(const care::Target target, care::parse_target("latest"));
-    co_return co_await draft_.run(target, timeline, limits, [&](sql::Connection&) -> Async<void> {
-        attempt.took = boottime_now() - began;
-        progress("reading all tables and indexes of the backup " + backup.label);
-        return draft_.check();
-    });
+    PGHERD_CO_TRY(postgres::Parameters settings, co_await settings_of_server(tools_));
+    Recovery recovery(draft_,
+                      {.tablespaces = draft_.place() + ".tablespaces",
+                       .settings = std::move(settings),
+                       .progress = [this](std::string text) { progress(std::move(text)); },
+                       .work =
+                           [&](sql::Connection& session) {
+                               attempt.took = boottime_now() - began;
+                               progress("reading all tables and indexes of the backup " + backup.label);
+                               return draft_.check(session);
+                           }});
+    PGHERD_CO_CHECK(co_await recovery.run({routes.front()}));
+    co_return Status{};
 }
 
-Status VerifyDuty::clear() const {
-    const std::filesystem::path place = draft_.place();
+Async<void> VerifyDuty::clear() const {
+    const std::string tablespaces = draft_.place() + ".tablespaces";
+    PGHERD_CO_CHECK(co_await draft_.clear(tablespaces));
     std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(place.parent_path(), error))
-        if (entry.path().filename().string().starts_with(place.filename().string()))
-            std::filesystem::remove_all(entry.path(), error);
-    if (error) return fail(fmt::format("cannot remove {}: {}", place.string(), error.message()));
-    return {};
+    std::filesystem::remove_all(tablespaces, error);
+    if (error) co_return fail(fmt::format("cannot remove {}: {}", tablespaces, error.message()));
+    co_return Status{};
 }
 
-Status VerifyDuty::read_outcome() {
+void VerifyDuty::read_outcome() {
     const auto text = read_file(outcome_file(tools_.settings));
     const auto kept = text ? parse_json_object(*text) : std::unexpected(text.error());
-    if (!kept) return {};  // nothing was verified here, or the file is damaged
+    if (!kept) return;  // nothing was verified here, or the file is damaged
+    served_ = parse_iso(text_in(*kept, "served")).value_or(served_);
+    const auto at = parse_iso(text_in(*kept, "at"));
+    if (!at) return;
     latest_ = Outcome{.backup = text_in(*kept, "backup"),
-                      .at = parse_iso(text_in(*kept, "at")).value_or(WallTime{}),
+                      .at = *at,
                       .took = std::chrono::seconds(number_in(*kept, "restore_seconds")),
                       .good = flag_in(*kept, "good"),
                       .text = text_in(*kept, "text")};
-    return {};
 }
 
 Status VerifyDuty::keep_outcome() const {
-    JsonObject kept;
-    show(kept);
+    JsonObject shown;
+    show(shown);
+    JsonObject kept = object_or_empty(shown, "latest");
+    kept["served"] = to_iso(served_);
     PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    return postgres::write_file(identity, outcome_file(tools_.settings),
-                                to_text(object_or_empty(kept, "latest")));
+    PGHERD_CHECK(postgres::make_directory(identity, tools_.settings.directory));
+    return postgres::write_file(identity, outcome_file(tools_.settings), to_text(kept));
 }
 
 void VerifyDuty::show(JsonObject& shown) const {

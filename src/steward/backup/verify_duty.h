@@ -1,15 +1,17 @@
 // Proves by schedule that a backup can be restored: the newest one is restored beside a standby, up to the
 // last change in the archive, started, and read in whole by pg_amcheck.
 //
-// One member does it for the cluster: a standby that no commit waits for, if there is one. It takes as little
-// of the disk and the processors as it can, and stops when the member becomes the primary.
+// It uses nothing but one repository and the configuration, as a new cluster would. One member does it for
+// the cluster: a standby that no commit waits for, if there is one. It takes as little of the disk and the
+// processors as it can, and stops when the member becomes the primary.
 #pragma once
 
 #include <optional>
 #include <string>
 
 #include "steward/backup/draft.h"
-#include "steward/backup/pgbackrest.h"
+#include "steward/backup/repositories.h"
+#include "steward/core/agent_api.h"
 #include "steward/core/duty.h"
 #include "steward/core/orders.h"
 #include "steward/core/tools.h"
@@ -35,23 +37,28 @@ class VerifyDuty : public Duty {
         std::string text;
     };
 
-    Status read_outcome();
+    void read_outcome();
     Status keep_outcome() const;
+    bool expects_standbys(const Situation& now);
+    Async<Report> attend_elsewhere(const MemberSeen* verifier);
     Async<void> carry_out(News& news, std::optional<std::string> order);
-    asio::awaitable<void> await_office(News& news);
+    asio::awaitable<std::string> await_reason_to_stop(News& news);
     Async<void> verify(Outcome& attempt);
-    Async<care::BackupSeen> newest_backup(Timeline& timeline) const;
-    Status clear() const;
+    Async<void> clear() const;
     void progress(std::string text);
 
     const Tools& tools_;
     PgBackRest pgbackrest_;
     Draft draft_;
-    Orders orders_{"verify", [this] { on_change(); }};
+    Repositories repositories_;
+    AgentApi agent_;
+    Orders orders_;
     std::optional<std::string> order_;  // that is being carried out
     std::string work_;
     std::optional<Outcome> latest_;
-    WallTime began_;  // this steward: moments before that are not made up for if nothing is known of them
+    WallTime served_;       // the moments of the schedule until then are not made up for
+    std::string left_out_;  // why the last attempt has not tried a backup
+    std::optional<Instant> alone_since_;
     std::uint64_t failures_ = 0;
     bool prepared_ = false;
 };

@@ -47,6 +47,8 @@ struct Report {
     std::optional<Duration> again;  // look again after this time, even if nothing has changed
     bool trouble = false;           // people should do something; shown as failing
     bool elsewhere = false;         // the steward of another member does it
+    // The part of the text that is worth a line in the log, if the rest changes all the time.
+    std::string gist = {};
 };
 
 class Duty {
@@ -57,6 +59,8 @@ class Duty {
     // in it has a deadline. An error is shown to people, and the duty is tried again after a pause that
     // grows.
     virtual Async<Report> attend(News& news) = 0;
+    // Not empty while attend() waits far longer than it should. The duty then counts as failing.
+    virtual std::string stuck() const { return {}; }
     // Families whose names begin with pgherd_<name>_.
     virtual void show_metrics(Exposition&) const {}
     // What `GET /steward` shows of it beside the latest report.

@@ -25,15 +25,25 @@ asio::awaitable<void> DutyLoop::run() {
     }
 }
 
+DutyLoop::State DutyLoop::state() const {
+    State state = state_;
+    if (std::string why = duty_->stuck(); !why.empty()) {
+        state.text = std::move(why);
+        ++state.failures;
+    }
+    return state;
+}
+
 // Gives when the duty wants to be called again.
 Instant DutyLoop::take(const Result<Report>& report) {
     const State before = state_;
     state_.attended = true;
     state_.text = report ? report->text : report.error().message;
+    state_.gist = report && !report->gist.empty() ? report->gist : state_.text;
     const bool well = report && !report->trouble;
     state_.failures = well ? 0 : before.failures + 1;
     state_.elsewhere = report && report->elsewhere;
-    if (!before.attended || before.text != state_.text || (before.failures > 0) != (state_.failures > 0)) {
+    if (!before.attended || before.gist != state_.gist || (before.failures > 0) != (state_.failures > 0)) {
         state_.since = wall_now();
         if (!well)
             log_.warning(duty_->name(), state_.text);

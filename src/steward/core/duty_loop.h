@@ -15,9 +15,10 @@ class DutyLoop {
     struct State {
         bool attended = false;  // it has ended at least once
         std::string text;       // the latest report, or what failed
+        std::string gist;       // of that text
         int failures = 0;       // in a row
         bool elsewhere = false;
-        WallTime since;  // of this text
+        WallTime since;  // of this gist
     };
     // `changed` is called when the state is another one.
     DutyLoop(std::unique_ptr<Duty> duty, News& news, Log& log, std::function<void()> changed)
@@ -27,7 +28,7 @@ class DutyLoop {
 
     asio::awaitable<void> run();
     const Duty& duty() const { return *duty_; }
-    const State& state() const { return state_; }
+    State state() const;
 
   private:
     Instant take(const Result<Report>& report);

@@ -65,6 +65,9 @@ class FakeRemote final : public Remote {
         ++sleeps;
         slept();
     }
+    void catch_interrupts() override {}
+    int interrupts() const override { return interrupted; }
+    int interrupted = 0;
     void wait_for_change(const ClusterView& view, Duration) override {
         waited_for.push_back(view.members.size());
     }

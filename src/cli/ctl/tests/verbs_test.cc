@@ -191,6 +191,18 @@ TEST_F(Verbs, AnOrderThatNoStewardHasTakenIsGivenAgainAndOneThatWasTakenIsNot) {
     EXPECT_EQ(orders[0], orders[1]);
 }
 
+TEST_F(Verbs, ASecondInterruptStopsWaitingAndSaysThatTheOrderMayGoOn) {
+    std::vector<std::string> orders;
+    remote.answer = [&](const Member&, const RestCall& call) {
+        if (call.method == "POST") orders.push_back(text_in(*parse_json_object(call.body), "do"));
+        remote.interrupted = static_cast<int>(orders.size());
+        return answer(call.method == "POST" ? 202 : 200, "{}");
+    };
+    EXPECT_EQ(run({"restore", "--to", "latest", "--force"}), 1);
+    EXPECT_EQ(orders, (std::vector<std::string>{"restore", "cancel"}));
+    EXPECT_TRUE(terminal.complaints.contains("it may go on")) << terminal.complaints;
+}
+
 TEST_F(Verbs, SwitchoverTellsFailureByItsExitCode) {
     remote.answer = [](const Member&, const RestCall&) {
         return answer(412, "switchover is not possible: no good candidates have been found");

@@ -1,134 +1,10 @@
 #include "postgres/backups/catalog.h"
 
-#include <fstream>
-#include <functional>
-#include <set>
-
-#include <fmt/format.h>
-#include <gtest/gtest.h>
-
-#include "lib/base/text.h"
+#include "example.h"
+#include "postgres/backups/versions.h"
 
 namespace pgherd::care {
 namespace {
-
-std::string word(std::string_view text) {
-    return std::string(trim(text));
-}
-
-// "2026-12-13T01:00Z"
-WallTime moment(std::string_view text) {
-    const std::string with_seconds = word(text).substr(0, 16) + ":00Z";
-    const auto time = parse_iso(with_seconds);
-    EXPECT_TRUE(time) << with_seconds;
-    return time.value_or(WallTime{});
-}
-
-// Calls `check` with the fields of each case.
-void for_each_case(const char* file, const std::function<void(const std::vector<std::string>&)>& check) {
-    std::ifstream lines(std::string(PGHERD_TESTDATA "/") + file);
-    int cases = 0;
-    for (std::string line; std::getline(lines, line);) {
-        if (line.empty() || line[0] == '#') continue;
-        SCOPED_TRACE(line);
-        check(split(line, '|'));
-        ++cases;
-    }
-    EXPECT_GT(cases, 5) << file;
-}
-
-Inventory with_backups(std::string_view list) {
-    Inventory inventory{.repositories = {{.number = 1, .has_stanza = true}}};
-    for (const std::string& entry : split(trim(list), ',')) {
-        const std::string text = word(entry);
-        if (text.empty()) continue;
-        const BackupKind kind = text[0] == 'F'   ? BackupKind::full
-                                : text[0] == 'D' ? BackupKind::differential
-                                                 : BackupKind::incremental;
-        inventory.backups.push_back({.kind = kind,
-                                     .began = moment(text.substr(2)),
-                                     .last_file = text.size() > 19 ? text.substr(20) : ""});
-    }
-    return inventory;
-}
-
-TEST(Backup, IsDueWhenTheTableSaysSo) {
-    const BackupWish wish{.full = "0 1 * * 0", .differential = "0 1 * * 3", .incremental = "0 1 * * *"};
-    for_each_case("backup.txt", [&](const std::vector<std::string>& fields) {
-        ASSERT_EQ(fields.size(), 4U);
-        const auto lost = fields[1].find("lost ");
-        const auto due = due_backup(wish, with_backups(fields[2]), moment(fields[1]),
-                                    lost == std::string::npos ? "" : word(fields[1].substr(lost + 5)));
-        EXPECT_EQ(due ? fmt::format("{}, {}", to_string(due->kind), due->why) : "nothing", word(fields[3]));
-    });
-}
-
-TEST(Backup, IsMadeInTheRepositoriesThatCanBeUsed) {
-    Inventory inventory{.repositories = {{.number = 1, .has_stanza = true, .trouble = "away"},
-                                         {.number = 2, .has_stanza = true}}};
-    const auto due = due_backup({}, inventory, moment("2026-12-14T02:00Z"), "");
-    ASSERT_TRUE(due);
-    EXPECT_EQ(due->repository, 2);
-    EXPECT_TRUE(is_usable(inventory));
-    EXPECT_EQ(trouble_of(inventory), "repository 1 cannot be used: away");
-    inventory.repositories.pop_back();
-    EXPECT_FALSE(due_backup({}, inventory, moment("2026-12-14T02:00Z"), ""));
-    EXPECT_FALSE(is_usable(inventory));
-}
-
-TEST(Backup, IsDueByTheClockOfItsTimeZone) {
-    const auto due = [](const char* now, Duration shift) {
-        return is_due("0 1 * * *", moment("2026-12-14T02:00Z"), moment(now), shift);
-    };
-    constexpr Duration kBerlin = std::chrono::hours(1);
-    EXPECT_FALSE(due("2026-12-15T00:30Z", {}));
-    EXPECT_TRUE(due("2026-12-15T00:30Z", kBerlin));
-    EXPECT_FALSE(due("2026-12-15T00:30Z", kBerlin - std::chrono::minutes(40)));
-}
-
-TEST(Backup, BeginsLaterInSomeClustersAndAlwaysAsMuch) {
-    constexpr Duration kHour = std::chrono::hours(1);
-    std::set<Duration> delays;
-    for (const char* cluster : {"a", "b", "c", "shop"}) {
-        delays.insert(delay_of(cluster, kHour));
-        EXPECT_LE(delay_of(cluster, kHour), kHour);
-    }
-    EXPECT_EQ(delays.size(), 4U);
-    EXPECT_EQ(delay_of("shop", {}), Duration{});
-}
-
-TEST(Restore, BeginsWithTheBackupsOfTheTable) {
-    const auto seen = [](const char* label, Timeline timeline, std::uint64_t lsn, const char* ended) {
-        return BackupSeen{.label = label, .ended = moment(ended), .end = {timeline, Lsn{lsn}}};
-    };
-    const Inventory inventory{.backups = {seen("a", {1}, 0x2000000, "2026-12-17T09:00Z"),
-                                          seen("b", {2}, 0x5000000, "2026-12-17T10:00Z"),
-                                          seen("lost", {2}, 0x8000000, "2026-12-17T10:30Z"),
-                                          seen("c", {3}, 0x8000000, "2026-12-17T11:00Z")}};
-    const std::vector<HistoryLine> history{{.timeline = {1}, .lsn = Lsn{0x4000000}},
-                                           {.timeline = {2}, .lsn = Lsn{0x7000000}}};
-    for_each_case("restore.txt", [&](const std::vector<std::string>& fields) {
-        ASSERT_EQ(fields.size(), 2U);
-        const auto target = parse_target(fields[0]);
-        const auto backups = target ? backups_for(*target, inventory, {{3}, Lsn{0x9000000}}, history,
-                                                  moment("2026-12-17T12:00Z"))
-                                    : std::unexpected(target.error());
-        std::vector<std::string> labels;
-        if (backups)
-            for (const BackupSeen& backup : *backups) labels.push_back(backup.label);
-        EXPECT_EQ(backups ? join(labels, " ") : backups.error().message, word(fields[1]));
-    });
-}
-
-TEST(Backup, KnowsFromTheLogWhichWalWasThrownAway) {
-    EXPECT_EQ(
-        last_lost_file(
-            "… P00   WARN: dropped WAL file '000000010000000000000005' because archive queue exceeded 16MB\n"
-            "… P00   WARN: dropped WAL file '000000010000000000000006' because archive queue exceeded "
-            "16MB\n"),
-        "000000010000000000000006");
-    EXPECT_EQ(last_lost_file("… could not push WAL file '000000010000000000000009'"), "");
-}
 
 // As pgBackRest 2.45 prints it.
 constexpr const char* kInfo =
@@ -139,33 +15,113 @@ constexpr const char* kInfo =
     R"("timestamp":{"start":1797542907,"stop":1797542910},"type":"full"}],"cipher":"none","db":[{"id":1,"repo-key":1,"system-id":7720387962936968305,)"
     R"("version":"15"}],"name":"c","repo":[{"cipher":"none","key":1,"status":{"code":0,"message":"ok"}}],"status":{"code":0,"message":"ok"}}])";
 
-TEST(Inventory, IsReadFromWhatPgBackRestPrints) {
-    const auto inventory = read_inventory(kInfo);
-    ASSERT_TRUE(inventory) << inventory.error().message;
-    ASSERT_EQ(inventory->backups.size(), 1U);
-    const BackupSeen& backup = inventory->backups[0];
+Repository from_info(std::string_view part = "", std::string_view instead = "") {
+    std::string info = kInfo;
+    info.replace(info.find(part), part.size(), instead);
+    return read_info(info).value().at(0);
+}
+
+TEST(Repository, IsReadFromWhatPgBackRestPrints) {
+    const Repository repository = from_info();
+    ASSERT_EQ(repository.backups.size(), 1U);
+    const BackupSeen& backup = repository.backups[0];
     EXPECT_EQ(backup.label, "20261217-212827F");
     EXPECT_EQ(backup.end, (WalPosition{{10}, Lsn{0x2000100}}));
     EXPECT_EQ(to_iso(backup.ended), "2026-12-17T21:28:30+00:00");
     EXPECT_EQ(backup.stored, 2821639);
-    EXPECT_TRUE(inventory->repositories.at(0).has_stanza);
-    EXPECT_EQ(inventory->archive, "15-1");
+    EXPECT_TRUE(repository.has_stanza);
+    EXPECT_EQ(repository.archive, "15-1");
+    EXPECT_EQ(repository.system_id, 7720387962936968305U);
+    EXPECT_EQ(repository.segment_size, kDefaultSegmentSize);
 }
 
-TEST(Inventory, KnowsTheNewestTimelineOfAnArchiveWithGaps) {
-    EXPECT_EQ(newest_timeline(""), Timeline{1});
-    EXPECT_EQ(newest_timeline("0000000100000000\n00000004.history\n0000000400000000\n0000000B.history\n"),
-              Timeline{11});
+TEST(Repository, LeavesOutTheBackupsOfAnEarlierCluster) {
+    const Repository repository =
+        from_info(R"("db":[)", R"("db":[{"id":2,"repo-key":1,"system-id":5,"version":"16"},)");
+    EXPECT_EQ(repository.system_id, 5U);
+    EXPECT_EQ(repository.archive, "16-2");
+    EXPECT_TRUE(repository.backups.empty());
 }
 
-TEST(Inventory, TellsARepositoryThatDoesNotKnowTheClusterFromOneInTrouble) {
+TEST(Repository, LearnsTheSizeOfSegmentsFromABackup) {
+    EXPECT_EQ(from_info("0/2000028", "0/8000028").segment_size, 64U << 20U);
+}
+
+TEST(Repository, CountsOnlyWholeSegmentsAndHistories) {
+    Repository repository;
+    std::set<std::string> folders;
+    ASSERT_TRUE(add_archived(
+        repository,
+        R"({".":{"type":"path"},"0000000100000000":{"type":"path"},)"
+        R"("0000000100000000/000000010000000000000002-ab.zst":{"type":"file","time":5},)"
+        R"("0000000100000000/000000010000000000000003-ab.zst.pgbackrest.tmp":{"type":"file","time":6},)"
+        R"("0000000100000000/000000010000000000000004.partial-ab.zst":{"type":"file","time":7},)"
+        R"("0000000100000000/000000010000000000000005.00000028.backup":{"type":"file","time":8},)"
+        R"("0000000B.history":{"type":"file","time":9},"pgherd-seal.json":{"type":"file","time":9}})",
+        folders));
+    EXPECT_EQ(repository.segments, (std::set<WalFile>{{{1}, 0, 2}}));
+    EXPECT_EQ(repository.newest_timeline(), Timeline{11});
+    EXPECT_TRUE(repository.has_seal);
+    EXPECT_TRUE(folders.contains("0000000100000000"));
+}
+
+TEST(Repository, KnowsABackupThatBuildsOnAMissingOne) {
+    Repository repository{.backups = {{.label = "a"}, {.label = "b", .references = {"a"}}, {.label = "c"}}};
+    mark_missing_backups(repository, {"b", "c"});
+    EXPECT_EQ(repository.backups[0].flaw, "its files are gone");
+    EXPECT_EQ(repository.backups[1].flaw, "it builds on a, which is gone");
+    EXPECT_TRUE(repository.backups[2].good());
+}
+
+TEST(Repository, ThatDoesNotKnowTheClusterIsNotInTrouble) {
     const auto with_status = [](int code, const char* message) {
-        return read_inventory(fmt::format(
-            R"([{{"name":"c","repo":[{{"key":1,"status":{{"code":{},"message":"{}"}}}}]}}])", code, message));
+        return read_info(fmt::format(
+                             R"([{{"name":"c","repo":[{{"key":1,"status":{{"code":{},"message":"{}"}}}}]}}])",
+                             code, message))
+            .value();
     };
-    EXPECT_FALSE(with_status(1, "missing stanza path")->repositories[0].has_stanza);
-    EXPECT_EQ(with_status(2, "no valid backups")->repositories[0].trouble, "");
-    EXPECT_EQ(with_status(99, "other")->repositories[0].trouble, "other");
+    EXPECT_FALSE(with_status(1, "missing stanza path")[0].has_stanza);
+    EXPECT_TRUE(any_is_usable(with_status(2, "no valid backups")));
+    EXPECT_FALSE(any_is_usable(with_status(99, "other")));
+    EXPECT_EQ(trouble_of(with_status(99, "other")), "repository 1 cannot be used: other");
+}
+
+TEST(Seal, IsReadAsItWasWritten) {
+    const Seal seal{.founding = {example::at("09:00"), {3}},
+                    .home = "here",
+                    .written = example::at("11:00"),
+                    .complete = Checkmark{example::at("10:59"), {{4}, Lsn{0x5000028}}}};
+    EXPECT_EQ(read_seal(write_seal(seal)).value(), seal);
+    EXPECT_FALSE(read_seal("{}"));
+}
+
+// A restore that heads for timeline 2 and stops on timeline 1 names timeline 2 as its parent.
+TEST(Line, LeavesOutATimelineThatARecoveryHasNotReached) {
+    const Line line({3}, "1\t0/9000000\tno recovery target specified\n2\t0/5000000\tbefore 2026-12-17\n");
+    EXPECT_TRUE(line.contains({{1}, Lsn{0x5000000}}));
+    EXPECT_FALSE(line.contains({{1}, Lsn{0x8000000}}));
+    EXPECT_EQ(line.timeline_at(Lsn{0x9000000}), Timeline{3});
+}
+
+TEST(Line, HandsTheFoundingDownToLaterTimelines) {
+    const Founding founding{example::at("09:00"), {2}};
+    const Line line({3}, example::kFailover + restored_comment(founding, 1) +
+                             "\n2\t0/5000000\tno recovery target specified\n");
+    EXPECT_EQ(line.founding(), founding);
+    EXPECT_EQ(line.takeover().value_or(Takeover{}).timeline, Timeline{2});
+}
+
+TEST(PgBackRest, MustBeNewEnoughForPostgresAndForAServerWithoutTls) {
+    EXPECT_TRUE(check_pgbackrest("pgBackRest 2.45\n", 15, {}));
+    EXPECT_FALSE(check_pgbackrest("pgBackRest 2.9", 15, {}));
+    EXPECT_FALSE(check_pgbackrest("pgBackRest 2.45", 16, {}));
+    EXPECT_FALSE(check_pgbackrest("pgBackRest 2.53", 17, {}));
+    EXPECT_TRUE(check_pgbackrest("pgBackRest 2.53.1", 17, {}));
+    EXPECT_EQ(check_pgbackrest("pgBackRest 2.54.2", 18, {}).error().message,
+              "pgBackRest 2.54.2 is too old for PostgreSQL 18, which needs version 2.55 or later");
+    const BackupWish plain{.repositories = {{"s3", {.bucket = "b", .endpoint = "http://minio:9000"}}}};
+    EXPECT_FALSE(check_pgbackrest("pgBackRest 2.57.0", 18, plain));
+    EXPECT_TRUE(check_pgbackrest("pgBackRest 2.58dev", 18, plain));
 }
 
 }  // namespace

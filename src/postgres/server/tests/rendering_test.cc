@@ -10,6 +10,7 @@
 
 #include "lib/base/testing/program.h"
 #include "lib/json/json.h"
+#include "postgres/backups/line.h"
 #include "postgres/guard/tests/harness.h"
 #include "postgres/server/archive.h"
 #include "postgres/server/controldata.h"
@@ -66,10 +67,16 @@ TEST_F(Rendering, ArchivesForBackupsOnceThereIsARepositoryAndOnlyIfUsersDoNot) {
     dynamic_.document = *parse_json_object(R"({"pgherd":{"backup":{"repositories":{"a":{"path":"/b"}}}}})");
     add_archiving(agent_, dynamic_, parameters);
     EXPECT_EQ(parameters["archive_command"],
+              R"(test -e '/data/it'\''s 5%%/pgbackrest/may-archive' && )"
               R"(pgbackrest --config='/data/it'\''s 5%%/pgbackrest.conf' --stanza='c1' archive-push "%p")");
-    parameters = {{"archive_mode", "off"}};
+    EXPECT_EQ(parameters["archive_timeout"], "60");
+    parameters = {{"archive_mode", "off"}, {"archive_timeout", "0"}};
     add_archiving(agent_, dynamic_, parameters);
-    EXPECT_EQ(parameters, (Parameters{{"archive_mode", "off"}}));
+    EXPECT_EQ(parameters["archive_mode"], "off");
+    EXPECT_EQ(parameters["archive_timeout"], "0");
+    parameters = {{"archive_command", "cp %p /a"}};
+    add_archiving(agent_, dynamic_, parameters);
+    EXPECT_EQ(parameters, (Parameters{{"archive_command", "cp %p /a"}}));
 }
 
 TEST_F(Rendering, LetsAStandbyAskTheArchiveUnlessUsersHaveTheirOwn) {
@@ -531,7 +538,7 @@ TEST(Tablespace, IsWhereTheOptionsOfTheCopyPutIt) {
 }
 
 TEST(History, IsReadOldestFirst) {
-    const auto history = parse_history(
+    const auto history = care::parse_history(
         "1\t0/3000148\tno recovery target specified\n\n2\t0/50000A0\tno recovery target specified\n");
     ASSERT_EQ(history.size(), 2u);
     EXPECT_EQ(history[0].timeline.value, 1u);

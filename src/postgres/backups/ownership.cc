@@ -1,0 +1,79 @@
+#include "postgres/backups/ownership.h"
+
+#include <fmt/format.h>
+
+#include "postgres/backups/window.h"
+
+namespace pgherd::care {
+namespace {
+
+Verdict foreign(std::string_view whose, std::string_view other_way) {
+    return {Verdict::Kind::foreign,
+            fmt::format("{}, so nothing is written to it. Give this cluster another `path`, or {}", whose,
+                        other_way)};
+}
+
+// An owner that writes no seals is known by its WAL.
+Seal owner_of(const Repository& repository, const Claimant& cluster) {
+    if (repository.seal) return *repository.seal;
+    const std::vector<Era> eras = eras_of(repository);
+    return {.founding = eras.empty() ? Founding{} : eras.front().line().founding(),
+            .home = cluster.home,
+            .written = repository.last_archived};
+}
+
+// The cluster would write files under names that the repository has for other WAL.
+bool collides(const Repository& repository, const Claimant& cluster) {
+    const auto same = repository.histories.find(cluster.timeline);
+    return repository.newest_timeline() > cluster.timeline ||
+           (same != repository.histories.end() && same->second.value_or(cluster.history) != cluster.history);
+}
+
+// Whether the owner has done nothing since this cluster has parted from it.
+bool succeeds(const Repository& repository, const Seal& owner, const Line& line, const Claimant& cluster) {
+    if (owner.founding != line.founding())
+        return owner.written <= line.founding().time &&
+               repository.newest_timeline() < line.founding().timeline;
+    return owner.written <= cluster.running_since &&
+           (!owner.complete || line.contains(owner.complete->position));
+}
+
+std::string to_second(WallTime time) {
+    return to_iso(std::chrono::floor<std::chrono::seconds>(time));
+}
+
+}  // namespace
+
+Verdict judge_ownership(const Repository& repository, const Claimant& cluster, OwnersHome home,
+                        WallTime now) {
+    constexpr std::string_view kFromThem = "create it from these backups with `backup.origin`";
+    if (!repository.has_stanza) return {};
+    if (repository.system_id != cluster.system_id || repository.major != cluster.major)
+        return foreign(
+            fmt::format("it belongs to another cluster of this name (PostgreSQL {} with the system "
+                        "identifier {}; this is {} with {})",
+                        repository.major, repository.system_id, cluster.major, cluster.system_id),
+            fmt::format("{}, or delete them if nobody needs them", kFromThem));
+    if (!repository.seal && repository.segments.empty()) return {};
+    const Line line(cluster.timeline, cluster.history);
+    const Seal owner = owner_of(repository, cluster);
+    const bool same = owner.founding == line.founding() && owner.home == cluster.home;
+    if (!same && (home == OwnersHome::there || !succeeds(repository, owner, line, cluster)))
+        return foreign(
+            fmt::format("it belongs to another copy of this cluster{}, which last wrote to it at {}",
+                        owner.home.empty() ? "" : " (" + owner.home + ")", to_second(owner.written)),
+            fmt::format("remove the other one and then {}", kFromThem));
+    if (collides(repository, cluster))
+        return foreign(fmt::format("it has the timeline {} of a later state of this cluster, or of a copy",
+                                   repository.newest_timeline().value),
+                       kFromThem);
+    if (same || home == OwnersHome::gone || now - owner.written >= kOwnerSilence) return {};
+    return {
+        Verdict::Kind::wait,
+        fmt::format("the cluster that this one was made from wrote to it at {}. This one takes it over if "
+                    "that one stays silent until {}",
+                    to_second(owner.written),
+                    to_second(std::chrono::floor<WallTime::duration>(owner.written + kOwnerSilence)))};
+}
+
+}  // namespace pgherd::care

@@ -1,0 +1,30 @@
+// Which backup is due.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/spec/care.h"
+#include "postgres/backups/catalog.h"
+
+namespace pgherd::care {
+
+// Whether a moment of the schedule (a line of cron) has passed since `latest`. `shift` is what the clock of
+// the schedule is ahead of UTC.
+bool is_due(const std::string& schedule, std::optional<WallTime> latest, WallTime now, Duration shift = {});
+// How much later than others this cluster begins: a part of `jitter` that depends on its name alone.
+Duration delay_of(std::string_view cluster, Duration jitter);
+
+struct DueBackup {
+    BackupKind kind = BackupKind::full;
+    std::string why;
+};
+// The backup that should begin now. `broken` says why no backup leads to the present, if more WAL will not
+// mend that.
+std::optional<DueBackup> due_backup(const BackupWish& wish, const Repository& repository, WallTime now,
+                                    std::string_view broken, Duration shift = {});
+// `wanted`, or a full backup if there is none to build on.
+BackupKind possible_kind(BackupKind wanted, const Repository& repository);
+
+}  // namespace pgherd::care

@@ -1,0 +1,80 @@
+#include "postgres/backups/ownership.h"
+
+#include "example.h"
+
+namespace pgherd::care {
+namespace {
+
+using example::at;
+using Kind = Verdict::Kind;
+
+// The repository's owner has last written at 11:50, on timeline 4.
+class Ownership : public testing::Test {
+  public:
+    Kind verdict(OwnersHome home = OwnersHome::unknown, const char* now = "12:00") const {
+        return judge_ownership(repository, cluster, home, at(now)).kind;
+    }
+    void promote(const std::string& comments = "") {
+        cluster.history += "4\t0/9000000\tno recovery target specified\n" + comments;
+        cluster.timeline = {5};
+    }
+    void make_from_backups(const char* time) { promote(restored_comment({at(time), {5}}, 0)); }
+
+    Repository repository = example::after_a_restore();
+    Claimant cluster{.system_id = 7,
+                     .major = 15,
+                     .timeline = {4},
+                     .history = repository.histories[{4}].value_or(""),
+                     .home = "here",
+                     .running_since = at("11:51")};
+};
+
+TEST_F(Ownership, StaysWithAClusterThroughItsFailovers) {
+    EXPECT_EQ(verdict(), Kind::own);
+    promote();
+    EXPECT_EQ(verdict(), Kind::own);
+    repository.seal.reset();
+    EXPECT_EQ(verdict(), Kind::own);
+}
+
+TEST_F(Ownership, NeverPassesToAnotherSystem) {
+    cluster.system_id = 8;
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);
+}
+
+TEST_F(Ownership, PassesToAClusterFromItsBackupsWhenTheOwnerIsGoneOrStaysSilent) {
+    make_from_backups("11:51");
+    EXPECT_EQ(verdict(OwnersHome::unknown, "11:51:59"), Kind::wait);
+    EXPECT_EQ(verdict(OwnersHome::unknown, "11:52"), Kind::own);
+    EXPECT_EQ(verdict(OwnersHome::gone, "11:51"), Kind::own);
+    EXPECT_EQ(verdict(OwnersHome::there), Kind::foreign);
+}
+
+TEST_F(Ownership, NeverPassesToACopyThatTheOwnerHasOutlived) {
+    make_from_backups("11:49");
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);
+    repository.seal.reset();
+    repository.last_archived = at("11:50");
+    EXPECT_EQ(verdict(), Kind::foreign);
+}
+
+TEST_F(Ownership, PassesToMovedFilesOnlyIfTheyHaveAllThatTheOwnerWrote) {
+    cluster.home = "elsewhere";
+    EXPECT_EQ(verdict(), Kind::own);
+    cluster.running_since = at("11:49");
+    EXPECT_EQ(verdict(), Kind::foreign);
+    cluster.running_since = at("11:51");
+    cluster.history += "4\t0/7000000\tno recovery target specified\n";
+    cluster.timeline = {5};
+    EXPECT_EQ(verdict(), Kind::foreign);
+}
+
+TEST_F(Ownership, EndsWhereTheRepositoryHasOtherWalUnderTheSameNames) {
+    cluster.history = example::kFailover;
+    EXPECT_EQ(verdict(), Kind::foreign);
+    cluster.timeline = {2};
+    EXPECT_EQ(verdict(), Kind::foreign);
+}
+
+}  // namespace
+}  // namespace pgherd::care

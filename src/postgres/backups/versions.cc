@@ -1,0 +1,50 @@
+#include "postgres/backups/versions.h"
+
+#include <array>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::care {
+namespace {
+
+struct Need {
+    int major;
+    std::string_view pgbackrest;
+};
+constexpr std::array kNeeds{Need{18, "2.55"}, Need{17, "2.53.1"}, Need{16, "2.46"}};
+constexpr std::string_view kOldest = "2.45";
+constexpr std::string_view kFirstWithoutTls = "2.58";
+
+// "2.56dev" counts as 2.56.0.
+std::array<std::uint64_t, 3> numbers_of(std::string_view version) {
+    std::array<std::uint64_t, 3> numbers{};
+    const auto parts = split(version.substr(0, version.find_first_not_of("0123456789.")), '.');
+    for (std::size_t at = 0; at < std::min(parts.size(), numbers.size()); ++at)
+        numbers.at(at) = parse_uint(parts[at]).value_or(0);
+    return numbers;
+}
+
+}  // namespace
+
+Status check_pgbackrest(std::string_view printed, int major, const BackupWish& wish) {
+    const std::string version = split(trim(printed), ' ').back();
+    const auto needs = [&](std::string_view least, std::string_view what) -> Status {
+        if (numbers_of(version) >= numbers_of(least)) return {};
+        return invalid(fmt::format("pgBackRest {} is too old for {}, which needs version {} or later",
+                                   version, what, least));
+    };
+    for (const Need& need : kNeeds)
+        if (major >= need.major) PGHERD_CHECK(needs(need.pgbackrest, fmt::format("PostgreSQL {}", major)));
+    PGHERD_CHECK(needs(kOldest, "pgherd"));
+    std::vector<RepositoryWish> repositories{wish.origin.repository};
+    for (const auto& [name, repository] : wish.repositories) repositories.push_back(repository);
+    for (const RepositoryWish& repository : repositories)
+        if (!repository.bucket.empty() && to_lower(repository.endpoint).starts_with("http://"))
+            PGHERD_CHECK(
+                needs(kFirstWithoutTls, fmt::format("an S3 server without TLS ({})", repository.endpoint)));
+    return {};
+}
+
+}  // namespace pgherd::care

@@ -1,0 +1,15 @@
+// The versions of pgBackRest, and what each can do. The source is its release notes.
+#pragma once
+
+#include <string_view>
+
+#include "cluster/spec/care.h"
+#include "lib/base/result.h"
+
+namespace pgherd::care {
+
+// Fails if this pgBackRest is too old for that major version of PostgreSQL (0 = not known), or for one of the
+// repositories. `printed` is the output of `pgbackrest version`.
+Status check_pgbackrest(std::string_view printed, int major, const BackupWish& wish);
+
+}  // namespace pgherd::care

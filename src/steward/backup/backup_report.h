@@ -1,0 +1,26 @@
+// What people, programs and Prometheus are told of the backups in the repositories.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/json/json.h"
+#include "lib/metrics/exposition.h"
+#include "postgres/backups/window.h"
+
+namespace pgherd::steward {
+
+bool has_backups(const std::vector<care::Repository>& repositories);
+// Of the repository that has the latest moment, and then the earliest one.
+std::optional<care::Window> best_window(const std::vector<care::Repository>& repositories);
+
+// "3 backups; each moment since … can be restored, up to …"
+std::string summary(const std::vector<care::Repository>& repositories,
+                    const std::optional<care::Window>& window);
+void show_backups(const std::vector<care::Repository>& repositories,
+                  const std::optional<care::Window>& window, JsonObject& shown);
+void show_backups(const std::vector<care::Repository>& repositories,
+                  const std::optional<care::Window>& window, Exposition& metrics);
+
+}  // namespace pgherd::steward
