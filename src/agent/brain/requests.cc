@@ -66,7 +66,7 @@ void Requests::check_config(JsonObject document, Answer answer) {
     const Json* wanted = document.if_contains("pgherd");
     const Json* present = state_.seen.config.document.if_contains("pgherd");
     const bool as_before = wanted && present && *wanted == *present;
-    if (const auto care = read_care(document); !care && !as_before)
+    if (const Status care = check_new_care(document); !care && !as_before)
         return answer({400, "cannot accept the configuration: " + care.error().message});
     auto changed = std::move(understood->parameters);
     for (const auto& [name, value] : state_.seen.config.parameters)
@@ -312,6 +312,7 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
 void Requests::take_steward_report(JsonObject duties, std::string metrics) {
     state_.steward_duties = std::move(duties);
     state_.steward_metrics = std::move(metrics);
+    state_.steward_reported = clock_.now();
 }
 
 void Requests::order(JsonObject order, Answer answer) {

@@ -61,7 +61,7 @@ constexpr std::array kReads{
                      const bool missing =
                          state.steward_duties.empty() && request.parameter("or") != "nothing";
                      return missing ? text_answer(503, "no steward has reported to this agent")
-                                    : json_answer(200, state.steward_duties);
+                                    : json_answer(200, steward_body(state));
                  }},
     ReadEndpoint{"/metrics",
                  [](const AgentState& state, const HttpRequest&) {

@@ -210,6 +210,18 @@ std::int64_t epoch_seconds(WallTime time) {
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
+// A steward reports every 15 s at least. What a dead one has said last must not pass for the present.
+JsonObject steward_body(const AgentState& state) {
+    constexpr Duration kLongestSilence = std::chrono::seconds(40);
+    JsonObject duties = state.steward_duties;
+    if (state.steward_reported && state.seen.now - *state.steward_reported > kLongestSilence)
+        duties["steward"] = JsonObject{{"state", "failing"},
+                                       {"text",
+                                        "the steward has stopped reporting, so no backups are made and "
+                                        "the other duties may be out of date"}};
+    return duties;
+}
+
 std::string mark_of(const AgentState& state) {
     std::string shown = fmt::format("serves: {}\n", state.serves_as_leader());
     if (const auto& view = state.seen.cluster)
@@ -220,7 +232,7 @@ std::string mark_of(const AgentState& state) {
     shown += fmt::format("ailment: {}\n", to_string(own_ailment(state)));
     for (const auto& [topic, sentence] : own_troubles(state))
         shown += fmt::format("{}: {}\n", topic, sentence);
-    for (const auto& [name, duty] : state.steward_duties)
+    for (const auto& [name, duty] : steward_body(state))
         if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
             shown += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
     // A rollout that waits needs a person, too (platform/rollout/pause.h).

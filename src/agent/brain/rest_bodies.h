@@ -27,6 +27,8 @@ bool is_sync_standby(const AgentState& state, bool quorum);
 std::optional<SystemId> system_id(const AgentState& state);
 PeerIdentity identity(const AgentState& state);
 std::int64_t epoch_seconds(WallTime time);
+// For GET /steward: what the steward has reported, and whether it has stopped doing so.
+JsonObject steward_body(const AgentState& state);
 // For GET /mark: a few letters that stand for who leads, the states of all members, and whatever needs a
 // person. Whoever shows these things asks `GET /mark?is=LETTERS`, which fails once one of them has changed.
 std::string mark_of(const AgentState& state);

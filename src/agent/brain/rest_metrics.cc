@@ -88,6 +88,10 @@ void add_own(Exposition& out, const AgentState& state) {
         fmt::format("{:.3f}", state.leads() ? seconds(state.seen.lock_valid_until - state.seen.now) : 0.0));
     out.flag("pgherd_store_reachable", state.seen.store_ok);
     out.flag("pgherd_needs_operator", !own_troubles(state).empty());
+    if (state.steward_reported)
+        out.single(
+            "pgherd_steward_silent_seconds",
+            std::max<Duration>(state.seen.now - *state.steward_reported, {}) / std::chrono::seconds(1));
     out.family("pgherd_cluster_problems");
     const auto problems = cluster_problems(state);
     for (const health::Kind kind : health::kKindsInRecords)

@@ -50,6 +50,7 @@ struct AgentState {
     // What the steward beside this agent has last told of itself. The agent only shows it.
     JsonObject steward_duties;
     std::string steward_metrics;
+    std::optional<Instant> steward_reported;
 
     bool paused() const { return seen.config.pause; }
     // This member has the lock, and its time has not run out.

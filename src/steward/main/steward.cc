@@ -21,6 +21,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr Duration kSignOfLife = 15s;  // the agent shows a steward as failing that is silent for longer
+
 constexpr const char* kFooter =
     "The file is the agent's own. Its section `steward` says where the pooler and the exporters listen.\n"
     "\nexamples:\n"
@@ -81,7 +83,7 @@ class Steward {
         Exposition metrics({{"scope", settings_.agent.scope}, {"name", situation_.self}});
         metrics.family("pgherd_steward_duty_failures");
         for (const auto& loop : duties_) {
-            const DutyLoop::State& state = loop->state();
+            const DutyLoop::State state = loop->state();
             JsonObject shown;
             loop->duty().show(shown);
             if (state.attended) {
@@ -101,8 +103,8 @@ class Steward {
         agent_.call("PUT", settings_.agent.restapi.url(), "steward", to_text(body), loop_.clock().now() + 5s,
                     [this](const Result<HttpClientResponse>& answer) {
                         // An agent that was restarted knows nothing of us.
-                        if (answer && answer->status == 200) return;
-                        report_in(5s);
+                        const bool taken = answer && answer->status == 200;
+                        report_in(taken ? kSignOfLife : 5s);
                     });
     }
     void report_in(Duration pause) {

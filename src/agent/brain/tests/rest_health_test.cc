@@ -248,6 +248,15 @@ TEST(RestHealth, TagsInTheQueryMustMatchExceptForLeaders) {
     EXPECT_EQ(Api(primary()).status("/primary?tag_zone=b"), 200);
 }
 
+TEST(RestHealth, ASilentStewardIsShownAsFailing) {
+    Api api(primary());
+    api.state.steward_duties = {{"backup", JsonObject{{"state", "well"}}}};
+    api.state.steward_reported = api.state.seen.now - std::chrono::seconds(30);
+    EXPECT_FALSE(steward_body(api.state).contains("steward"));
+    api.state.seen.now += std::chrono::seconds(11);
+    EXPECT_EQ(text_in(object_or_empty(steward_body(api.state), "steward"), "state"), "failing");
+}
+
 TEST(RestHealth, TheMarkChangesWithWhatPeopleAreShown) {
     Api api(primary());
     std::string mark = mark_of(api.state);
