@@ -167,6 +167,16 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations: {summary: "WAL of {{ $labels.scope }} has waited {{ $value | humanizeDuration }} for the archive."}
+  - alert: PgherdBackupsFail
+    expr: max by (scope, duty) (pgherd_steward_duty_failures{duty=~"backup|verify"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "Backups of {{ $labels.scope }} have stopped or cannot be restored ({{ $labels.duty }})."}
+  - alert: PgherdRecoveryWindowEnded
+    expr: time() - max by (scope) (pgherd_steward_backup_window_ends_timestamp_seconds) > 900
+    for: 1m
+    labels: {severity: warning}
+    annotations: {summary: "The last {{ $value | humanizeDuration }} of {{ $labels.scope }} cannot be restored from its repository."}
   - alert: PgherdBackupTooOld
     expr: time() - max by (scope) (pgherd_steward_backup_ended_timestamp_seconds) > 2 * 86400
     for: 10m
@@ -177,6 +187,11 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations: {summary: "The certificate ({{ $labels.certificate }}) of {{ $labels.name }} runs out in {{ $value | humanizeDuration }}."}
+  - alert: PgherdStewardSilent
+    expr: pgherd_steward_silent_seconds > 40
+    for: 1m
+    labels: {severity: critical}
+    annotations: {summary: "The steward of {{ $labels.name }} has stopped reporting."}
   - alert: PgherdDutyFails
     expr: pgherd_steward_duty_failures >= 3
     for: 10m

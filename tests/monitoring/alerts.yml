@@ -94,6 +94,12 @@ PgherdArchivingFails:
 PgherdArchiveBehind:
   fires: {pgherd_steward_backup_archive_behind_seconds: 1000x180}
   quiet: {pgherd_steward_backup_archive_behind_seconds: 60x180}
+PgherdBackupsFail:
+  fires: {'pgherd_steward_duty_failures{duty="backup"}': 1x180}
+  quiet: {'pgherd_steward_duty_failures{duty="backup"}': '0x180', 'pgherd_steward_duty_failures{duty="accounts"}': 1x180}
+PgherdRecoveryWindowEnded:
+  fires: {pgherd_steward_backup_window_ends_timestamp_seconds: '0x180'}
+  quiet: {pgherd_steward_backup_window_ends_timestamp_seconds: 0+60x180}
 PgherdBackupTooOld:
   days: true
   fires: {'pgherd_steward_backup_ended_timestamp_seconds{type="full"}': '0x180'}
@@ -101,6 +107,9 @@ PgherdBackupTooOld:
 PgherdCertificateEnds:
   fires: {'pgherd_steward_certificate_expiry_timestamp_seconds{certificate="member"}': 600000x180}
   quiet: {'pgherd_steward_certificate_expiry_timestamp_seconds{certificate="member"}': 700000x180}
+PgherdStewardSilent:
+  fires: {pgherd_steward_silent_seconds: 0+60x180}
+  quiet: {pgherd_steward_silent_seconds: 15x180}
 PgherdDutyFails:
   fires: {'pgherd_steward_duty_failures{duty="accounts"}': 3x180}
   quiet: {'pgherd_steward_duty_failures{duty="accounts"}': '0x180'}
