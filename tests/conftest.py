@@ -6,7 +6,7 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from herdtest import paths, programs, soaks  # noqa: E402
+from herdtest import backed_up, paths, programs, soaks  # noqa: E402
 
 if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration names no bin_dir
     os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
@@ -47,3 +47,10 @@ def chosen_programs(request):
     choice = getattr(request, "param", {})
     with programs.using(**choice):
         yield choice
+
+
+@pytest.fixture
+def repository():
+    """A directory for backups."""
+    with backed_up.folder() as folder:
+        yield folder

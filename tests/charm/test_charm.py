@@ -277,10 +277,10 @@ def test_a_backup_brings_back_what_was_there(charm):
     listed = charm.juju.action("pgherd/0", "list-backups")[0]["backups"]
     assert "| full backup         | finished | None" in listed, listed
     # From now on the server is known by the authority that its own relation names.
+    tell("s3-parameters:6", {"tls-ca-chain": authorities})
     charm.juju.unrelate("receive-ca-cert:12")
     charm.hook("pgherd/0", "receive-ca-cert-relation-broken", JUJU_RELATION_ID="receive-ca-cert:12")
     assert charm.containers["pgherd/0"].run(["cat", "/run/pgherd/charm/received-ca.crt"]).stdout == ""
-    tell("s3-parameters:6", {"tls-ca-chain": authorities})
     assert charm.psql(uri, "drop table t").returncode == 0
     backup = listed.splitlines()[-1].split(" ")[0]
     assert charm.juju.action("pgherd/0", "restore", **{"backup-id": backup}) == ({"restore-status": "restore started"}, None)

@@ -3,12 +3,11 @@ import contextlib
 import datetime
 import json
 import random
-import threading
 import time
 
 from .libpq import Connection, Refused
 from .local import LocalHerd
-from .waiting import wait_for
+from .waiting import meanwhile, wait_for
 
 
 class RestoredHerd(LocalHerd):
@@ -52,16 +51,8 @@ class Moments:
         with herd.session() as session:
             session.value("create table moments (n int); select 1")
 
-    @contextlib.contextmanager
     def writing(self):
-        ended = threading.Event()
-        thread = threading.Thread(target=self._write, args=(ended,))
-        thread.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            thread.join()
+        return meanwhile(self._write)
 
     def _write(self, ended):
         while not ended.is_set():

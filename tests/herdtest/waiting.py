@@ -1,5 +1,7 @@
 """Waiting for a condition with a deadline, instead of sleeping for luck."""
+import contextlib
 import subprocess
+import threading
 import time
 
 # What a condition may raise as long as it does not hold: nobody answers, an answer is incomplete, or a command fails. LookupError is
@@ -29,3 +31,16 @@ def wait_for(what, condition, deadline=60.0, every=None):
         if time.monotonic() > end:
             raise AssertionError(f"waited {deadline} s in vain for: {what}; last seen: {last!r}") from cause
         time.sleep(min(0.25, max(0.05, 3 * (time.monotonic() - begun))) if every is None else every)
+
+
+@contextlib.contextmanager
+def meanwhile(work):
+    """Runs work(ended) in a thread. It must return once that event is set."""
+    ended = threading.Event()
+    thread = threading.Thread(target=work, args=(ended,))
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()

@@ -128,9 +128,11 @@ def test_a_new_member_is_made_from_the_newest_backup(herd):
     before = made(herd, standby)
     herd.ctl("reinit", "--force", herd.scope, standby)
     wait_for("another data directory", lambda: made(herd, standby) != before, 60)
+    used_label = os.path.join(herd.directory, standby, "data", "backup_label.old")
+    wait_for("PostgreSQL has started from the copy", lambda: os.path.exists(used_label), 120)
     herd.wait_healthy(120)
     herd.configure(pgherd__backup__new_members=None)
-    with open(os.path.join(herd.directory, standby, "data", "backup_label.old")) as label:
+    with open(used_label) as label:
         assert "pgBackRest" in label.read()
 
 

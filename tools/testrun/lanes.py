@@ -16,8 +16,8 @@ RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/release/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
 IDLE = ("chrt", "--idle", "0")
 # These take longest, so they begin first.
-SLOW_FILES = ("real/test_faults.py", "charm/test_charm.py", "real/test_backup.py", "real/test_takeover.py", "charm/test_members.py",
-              "real/test_backup_faults.py", "real/test_failsafe.py")
+SLOW_FILES = ("real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
+              "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
 
 
 def _build(lane: str, preset: str, *targets: str) -> Job:
