@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from herdtest import paths, processes
+from herdtest import paths, processes, programs
 from herdtest.backed_up import BackedUpHerd, cluster, heir, into
 from herdtest.local import kill
 from herdtest.moments import iso
@@ -63,6 +63,19 @@ def test_a_restore_follows_the_timeline_that_was_live_at_its_moment(repository):
     for moment, expected in ((second, "a,b"), (third, "a,c")):
         with heir(repository, moment) as new:
             assert notes(new) == expected
+
+
+@pytest.mark.programs(pgbackrest=programs.ENDS)
+def test_a_backup_that_a_restore_has_set_aside_can_be_restored_and_leaves_no_recovery_settings(herd):
+    note(herd, "a")
+    first = herd.now()
+    herd.sql("alter system set work_mem = '5MB'")
+    note(herd, "b")
+    herd.ctl("backup")
+    label = herd.shown()[-1]["Backup"]
+    assert restored(herd, first) == "a"
+    assert restored(herd, label) == "a,b"
+    assert herd.sql("select string_agg(name, ',') from pg_file_settings where sourcefile like '%auto.conf'") == "work_mem"
 
 
 def test_a_position_or_a_transaction_that_a_restore_has_reused_needs_its_timeline(herd):

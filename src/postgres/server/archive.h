@@ -5,11 +5,13 @@
 // What it has asked for in vain it writes down for the steward.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 
 #include "cluster/model/agent_config.h"
 #include "cluster/model/dynamic_config.h"
+#include "postgres/server/identity.h"
 #include "postgres/server/rendering.h"
 
 namespace pgherd::postgres {
@@ -31,6 +33,12 @@ Status withdraw_archive_permit(const AgentConfig& agent);
 // How pgBackRest is called here, as words of a shell command.
 std::string pgbackrest_command(const AgentConfig& agent);
 std::string pgbackrest_configuration(const AgentConfig& agent);  // the file; the steward writes it
+
+// pgBackRest's options for getting the files of a backup, whose recovery pgherd sets up itself. With the type
+// `none`, newer versions refuse a backup that does not lead to the latest timeline in the archive.
+inline constexpr std::array<const char*, 2> kOnlyFiles{"--type=default", "--target-timeline=current"};
+// Takes the recovery settings away that pgBackRest has written with these options.
+Status remove_pgbackrest_recovery(const Identity& identity, const std::string& data_dir);
 
 // The restore_command of standbys; empty if there is no steward.
 std::string fetch_command(const AgentConfig& agent);

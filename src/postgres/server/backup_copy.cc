@@ -69,10 +69,10 @@ Async<void> Instance::copy_backup(const Upstream& source, const Progress& progre
     PGHERD_CO_TRY(const auto newest, newest_backup(repositories, there));
     const auto& [repository, label] = newest;
     if (progress) progress("restoring the backup " + label);
-    PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", repository), "--set=" + label, "--type=none",
-                                  "--pg1-path=" + data_dir(), "restore"},
+    PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", repository), "--set=" + label, kOnlyFiles[0],
+                                  kOnlyFiles[1], "--pg1-path=" + data_dir(), "restore"},
                                  kLongestCopy));
-    co_return Status{};
+    co_return remove_pgbackrest_recovery(identity_, data_dir());
 }
 
 }  // namespace pgherd::postgres

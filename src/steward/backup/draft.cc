@@ -15,6 +15,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/server/archive.h"
 #include "postgres/server/child.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
@@ -113,14 +114,12 @@ Async<void> Draft::fetch(int repository, std::string label, std::string tablespa
     repository_ = repository;
     PGHERD_CO_CHECK(co_await clear(tablespaces_));
     PGHERD_CO_CHECK(postgres::make_directory(identity, place_));
-    std::vector<std::string> words{"restore",
-                                   fmt::format("--repo={}", repository),
-                                   "--set=" + label,
-                                   "--type=none",
-                                   "--pg1-path=" + place_,
-                                   "--tablespace-map-all=" + tablespaces_};
+    std::vector<std::string> words{"restore", fmt::format("--repo={}", repository), "--set=" + label,
+                                   "--pg1-path=" + place_, "--tablespace-map-all=" + tablespaces_};
+    words.insert(words.end(), postgres::kOnlyFiles.begin(), postgres::kOnlyFiles.end());
     if (in_background_) words.push_back("--process-max=1");
     PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery, {}, {mark()}));
+    PGHERD_CO_CHECK(postgres::remove_pgbackrest_recovery(identity, place_));
     co_return prepare();
 }
 
