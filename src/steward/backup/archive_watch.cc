@@ -274,7 +274,9 @@ Async<bool> ArchiveWatch::look_once(const BackupWish& wish, bool at_once) {
     PGHERD_CO_CHECK(permit_archiving(tools_, true));
     for (care::Repository& repository : repositories_.all()) {
         if (!repository.trouble.empty()) continue;
-        const auto completed = co_await complete(repository, wish.queue);
+        // pgBackRest discards all that waits when the queue is full, so new WAL must still fit in.
+        const auto completed = co_await complete(
+            repository, std::max(wish.queue / 2, static_cast<std::int64_t>(server_.segment_size)));
         if (!completed) repository.trouble = completed.error().message;
         changed = changed || completed.value_or(false);
     }
