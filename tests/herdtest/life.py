@@ -141,7 +141,12 @@ class Life:
         """Notes a window that reaches the present. The look that is under way may still be at another path, so it takes the second."""
         for _ in range(2):
             since = time.time()
-            wait_for("a window up to the present", lambda since=since: self.herd.look() or self.herd.window()[1] > since, 180, every=0.7)
+            self.herd.look()
+            try:
+                wait_for("a window up to the present", lambda since=since: self.herd.window()[1] > since, 180)
+            except AssertionError as error:
+                error.add_note(f"the steward says: {self.herd.duty()}")
+                raise
         self.claims.append((self.path, *wait_for("the window", self.herd.window)))
         return self.claims[-1]
 
