@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from herdtest import paths, processes, programs
+from herdtest import backed_up, paths, processes, programs
 from herdtest.backed_up import BackedUpHerd, cluster, heir, into
 from herdtest.local import kill
 from herdtest.moments import iso
@@ -134,6 +134,14 @@ def test_a_database_is_whole_at_the_moment_before_it_was_dropped(herd, since_the
     herd.sql("drop database shop")
     herd.ctl("restore", "--force", "--to", moment)
     assert herd.sql("select count(*) from orders", database="shop") == ("2" if since_the_backup else "1")
+
+
+def test_backups_go_on_after_a_restore_to_the_moment_before_a_tablespace_was_created(herd):
+    with backed_up.folder() as place:
+        moment = herd.now()
+        herd.sql(f"create tablespace later location '{place}'")
+        herd.ctl("restore", "--force", "--to", moment)
+        assert "is complete" in herd.ctl("backup")
 
 
 def test_what_the_configuration_would_remove_again_is_named(herd):

@@ -54,6 +54,22 @@ std::string transaction_stopped_at(const std::string& log) {
     return log.substr(begin, log.find(',', begin) - begin);
 }
 
+// CREATE TABLESPACE makes its directory before it commits, and pgBackRest fails at one that the catalog
+// lacks.
+Async<void> remove_uncommitted_tablespaces(sql::Connection& session, std::string place) {
+    PGHERD_CO_TRY(const auto found,
+                  co_await session.query("SELECT name FROM pg_ls_dir('pg_tblspc') AS name EXCEPT "
+                                         "SELECT oid::text FROM pg_tablespace",
+                                         after(kStatement)));
+    for (std::size_t row = 0; row < found.rows.size(); ++row) {
+        const std::string path = place + "/pg_tblspc/" + found.at(row, "name");
+        std::error_code error;
+        std::filesystem::remove_all(path, error);
+        if (error) co_return fail(fmt::format("cannot remove {}: {}", path, error.message()));
+    }
+    co_return Status{};
+}
+
 Async<WallTime> in_utc(WallTime local, const std::string& zone) {
     const postgres::Identity own;
     const std::string shown = to_iso_with_blank(local).substr(0, 19);
@@ -130,6 +146,7 @@ Async<void> Recovery::check_and_work(sql::Connection& session, const care::Route
     PGHERD_CO_TRY(const auto history, postgres::read_history(draft_.place(), begun));
     if (history.empty()) co_return fail("the recovery has not said where it ended");
     PGHERD_CO_CHECK(care::check_end(route, history.back().lsn, found_target));
+    PGHERD_CO_CHECK(co_await remove_uncommitted_tablespaces(session, draft_.place()));
     co_return co_await job_.work(session);
 }
 
