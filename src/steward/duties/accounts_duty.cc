@@ -16,12 +16,19 @@ using namespace std::chrono_literals;
 constexpr Duration kBetweenLooks = 5min;  // between two looks for what somebody has changed by hand
 constexpr Duration kStatementTime = 60s;
 
+constexpr Duration kLoginTime = 5s;  // The owner of a database can make logins to it wait.
+
 // Nobody's queries shall queue behind a statement of ours that waits for a lock.
 Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const std::string& database) {
-    PGHERD_CO_TRY(auto session, co_await tools.connect(database, after(kStatementTime)));
+    const Duration patience = database == care::kHomeDatabase ? kStatementTime : kLoginTime;
+    PGHERD_CO_TRY(auto session, co_await tools.connect(database, after(patience)));
     PGHERD_CO_CHECK(co_await session->query("SET client_min_messages = error; SET lock_timeout = '3s'",
                                             after(kStatementTime)));
     co_return session;
+}
+
+bool asks_for(const Situation& now, const care::AccountWishes& wishes) {
+    return now.beside_primary() && now.care.databases == wishes.databases && now.care.users == wishes.users;
 }
 
 std::string count_of(std::size_t count, std::string_view one) {
@@ -35,19 +42,20 @@ Async<Report> AccountsDuty::attend(News& news) {
     const care::AccountWishes wishes{now->care.databases, now->care.users};
     if (!now->beside_primary() || wishes.empty()) {
         forget();
+        visited_.clear();
         co_return Report{.text = wishes.empty() ? "no databases or users are asked for"
                                                 : "the steward beside the primary looks after them",
                          .elsewhere = !wishes.empty()};
     }
-    if (settled_ != wishes || boottime_now() >= look_again_) {
-        const bool anew = settled_ != wishes;
+    const bool anew = settled_ != wishes;
+    if (const bool due = boottime_now() >= look_again_; anew || due) {
         forget();
-        PGHERD_CO_CHECK(co_await settle(wishes));
+        PGHERD_CO_TRY(const bool whole, co_await settle(news, wishes, due));
+        if (due && whole) look_again_ = after(kBetweenLooks);
         if (!problems_.empty()) co_return fail(join(problems_, "; "));
-        settled_ = wishes;
-        look_again_ = after(kBetweenLooks);
+        if (whole) settled_ = wishes;
         // Other duties care for each database, too.
-        if (anew) news.look_again();
+        if (anew || !whole) news.look_again();
     }
     co_return Report{fmt::format("{}, {}", count_of(wishes.databases.size(), "database"),
                                  count_of(wishes.users.size(), "user")),
@@ -63,49 +71,85 @@ void AccountsDuty::forget() {
 }
 
 // An extension that is missing holds up nobody.
-bool AccountsDuty::can_work(const UserWish& user) const {
+void AccountsDuty::find_who_can_work(const care::AccountWishes& wishes) {
     const auto unfinished = [&](const std::string& database) { return unfinished_.contains(database); };
-    return !unfinished(std::string(care::kHomeDatabase)) && std::ranges::none_of(user.reads, unfinished) &&
-           std::ranges::none_of(user.writes, unfinished);
+    users_.clear();
+    if (unfinished(std::string(care::kHomeDatabase))) return;
+    for (const auto& [name, user] : wishes.users)
+        if (!user.absent && !refused_.contains(name) && std::ranges::none_of(user.reads, unfinished) &&
+            std::ranges::none_of(user.writes, unfinished))
+            users_.push_back(name);
 }
 
-// An error means that the server is gone, or no primary any more. What it refuses becomes a problem.
-Async<void> AccountsDuty::settle(const care::AccountWishes& wishes) {
+// An error means that the server is gone, or no primary any more. What it refuses becomes a problem. Gives
+// false if it has left the rest for later, because another wish has come. `thoroughly`: it also looks for
+// what somebody may have changed by hand.
+Async<bool> AccountsDuty::settle(News& news, const care::AccountWishes& wishes, bool thoroughly) {
+    using care::Urgency;
     const std::set<std::string> for_pgbouncer = care::pgbouncer_charm_databases(wishes);
     if (!for_pgbouncer.empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_pgbouncer_charm));
-    PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_server));
-    for (const std::string& database : wishes.databases_in_use()) {
-        const auto wish = wishes.databases.find(database);
-        PGHERD_CO_CHECK(
-            co_await settle_inside(database, wish == wishes.databases.end() ? DatabaseWish{} : wish->second));
+    PGHERD_CO_TRY(const care::ServerSeen seen, co_await settle_server(wishes, care::plan_server));
+    const std::map<std::string, care::Visit> visits = care::visits(wishes, seen);
+    std::erase_if(visited_, [&](const auto& entry) { return !visits.contains(entry.first); });
+    for (const std::string& database : wishes.databases_in_use())
+        if (!visits.contains(database)) unfinished_.insert(database);
+    std::map<Urgency, std::vector<std::string>> due;
+    for (const auto& [database, next] : visits)
+        due[visited_.contains(database) ? care::urgency(visited_[database], next) : Urgency::now].push_back(
+            database);
+    if (!thoroughly) due.erase(Urgency::in_time);
+
+    SituationPtr compared;
+    for (const Urgency urgency : {Urgency::now, Urgency::soon, Urgency::in_time}) {
+        for (const std::string& database : due[urgency]) {
+            if (std::exchange(compared, news.latest()) != news.latest() && !asks_for(*compared, wishes))
+                co_return false;
+            PGHERD_CO_CHECK(co_await visit(database, visits.at(database)));
+        }
+        if (urgency != Urgency::now) continue;
+        for (const std::string& database : for_pgbouncer)
+            PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
+        find_who_can_work(wishes);
+        on_change();
+        if (!care::leaving(wishes).empty())
+            PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
     }
-    for (const std::string& database : for_pgbouncer)
-        PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
-    for (const auto& [name, wish] : wishes.users)
-        if (!wish.absent && !refused_.contains(name) && can_work(wish)) users_.push_back(name);
-    if (!care::leaving(wishes).empty()) PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
-    co_return Status{};
+    co_return true;
 }
 
-Async<void> AccountsDuty::settle_server(const care::AccountWishes& wishes, Planner& plan) {
+// Gives how the server is afterwards.
+Async<care::ServerSeen> AccountsDuty::settle_server(const care::AccountWishes& wishes, Planner& plan) {
     const std::string home(care::kHomeDatabase);
     PGHERD_CO_TRY(const auto session, co_await open_session(tools_, home));
     PGHERD_CO_TRY(care::ServerSeen seen, co_await read_server(*session, wishes, after(kStatementTime)));
     const PostgresConfig& config = tools_.settings.agent.postgres;
     seen.agents_users = {config.superuser.username, config.replication.username, config.rewind.username};
-    co_return co_await carry_out(*session, home, plan(wishes, seen));
+    const care::AccountPlan missing = plan(wishes, seen);
+    PGHERD_CO_CHECK(co_await carry_out(*session, home, missing));
+    if (missing.statements.empty()) co_return seen;
+    co_return co_await read_server(*session, wishes, after(kStatementTime));
+}
+
+// Whatever goes wrong in one database is a problem of that database alone.
+Async<void> AccountsDuty::visit(std::string database, care::Visit next) {
+    visited_.erase(database);
+    const std::size_t problems_before = problems_.size();
+    if (const Status settled = co_await settle_inside(database, next.wish); !settled) {
+        PGHERD_CO_CHECK(tools_.server_address());
+        problems_.push_back(
+            with_context(settled.error(), fmt::format("cannot look after the database \"{}\"", database))
+                .message);
+        unfinished_.insert(database);
+    }
+    if (problems_.size() == problems_before) visited_.emplace(std::move(database), std::move(next));
+    co_return Status{};
 }
 
 Async<void> AccountsDuty::settle_inside(const std::string& database, const DatabaseWish& wish) {
-    const auto session = co_await open_session(tools_, database);
-    if (!session) {
-        problems_.push_back(session.error().message);
-        unfinished_.insert(database);
-        co_return Status{};
-    }
+    PGHERD_CO_TRY(const auto session, co_await open_session(tools_, database));
     PGHERD_CO_TRY(const care::InsideSeen seen,
-                  co_await read_inside(**session, database, after(kStatementTime)));
-    co_return co_await carry_out(**session, database, care::plan_inside(database, wish, seen));
+                  co_await read_inside(*session, database, wish, after(kStatementTime)));
+    co_return co_await carry_out(*session, database, care::plan_inside(database, wish, seen));
 }
 
 Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database) {

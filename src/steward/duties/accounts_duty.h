@@ -1,9 +1,11 @@
 // Databases and users of the cluster document: made, changed and removed beside the primary.
 //
 // It looks when the document has changed, when the primary has, and every few minutes, in case somebody has
-// changed the server by hand. In between it has no session.
+// changed the server by hand. In between it has no session. It enters only the databases that may have
+// changed (steward/policy/visits.h).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +14,7 @@
 #include "steward/core/duty.h"
 #include "steward/core/tools.h"
 #include "steward/policy/accounts.h"
+#include "steward/policy/visits.h"
 
 namespace pgherd::steward {
 
@@ -28,14 +31,15 @@ class AccountsDuty : public Duty {
     using Planner = care::AccountPlan(const care::AccountWishes&, const care::ServerSeen&);
 
     void forget();
-    Async<void> settle(const care::AccountWishes& wishes);
-    Async<void> settle_server(const care::AccountWishes& wishes, Planner& plan);
+    Async<bool> settle(News& news, const care::AccountWishes& wishes, bool thoroughly);
+    Async<care::ServerSeen> settle_server(const care::AccountWishes& wishes, Planner& plan);
+    Async<void> visit(std::string database, care::Visit next);
     Async<void> settle_inside(const std::string& database, const DatabaseWish& wish);
     Async<void> settle_pgbouncer_functions(const std::string& database);
     Async<void> carry_out(sql::Connection& session, const std::string& database,
                           const care::AccountPlan& plan);
     Async<void> run(sql::Connection& session, const care::Statement& statement);
-    bool can_work(const UserWish& user) const;
+    void find_who_can_work(const care::AccountWishes& wishes);
 
     const Tools& tools_;
     std::vector<std::string> problems_;           // of the pass that runs, or the last one
@@ -43,6 +47,7 @@ class AccountsDuty : public Duty {
     std::set<std::string> refused_;               // users that it must not change
     std::optional<care::AccountWishes> settled_;  // what the server has had since the last pass
     std::vector<std::string> users_;              // who can log in by now, so that others need not try
+    std::map<std::string, care::Visit> visited_;  // the databases that had no problem
     Instant look_again_;
 };
 

@@ -16,13 +16,21 @@ bool is_true(const Table& table, std::size_t row, std::string_view column) {
 Async<void> read_databases(sql::Connection& session, care::ServerSeen& seen, Instant deadline) {
     PGHERD_CO_TRY(
         const Table databases,
-        co_await session.query("SELECT datname, pg_get_userbyid(datdba) AS owner, NOT datallowconn AND "
-                               "datacl IS NULL AS unfinished FROM pg_database",
-                               deadline));
+        co_await session.query(
+            R"(SELECT datname, pg_get_userbyid(datdba) AS owner, NOT datallowconn AND datacl IS NULL AS unfinished,
+ has_database_privilege('public', oid, 'CONNECT') AS open_to_all,
+ concat(oid, ' ', datdba, ARRAY(SELECT grantee FROM aclexplode(datacl) WHERE privilege_type = 'CREATE' OR grantee = 0 ORDER BY 1)) AS identity,
+ CASE WHEN current_setting('track_counts')::boolean THEN
+  pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) END AS writes
+ FROM pg_database)",
+            deadline));
     for (std::size_t row = 0; row < databases.rows.size(); ++row)
         seen.databases[databases.at(row, "datname")] = {.owner = databases.at(row, "owner"),
                                                         .unfinished = is_true(databases, row, "unfinished"),
-                                                        .guests = {}};
+                                                        .guests = {},
+                                                        .open_to_all = is_true(databases, row, "open_to_all"),
+                                                        .identity = databases.at(row, "identity"),
+                                                        .writes = databases.at(row, "writes")};
     PGHERD_CO_TRY(
         const Table guests,
         co_await session.query("SELECT datname, rolname FROM pg_database, aclexplode(datacl) acl JOIN "
@@ -34,7 +42,9 @@ Async<void> read_databases(sql::Connection& session, care::ServerSeen& seen, Ins
     co_return Status{};
 }
 
-Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, Instant deadline) {
+// Since PostgreSQL 16 whoever creates a role is its member, but has none of its rights.
+Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, bool memberships_have_options,
+                       Instant deadline) {
     PGHERD_CO_TRY(
         const Table roles,
         co_await session.query(
@@ -50,13 +60,16 @@ Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, Instant
         const Table members,
         co_await session.query(
             fmt::format("SELECT pg_get_userbyid(roleid) AS role, pg_get_userbyid(member) AS member, "
-                        "pg_get_userbyid(grantor) = {} AS given FROM pg_auth_members",
-                        quote_literal(care::kGiver)),
+                        "pg_get_userbyid(grantor) = {} AS given, {} AS gives_rights FROM pg_auth_members",
+                        quote_literal(care::kGiver),
+                        memberships_have_options ? "inherit_option AND set_option" : "true"),
             deadline));
     for (std::size_t row = 0; row < members.rows.size(); ++row) {
         care::RoleSeen& member = seen.roles[members.at(row, "member")];
-        member.member_of.insert(members.at(row, "role"));
-        if (is_true(members, row, "given")) member.given.insert(members.at(row, "role"));
+        const std::string group = members.at(row, "role");
+        const bool given = is_true(members, row, "given");
+        if (given || is_true(members, row, "gives_rights")) member.member_of.insert(group);
+        if (given) member.given.insert(group);
     }
     co_return Status{};
 }
@@ -91,21 +104,8 @@ Async<std::map<std::size_t, std::vector<std::string>>> read_gaps(sql::Connection
     co_return gaps;
 }
 
-}  // namespace
-
-Async<care::ServerSeen> read_server(sql::Connection& session, const care::AccountWishes& wishes,
-                                    Instant deadline) {
-    care::ServerSeen seen;
-    PGHERD_CO_TRY(const Table self, co_await session.query("SELECT current_user AS name", deadline));
-    seen.superuser = self.at(0, "name");
-    PGHERD_CO_CHECK(co_await read_databases(session, seen, deadline));
-    PGHERD_CO_CHECK(co_await read_roles(session, seen, deadline));
-    PGHERD_CO_CHECK(co_await read_traces(session, care::leaving(wishes), seen, deadline));
-    co_return seen;
-}
-
-Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string& database, Instant deadline) {
-    care::InsideSeen seen;
+// PostgreSQL reads the control file of every installed extension for this.
+Async<void> read_extensions(sql::Connection& session, care::InsideSeen& seen, Instant deadline) {
     PGHERD_CO_TRY(
         const Table extensions,
         co_await session.query("SELECT name, installed_version IS NOT NULL AS there FROM "
@@ -115,15 +115,43 @@ Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string&
         seen.available.insert(extensions.at(row, "name"));
         if (is_true(extensions, row, "there")) seen.extensions.insert(extensions.at(row, "name"));
     }
+    co_return Status{};
+}
+
+}  // namespace
+
+Async<care::ServerSeen> read_server(sql::Connection& session, const care::AccountWishes& wishes,
+                                    Instant deadline) {
+    care::ServerSeen seen;
+    PGHERD_CO_TRY(
+        const Table self,
+        co_await session.query(
+            "SELECT current_user AS name, current_setting('server_version_num')::int >= 160000 AS options",
+            deadline));
+    seen.superuser = self.at(0, "name");
+    PGHERD_CO_CHECK(co_await read_databases(session, seen, deadline));
+    PGHERD_CO_CHECK(co_await read_roles(session, seen, is_true(self, 0, "options"), deadline));
+    PGHERD_CO_CHECK(co_await read_traces(session, care::leaving(wishes), seen, deadline));
+    co_return seen;
+}
+
+Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string& database,
+                                    const DatabaseWish& wish, Instant deadline) {
+    care::InsideSeen seen;
+    if (!wish.extensions.empty()) PGHERD_CO_CHECK(co_await read_extensions(session, seen, deadline));
     PGHERD_CO_TRY(
         const Table schema,
         co_await session.query(
             "SELECT current_setting('server_version_num')::int / 10000 AS version, EXISTS (SELECT FROM "
             "pg_namespace WHERE nspname = 'public' AND nspowner = 10 AND has_schema_privilege('public', oid, "
-            "'CREATE')) AND NOT has_database_privilege('public', current_database(), 'CONNECT') AS open",
+            "'CREATE')) AND NOT has_database_privilege('public', current_database(), 'CONNECT') AS open, "
+            "EXISTS (SELECT FROM pg_proc WHERE oid = to_regprocedure('pgherd.login(text)') AND prosecdef AND "
+            "prosrc LIKE '%pg_authid%' "
+            "AND has_function_privilege('public', oid, 'EXECUTE')) AS hashes_are_open",
             deadline));
     seen.version = static_cast<int>(parse_int(schema.at(0, "version")).value_or(0));
     seen.public_is_open = is_true(schema, 0, "open");
+    seen.hashes_are_open = is_true(schema, 0, "hashes_are_open");
     const care::Groups groups = care::groups_of(database);
     PGHERD_CO_TRY(seen.gaps.schemas, co_await read_gaps(session, care::schemas_query(groups), deadline));
     PGHERD_CO_TRY(seen.gaps.creators, co_await read_gaps(session, care::creators_query(groups), deadline));

@@ -12,6 +12,7 @@ namespace pgherd::steward {
 Async<care::ServerSeen> read_server(sql::Connection& session, const care::AccountWishes& wishes,
                                     Instant deadline);
 // In a session of that database.
-Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string& database, Instant deadline);
+Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string& database,
+                                    const DatabaseWish& wish, Instant deadline);
 
 }  // namespace pgherd::steward

@@ -36,6 +36,7 @@ class ServerPlanner {
         if (!seen_.roles.contains(std::string(kGiver)))
             add("create the role in whose name pgherd gives memberships",
                 fmt::format("CREATE ROLE {} NOINHERIT", id(kGiver)));
+        close_template();
         for (const auto& [name, user] : wishes_.users)
             if (!user.absent && may_change(name)) settle_user(name, user);
         for (const std::string& name : wishes_.databases_in_use()) {
@@ -93,6 +94,17 @@ class ServerPlanner {
         if (plan_.refused.insert(name).second)
             plan_.problems.push_back(fmt::format("the user \"{}\" {}", name, why));
         return false;
+    }
+
+    // One session in the template keeps everybody from creating databases. Copying it takes no right to
+    // connect.
+    void close_template() {
+        const auto seen = seen_.databases.find("template1");
+        if (seen == seen_.databases.end() || !seen->second.open_to_all) return;
+        add("close the database \"template1\" to users", "REVOKE CONNECT ON DATABASE template1 FROM PUBLIC");
+        add("end the users' sessions in the database \"template1\"",
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1' AND NOT "
+            "has_database_privilege(usesysid, 'template1', 'CONNECT')");
     }
 
     void settle_user(const std::string& name, const UserWish& wish) {
@@ -320,6 +332,8 @@ AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, c
         plan.statements.push_back(
             {fmt::format("{} in the database \"{}\"", what, database), database, std::move(sql)});
     };
+    if (seen.hashes_are_open)
+        add("remove the unprotected function pgherd.login", "DROP FUNCTION pgherd.login(text)");
     if (seen.public_is_open)
         add("give the schema public to the owner",
             "ALTER SCHEMA public OWNER TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC");

@@ -37,14 +37,19 @@ struct DatabaseSeen {
     std::string owner;
     bool unfinished = false;       // made, but nobody may connect yet
     std::set<std::string> guests;  // roles of pgherd that may connect
+    bool open_to_all = false;      // PUBLIC may connect
+    // Changes when its owner or its privileges do, and when it is made anew.
+    std::string identity = {};
+    // Changes when a row of it is written, of its catalog too. Empty if the server does not count them.
+    std::string writes = {};
 };
 
 struct RoleSeen {
     bool login = false;
     bool superuser = false;
     int connections = -1;
-    std::string password;  // as it is stored
-    std::set<std::string> member_of;
+    std::string password;             // as it is stored
+    std::set<std::string> member_of;  // without memberships that give no rights, unless pgherd has given them
     std::set<std::string> given;      // those of `member_of` that pgherd has given
     std::set<std::string> databases;  // that hold something of it, or rights; only asked for leaving()
 };
@@ -83,6 +88,8 @@ struct InsideSeen {
     int version = 0;                  // major one of the server
     // PostgreSQL 14 lets everybody create in the schema `public`. True where only invited users can connect.
     bool public_is_open = false;
+    // A dump of release 0.1 was restored without privileges, so that all may call its function pgherd.login.
+    bool hashes_are_open = false;
     Gaps gaps;
 };
 AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, const InsideSeen& seen);

@@ -88,11 +88,23 @@ std::string schemas_query(const Groups& groups) {
         rights(groups), kSchemas);
 }
 
+// Asking for the privileges of every role would take long on a server with many. So the candidates are found
+// from the other end: those who were granted CREATE, and their members.
 std::string creators_query(const Groups& groups) {
     return fmt::format(
-        "WITH {}, {}, creators AS (SELECT oid, rolname FROM pg_roles WHERE rolname !~ '^(pg|pgherd)_' AND "
-        "(has_database_privilege(oid, current_database(), 'CREATE') OR EXISTS (SELECT FROM schemas WHERE "
-        "has_schema_privilege(pg_roles.oid, schemas.oid, 'CREATE')))) "
+        "WITH RECURSIVE {}, {}, granted(role) AS (SELECT grantee FROM (SELECT coalesce(datacl, "
+        "acldefault('d', datdba)) FROM pg_database "
+        "WHERE datname = current_database() UNION ALL SELECT coalesce(nspacl, acldefault('n', nspowner)) "
+        "FROM pg_namespace JOIN schemas "
+        "USING (oid)) lists(acl), aclexplode(acl) WHERE privilege_type = 'CREATE' "
+        "UNION SELECT datdba FROM pg_database WHERE datname = current_database() "
+        "UNION SELECT member FROM granted JOIN pg_auth_members ON roleid = role), "
+        "candidates AS MATERIALIZED (SELECT oid, rolname FROM pg_authid WHERE (rolsuper OR oid IN (TABLE "
+        "granted) OR 0 IN (TABLE granted)) "
+        "AND rolname !~ '^(pg|pgherd)_'), "
+        "creators AS (SELECT oid, rolname FROM candidates WHERE has_database_privilege(oid, "
+        "current_database(), 'CREATE') OR "
+        "EXISTS (SELECT FROM schemas WHERE has_schema_privilege(candidates.oid, schemas.oid, 'CREATE'))) "
         "SELECT number, creators.rolname AS name FROM rights JOIN pg_roles grantees ON grantees.rolname = "
         "grantee, creators WHERE EXISTS (SELECT FROM unnest(privileges) privilege WHERE NOT EXISTS (SELECT "
         "FROM "
