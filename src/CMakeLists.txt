@@ -58,11 +58,12 @@ pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eve
 
 pgherd_wing(steward USES lib cluster postgres supervisor)
 pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/spec supervisor/plan)
-pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http cluster/model cluster/patroni cluster/spec
-  cluster/client postgres/sql postgres/server supervisor/plan steward/policy)
+pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/model cluster/patroni
+  cluster/spec cluster/client postgres/sql postgres/server supervisor/plan steward/policy)
 pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql postgres/server
   steward/policy steward/core)
-pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/client postgres/scram postgres/sql steward/policy steward/core)
+pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
+  steward/policy steward/core)
 pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/server steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/duties)

@@ -4,9 +4,10 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
   s3        the S3 server
   kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
-  pypi      Patroni and ops
+  pypi      Patroni, ops, and the drivers for Python
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
   postgres  every major version of PostgreSQL
+  drivers   the drivers for Java, Go and Node.js
 
 Without a group it fetches the first four. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
 trouble is that micromamba is missing, and else with 1."""
@@ -15,7 +16,7 @@ import os
 import subprocess
 import sys
 
-from . import conda, ops, paths, patroni, programs, s3
+from . import conda, drivers, ops, paths, patroni, programs, s3
 
 SKIPPED = 77
 
@@ -31,7 +32,8 @@ def _kube():
 GROUPS = {
     "s3": [s3.program],
     "kube": [_kube],
-    "pypi": [patroni.environment, ops.environment],
+    "pypi": [patroni.environment, ops.environment, drivers.python],
+    "drivers": list(drivers.OTHERS.values()),
     "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS],
 }

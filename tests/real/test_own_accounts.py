@@ -173,7 +173,7 @@ def test_the_steward_undoes_changes_to_its_roles():
         wait_for("the roles", roles_work, 60)
         for number, change in enumerate([
                 "alter role pgherd_pooler_1 connection limit 0 noinherit; alter role pgherd_monitor nologin connection limit 0",
-                "revoke execute on function pgherd.login from pgherd_pooler; revoke pg_monitor from pgherd_monitor",
+                "revoke select on pg_authid from pgherd_pooler; revoke pg_monitor from pgherd_monitor",
                 "alter role pgherd_pooler_1 set session_preload_libraries = missing",
                 "alter role pgherd_pooler_1 password 'other'"]):
             sql(change)

@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from herdtest import paths, processes
+from herdtest import paths, processes, programs
 from herdtest.local import LocalHerd, kill
 from herdtest.waiting import wait_for
 
@@ -50,15 +50,28 @@ def test_readers_are_led_to_a_standby(herd):
 
 def test_the_role_of_the_pooler_may_only_look_up_passwords(herd):
     dsn = herd.dsn(more="target_session_attrs=read-write")
-    with pytest.raises(ValueError, match="permission denied"):
-        herd.psql(dsn, "set role pgherd_pooler; select rolpassword from pg_authid")
-    assert herd.psql(dsn, "set role pgherd_pooler; select count(*) from pgherd.login('postgres')") == "1"
-    herd.psql(dsn, "create role somebody login password 'secret'")
-    with pytest.raises(ValueError, match="permission denied"):
-        herd.psql(dsn, "set role somebody; select * from pgherd.login('postgres')")
-    # A user is known to the pooler as soon as PostgreSQL knows it.
-    dsn = f"host=127.0.0.1 port={herd.ports['member-1']['pooler_port']} user=somebody password=secret dbname=postgres"
-    assert herd.psql(dsn, "select current_user") == "somebody"
+    assert herd.psql(dsn, "set role pgherd_pooler; select count(*) from pg_authid where rolname = 'postgres'") == "1"
+    herd.psql(dsn, "create role somebody login password 'secret'; create table secrets ()")
+    for statement in ("set role pgherd_pooler; table secrets", "set role somebody; table pg_authid"):
+        with pytest.raises(ValueError, match="permission denied"):
+            herd.psql(dsn, statement)
+
+
+@pytest.fixture
+def herd_that_looks_up_passwords(monkeypatch):
+    """The newest PgBouncer is found on the PATH, so that the module's cluster keeps its own."""
+    monkeypatch.setenv("PATH", f"{programs.newer_debian()}/usr/sbin", prepend=os.pathsep)
+    with contextlib.closing(LocalHerd()) as herd:
+        herd.start()
+        for name in herd.ports:
+            wait_for(f"the pooler of {name}", lambda name=name: through_pooler(herd, name))
+        yield herd
+
+
+def test_a_user_is_known_to_the_pooler_as_soon_as_postgresql_knows_it(herd_that_looks_up_passwords):
+    herd = herd_that_looks_up_passwords
+    herd.psql(herd.dsn(more="target_session_attrs=read-write"), "create role somebody login password 'secret'")
+    assert herd.psql(herd.dsn("pooler_port", ["member-1"], "user=somebody password=secret"), "select current_user") == "somebody"
 
 
 def test_a_client_may_have_a_certificate_of_the_cluster(herd):
@@ -172,7 +185,8 @@ def slow_logins(herd, name):
         file.write_text(before)
 
 
-def test_new_clients_are_let_in_although_a_login_that_looks_up_passwords_was_broken_off(herd):
+def test_new_clients_are_let_in_although_a_login_that_looks_up_passwords_was_broken_off(herd_that_looks_up_passwords):
+    herd = herd_that_looks_up_passwords
     leader = herd.wait_healthy()
     other = next(name for name in herd.ports if name != leader)
     dsn = herd.dsn("pooler_port", [other], "sslmode=disable")  # libpq tries again with TLS otherwise
@@ -270,5 +284,5 @@ def replace_file(path, text):
 
 def login(herd, name):
     """The role with which the member's PgBouncer looks up passwords."""
-    with open(os.path.join(herd.directory, name, "steward", "pgbouncer.ini")) as file:
-        return re.findall(r" auth_user=(\S+)", file.read())[0]
+    with open(os.path.join(herd.directory, name, "steward", "pgbouncer.users")) as file:
+        return file.read().split('"')[1]

@@ -95,7 +95,7 @@ def _kube() -> list[Job]:
 def _soaks() -> list[Job]:
     files = [path for path in _test_files() if "mark.long" in path.read_text() or "soaks." in path.read_text()]
     release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), "compute", environment=PROGRAM)
-    return _each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), release, PGHERD_LONG="1")
+    return _each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")
 
 
 STATIC = [Job("static", name, ("tools/check", name), "static") for name in ("format", "python", "rules", "paths", "image")]

@@ -70,26 +70,39 @@ Encryption encryption(const JsonObject& config) {
     return wish;
 }
 
+Restrictions restrictions(const JsonObject& config, const std::vector<std::string>& except) {
+    Restrictions all;
+    Mistakes ignored;
+    const Section users = Section(config, "", ignored).section("pgherd").section("users");
+    for (const auto& [name, json] : users.object()) {
+        const Section user = users.section(std::string_view(name));
+        if (!user.has("from") || !has_plain_name(name) || std::ranges::find(except, name) != except.end())
+            continue;
+        std::vector<std::string> places;
+        user.read("from", places);
+        std::vector<std::string>& understood = all[name];
+        for (const std::string& place : places)
+            if (std::string text = place_in_hba(place); !text.empty()) understood.push_back(std::move(text));
+    }
+    return all;
+}
+
 std::vector<std::string> access_lines(const JsonObject& config, const std::vector<std::string>& except) {
     std::vector<std::string> lines;
+    for (const auto& [name, places] : restrictions(config, except)) {
+        const std::string quoted = quote_identifier(name);
+        for (const std::string& place : places)
+            lines.push_back(fmt::format("host all {} {} scram-sha-256", quoted, place));
+        lines.push_back(fmt::format("host all {} all reject", quoted));
+    }
     Mistakes ignored;
     const Section users = Section(config, "", ignored).section("pgherd").section("users");
     for (const auto& [name, json] : users.object()) {
         const Section user = users.section(std::string_view(name));
         if (!has_plain_name(name) || std::ranges::find(except, name) != except.end()) continue;
-        if (!user.has("from")) {
-            if (is_pgbouncer_charm(user))
-                lines.push_back(
-                    fmt::format("host all {} all md5", quote_identifier(pgbouncer_charm::lookup_user(name))));
-            continue;
-        }
-        std::vector<std::string> places;
-        user.read("from", places);
-        const std::string quoted = quote_identifier(name);
-        for (const std::string& place : places)
-            if (const std::string text = place_in_hba(place); !text.empty())
-                lines.push_back(fmt::format("host all {} {} scram-sha-256", quoted, text));
-        lines.push_back(fmt::format("host all {} all reject", quoted));
+        if (!user.has("from") && is_pgbouncer_charm(user))
+            lines.push_back(
+                fmt::format("host all {} all md5", quote_identifier(pgbouncer_charm::lookup_user(name))));
     }
     return lines;
 }

@@ -4,6 +4,7 @@
 // What cannot be understood in `from` itself lets nobody in.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,9 +13,13 @@
 
 namespace pgherd {
 
+// The users with `from`, and their places as pg_hba.conf has them: networks with their length, and host
+// names. `config`: the whole record. `except`: users who must always get in, such as the agent's own.
+using Restrictions = std::map<std::string, std::vector<std::string>>;
+Restrictions restrictions(const JsonObject& config, const std::vector<std::string>& except);
+
 // For each user with `from`: a line for each place, and one that refuses all others. They speak of this user
-// alone, so they may stand before any other line. `config`: the whole record. `except`: users who must always
-// get in, such as the agent's own. The lookup user of pgbouncer_charm.h gets a line, too.
+// alone, so they may stand before any other line. The lookup user of pgbouncer_charm.h gets a line, too.
 std::vector<std::string> access_lines(const JsonObject& config, const std::vector<std::string>& except);
 
 // Whether clients get TLS where the server has a certificate, and must use it.

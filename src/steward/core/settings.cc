@@ -5,6 +5,7 @@
 #include "cluster/patroni/agent_config.h"
 #include "lib/base/environment.h"
 #include "lib/json/section.h"
+#include "lib/process/start_process.h"
 #include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
@@ -24,7 +25,7 @@ Result<Settings> load_settings(const std::string& path) {
     section.read("backup_server", settings.backup_server, 8432);
     section.read("pooler", settings.pooler, 6432);
     section.read("standby_pooler", settings.standby_pooler, 6433);
-    settings.pgbouncer = kPgbouncer;
+    settings.pgbouncer = find_executable("pgbouncer", current_environment()["PATH"]).value_or(kPgbouncer);
     section.read("pgbouncer", settings.pgbouncer);
     section.read("metrics", settings.metrics, 9187);
     section.read("pooler_metrics", settings.pooler_metrics, 9127);

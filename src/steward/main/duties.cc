@@ -15,11 +15,13 @@ namespace pgherd::steward {
 
 std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     std::vector<std::unique_ptr<Duty>> duties;
-    duties.push_back(make_pooler_duty(tools));  // the first, as clients may be waiting for a new steward
+    const auto pooler_files = make_pooler_files(tools);
+    duties.push_back(
+        make_pooler_duty(tools, pooler_files));  // the first, as clients may be waiting for a new steward
     duties.push_back(std::make_unique<CertificatesDuty>(tools));
     duties.push_back(std::make_unique<AccountsDuty>(tools));
     duties.push_back(make_pooler_login_duty(tools));
-    duties.push_back(make_standby_pooler_duty(tools));
+    duties.push_back(make_standby_pooler_duty(tools, pooler_files));
     duties.push_back(std::make_unique<DiskDuty>(tools));
     duties.push_back(std::make_unique<MetricsDuty>(tools));
     duties.push_back(std::make_unique<BackupDuty>(tools));

@@ -59,7 +59,7 @@ PoolerStep next_step(const PoolerFacts& facts) {
 
 std::vector<Endpoint> places_for_readers(const std::vector<Reader>& standbys, const std::string& self,
                                          std::int64_t max_lag, const std::vector<Endpoint>& before,
-                                         const std::optional<Endpoint>& primary) {
+                                         const std::optional<Endpoint>& primary, bool only_one) {
     std::vector<const Reader*> fit;
     for (const Reader& standby : standbys) {
         const bool has_readers = std::ranges::find(before, standby.address) != before.end();
@@ -71,7 +71,7 @@ std::vector<Endpoint> places_for_readers(const std::vector<Reader>& standbys, co
     std::vector<Endpoint> places;
     const bool one_port = std::ranges::all_of(
         fit, [&](const Reader* each) { return each->address.port == fit.front()->address.port; });
-    if (one_port) {
+    if (one_port && !only_one) {
         for (const Reader* each : fit) places.push_back(each->address);
         return places;
     }
@@ -83,10 +83,17 @@ PoolSizes pool_sizes(const PoolerWish& wish, const Server& server) {
     constexpr int kLeast = 10;
     constexpr int kEachCore = 4;  // more sessions that work at once make a server slower, not faster
     constexpr int kOthers = 20;   // for the superuser, replication, and who does without the pooler
-    const int parts = std::max(1, server.members) * std::max(1, server.databases);
-    const int share = std::max(1, (server.max_connections - kOthers) / parts);
-    if (wish.pool_size > 0) return {wish.pool_size, std::max(share, wish.pool_size)};
-    return {std::min(std::max(kLeast, kEachCore * server.cores), share), share};
+    constexpr int kFewest = 4;    // with fewer, a few long transactions stop all other clients
+    const int poolers_part = std::max(1, (server.max_connections - kOthers) / std::max(1, server.members));
+    const int share = poolers_part / std::max(1, server.databases);
+    if (wish.pool_size > 0)
+        return {.each = wish.pool_size,
+                .database = std::max(share, wish.pool_size),
+                .overbooked = share < wish.pool_size};
+    if (share >= kFewest)
+        return {.each = std::min(std::max(kLeast, kEachCore * server.cores), share), .database = share};
+    const int each = std::min(kFewest, poolers_part), most = std::min(kLeast, poolers_part);
+    return {.each = each, .database = most, .reserve = most - each, .overbooked = true};
 }
 
 }  // namespace pgherd::care

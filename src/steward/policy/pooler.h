@@ -65,12 +65,12 @@ struct Reader {
     bool excluded = false;            // by its tag
 };
 // Where the pooler for readers leads: to standbys that are not behind, otherwise to the primary. PgBouncer
-// takes several hosts, but one port; with different ports each member's pooler has one standby, its own if it
-// can. `before`: a standby that has readers keeps them up to the limit, another one gets them below half of
-// it.
+// takes several hosts, but one port; with different ports, or with `only_one`, each member's pooler has one
+// standby, its own if it can. `before`: a standby that has readers keeps them up to the limit, another one
+// gets them below half of it.
 std::vector<Endpoint> places_for_readers(const std::vector<Reader>& standbys, const std::string& self,
                                          std::int64_t max_lag, const std::vector<Endpoint>& before,
-                                         const std::optional<Endpoint>& primary);
+                                         const std::optional<Endpoint>& primary, bool only_one = false);
 
 struct Server {
     int cores = 1;
@@ -79,9 +79,12 @@ struct Server {
     int databases = 1;  // that they lead to
 };
 // Server connections of one pooler. PgBouncer has no limit for all databases together, so each gets its part.
+// Where that part is too small to work with, each may take more, and gives it back as soon as it is idle.
 struct PoolSizes {
-    int each;      // for one database and user
-    int database;  // for all users of a database
+    int each = 0;             // for one database and user
+    int database = 0;         // for all users of a database
+    int reserve = 0;          // beyond `each`, for clients that have waited a while
+    bool overbooked = false;  // The server has no room for all pools at their full size.
 };
 PoolSizes pool_sizes(const PoolerWish& wish, const Server& server);
 

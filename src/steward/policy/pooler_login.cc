@@ -9,11 +9,6 @@
 namespace pgherd::care {
 namespace {
 
-// A role whose password has run out gets none, so that nobody logs in with it.
-constexpr std::string_view kBody =
-    "SELECT rolname, CASE WHEN rolvaliduntil < now() THEN NULL ELSE rolpassword END"
-    " FROM pg_authid WHERE rolname = wanted AND rolcanlogin";
-
 constexpr std::string_view kNoRights =
     "NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION NOBYPASSRLS INHERIT";
 // The longest for which members may have different passwords. A Secret takes a minute and a half to all pods,
@@ -64,30 +59,69 @@ std::vector<std::string> pooler_role_statements(const PoolerLoginWish& wish,
     return statements;
 }
 
-std::string pooler_function_query(const std::string& role) {
+// keep_login() takes `role` and the preloaded libraries away, so these two are not set.
+std::string pooler_rights_query(const std::string& group, const std::string& login,
+                                std::string_view pinned_options) {
     return fmt::format(
-        "SELECT EXISTS (SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace"
-        " JOIN pg_roles owner ON owner.oid = p.proowner"
-        " WHERE n.nspname = 'pgherd' AND p.proname = 'login' AND p.prosrc = $body${}$body$"
-        " AND owner.rolname = current_user AND has_schema_privilege('{}', n.oid, 'USAGE')"
-        " AND has_function_privilege('{}', p.oid, 'EXECUTE'))"
-        " AND has_database_privilege('{}', current_database(), 'CONNECT') AS there",
-        kBody, role, role, role);
+        R"(SELECT format('GRANT SELECT ON pg_authid TO %I', {0}) AS statement WHERE NOT has_table_privilege({0}, 'pg_authid', 'SELECT')
+UNION ALL SELECT format('GRANT CONNECT ON DATABASE postgres TO %I', {0}) WHERE NOT has_database_privilege({0}, 'postgres', 'CONNECT')
+UNION ALL SELECT format('ALTER ROLE %I SET %s = %L', rolname, split_part(pinned, '=', 1), split_part(pinned, '=', 2))
+ FROM pg_roles, string_to_table(replace(' ' || {2}, '\', ''), ' -c ') pinned
+ WHERE rolname = {1} AND pinned !~ '^($|role=|local_preload_libraries=)' AND pinned <> ALL (coalesce(rolconfig, '{{}}')))",
+        quote_literal(group), quote_literal(login), quote_literal(pinned_options));
 }
 
-std::string pooler_function_statements(const std::string& role, const std::string& database) {
-    const std::string name = quote_identifier(role);
+std::string lookup_query() {
+    return "SELECT NOT has_table_privilege('pg_authid', 'SELECT') AND to_regnamespace('pgherd') IS NOT NULL "
+           "AS by_function";
+}
+
+std::string password_query(Lookup lookup) {
+    if (lookup == Lookup::function) return "SELECT name, password FROM pgherd.login($1)";
+    return "SELECT rolname AS name, CASE WHEN rolvaliduntil < now() THEN NULL ELSE rolpassword END AS "
+           "password"
+           " FROM pg_catalog.pg_authid WHERE rolname = $1 AND rolcanlogin";
+}
+
+std::string passwords_query(Lookup lookup) {
+    if (lookup == Lookup::function)
+        return "SELECT name, password FROM pg_roles, pgherd.login(rolname) WHERE password IS NOT NULL ORDER "
+               "BY name";
+    return "SELECT rolname AS name, rolpassword AS password FROM pg_authid WHERE rolcanlogin AND rolpassword "
+           "IS NOT NULL"
+           " AND coalesce(rolvaliduntil >= now(), true) ORDER BY name";
+}
+
+std::string passwords_digest_query(Lookup lookup) {
+    return fmt::format("SELECT sum(hashtextextended(name || password, 0)) AS digest FROM ({}) passwords",
+                       passwords_query(lookup));
+}
+
+// All databases share pg_shdepend, so this takes no session in any of them. A restore without privileges
+// leaves no trace there, but the database keeps its grant of CONNECT.
+std::string databases_with_function_query(const std::string& group) {
     return fmt::format(
-        "BEGIN;"
-        " CREATE SCHEMA IF NOT EXISTS pgherd; ALTER SCHEMA pgherd OWNER TO CURRENT_USER;"
-        " DROP FUNCTION IF EXISTS pgherd.login(text);"
-        " CREATE FUNCTION pgherd.login(wanted text) RETURNS TABLE (name name, password text)"
-        " LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body${}$body$;"
-        " REVOKE ALL ON FUNCTION pgherd.login(text) FROM PUBLIC;"
-        " GRANT USAGE ON SCHEMA pgherd TO {}; GRANT EXECUTE ON FUNCTION pgherd.login(text) TO {};"
-        " GRANT CONNECT ON DATABASE {} TO {};"
-        " COMMIT",
-        kBody, name, name, quote_identifier(database), name);
+        "SELECT datname FROM pg_database d, to_regrole({}) pooler WHERE datallowconn AND CASE WHEN datname = "
+        "'postgres'"
+        " THEN to_regprocedure('pgherd.login(text)') IS NOT NULL"
+        " ELSE EXISTS (SELECT FROM aclexplode(datacl) WHERE grantee = pooler) OR d.oid IN (SELECT dbid FROM "
+        "pg_shdepend"
+        " WHERE refclassid = 'pg_authid'::regclass AND refobjid = pooler AND classid = 'pg_proc'::regclass) "
+        "END",
+        quote_literal(group));
+}
+
+// The schema stays if somebody has put something else into it.
+std::string function_removal(const std::string& group, const std::string& database) {
+    const std::string name = quote_identifier(group);
+    std::string sql = fmt::format(
+        "DO $$ BEGIN IF to_regprocedure('pgherd.login(text)') IS NULL THEN RETURN; END IF;"
+        " DROP FUNCTION pgherd.login(text); REVOKE ALL ON SCHEMA pgherd FROM {};"
+        " BEGIN DROP SCHEMA pgherd; EXCEPTION WHEN dependent_objects_still_exist THEN END; END $$",
+        name);
+    if (database != "postgres")
+        sql += fmt::format("; REVOKE CONNECT ON DATABASE {} FROM {}", quote_identifier(database), name);
+    return sql;
 }
 
 }  // namespace pgherd::care

@@ -1,11 +1,12 @@
-// What PgBouncer needs in PostgreSQL to let users in: a login of its own, and in each database a function
-// that tells the verifier of a user's password. Pure.
+// What PgBouncer needs in PostgreSQL to let users in: a login of its own, which may read the hashes of
+// passwords in the database `postgres`. It needs nothing in any other database. Pure.
 //
 // The members' poolers hear of a new password at different times, so each password has a login of its own,
 // which is found by its verifier. A former one is good for a while after the next one has been made. All of
-// them belong to one role, the *group*, which may call the function and has no other right.
+// them belong to one role, the *group*, which may read pg_authid and has no other right.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,10 +38,26 @@ struct PoolerLoginWish {
 std::vector<std::string> pooler_role_statements(const PoolerLoginWish& wish,
                                                 const std::vector<PoolerRole>& there);
 
-// Gives one row with the column `there`: whether the role may connect to the database of this session, and
-// the database has the function in its newest form.
-std::string pooler_function_query(const std::string& role);
-// Sees to both, in one transaction. What somebody else has put in its place becomes the superuser's.
-std::string pooler_function_statements(const std::string& role, const std::string& database);
+// Gives a row with the `statement` for each right that the group lacks, and for each of pgherd's pinned
+// settings that the login lacks. PgBouncer cannot bring these along.
+std::string pooler_rights_query(const std::string& group, const std::string& login,
+                                std::string_view pinned_options);
+
+// How the poolers read passwords. Beside a primary with a steward of release 0.1 there is only the function
+// pgherd.login, which that steward keeps in every database.
+enum class Lookup : std::uint8_t { catalog, function };
+// Gives one row with the column `by_function`.
+std::string lookup_query();
+// For the role $1 if it may log in: `name`, and `password`, which is NULL if there is none or it has expired.
+std::string password_query(Lookup lookup);
+// The same for all roles that have a valid password.
+std::string passwords_query(Lookup lookup);
+// Gives one row with the column `digest`, which changes with them.
+std::string passwords_digest_query(Lookup lookup);
+
+// Gives the `datname` of each database that may still have that function. It runs in the database `postgres`.
+std::string databases_with_function_query(const std::string& group);
+// Takes the function and the group's rights out of the database in which it runs.
+std::string function_removal(const std::string& group, const std::string& database);
 
 }  // namespace pgherd::care

@@ -1,9 +1,13 @@
 // What is set here and why it is not PgBouncer's default: clients wait for a primary instead of being
-// refused, and none of PgBouncer's own pauses after a failure stands in the way once there is one.
+// refused, none of PgBouncer's own pauses after a failure stands in the way once there is one, and nothing
+// that a client asks for is dropped in silence or reaches another client.
 #include "steward/policy/render_pgbouncer.h"
 
+#include <algorithm>
+#include <array>
 #include <map>
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include "lib/base/command_words.h"
@@ -45,6 +49,63 @@ void put_tls(Parameters& parameters, const PgbouncerSpec& spec) {
     if (!spec.server_ca_file.empty()) parameters["server_tls_ca_file"] = spec.server_ca_file;
 }
 
+// Without the reset, a server connection hands one client's SET, PREPARE and temporary tables to the next.
+void put_session_state(Parameters& parameters, const PgbouncerSpec& spec) {
+    // Some drivers send it. Since PostgreSQL 12 all values that they use give the default's result.
+    parameters["ignore_startup_parameters"] = "extra_float_digits";
+    // Only what PostgreSQL reports can be tracked. PgBouncer would accept others, and drop them.
+    if (spec.version.tracks_parameters)
+        parameters["track_extra_parameters"] = "IntervalStyle,default_transaction_read_only";
+    if (spec.wish.mode == PoolMode::session) return;
+    parameters["server_reset_query_always"] = "1";
+    if (!spec.version.prepared_statements) return;
+    parameters["max_prepared_statements"] = "200";
+    if (!spec.version.notices_discard)
+        parameters["server_reset_query"] =
+            "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ALL; UNLISTEN *; DISCARD TEMP; DISCARD SEQUENCES; "
+            "SELECT pg_catalog.pg_advisory_unlock_all()";
+}
+
+void put_sizes(Parameters& parameters, const care::PoolSizes& sizes) {
+    parameters["default_pool_size"] = std::to_string(sizes.each);
+    parameters["max_db_connections"] = std::to_string(sizes.database);
+    // DROP DATABASE and CREATE DATABASE wait five seconds for the sessions that are in their way.
+    parameters["server_idle_timeout"] = sizes.overbooked ? "1" : "3";
+    if (sizes.reserve == 0) return;
+    parameters["reserve_pool_size"] = std::to_string(sizes.reserve);
+    parameters["reserve_pool_timeout"] = "0.5";
+}
+
+// PostgreSQL takes 10.1.2.3/8 for 10.0.0.0/8. For PgBouncer it would match no address.
+std::string without_host_bits(const std::string& network) {
+    const std::size_t slash = network.find('/');
+    const int family = network.contains(':') ? AF_INET6 : AF_INET;
+    std::array<unsigned char, sizeof(in6_addr)> address{};
+    if (::inet_pton(family, network.substr(0, slash).c_str(), address.data()) != 1) return network;
+    std::int64_t bits = parse_int(network.substr(slash + 1)).value_or(0);
+    for (unsigned char& byte : address) {
+        byte &= static_cast<unsigned char>(0xFF00U >> std::clamp<std::int64_t>(bits, 0, 8));
+        bits -= 8;
+    }
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    return ::inet_ntop(family, address.data(), text.data(), text.size()) + network.substr(slash);
+}
+
+// Reads the text in quotes at the start of `line`, and removes it from there.
+std::optional<std::string> take_quoted(std::string_view& line) {
+    line = trim(line);
+    if (!line.starts_with('"')) return std::nullopt;
+    std::string text;
+    for (std::size_t at = 1; at < line.size(); ++at) {
+        if (line[at] == '"' && !line.substr(++at).starts_with('"')) {
+            line.remove_prefix(at);
+            return text;
+        }
+        text += line[at];
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 std::string render_pgbouncer_ini(const PgbouncerSpec& spec) {
@@ -53,14 +114,11 @@ std::string render_pgbouncer_ini(const PgbouncerSpec& spec) {
         {"listen_port", std::to_string(spec.listen.port)},
         {"unix_socket_dir", spec.directory},
         {"unix_socket_mode", "0700"},
-        // Passwords are SCRAM verifiers or MD5 hashes, whatever the server has.
-        {"auth_type", "md5"},
+        {"auth_type", "hba"},
+        {"auth_hba_file", spec.hba_file},
         {"auth_file", spec.users_file},
-        {"auth_query", "SELECT name, password FROM pgherd.login($1)"},
         {"pool_mode", std::string(to_text(spec.wish.mode))},
         {"max_client_conn", std::to_string(spec.wish.max_clients)},
-        {"default_pool_size", std::to_string(spec.pool_size)},
-        {"max_db_connections", std::to_string(spec.database_size)},
         {"query_wait_timeout", seconds(spec.wish.hold)},
         {"client_login_timeout", seconds(spec.wish.hold + kLoginGrace)},
         {"server_login_retry", "0.01"},
@@ -70,42 +128,75 @@ std::string render_pgbouncer_ini(const PgbouncerSpec& spec) {
         {"tcp_keepintvl", "2"},
         {"tcp_keepcnt", "3"},
         {"tcp_user_timeout", "10000"},
-        // Drivers send these, and PgBouncer would refuse them.
-        {"ignore_startup_parameters", "extra_float_digits,options"},
         {"log_connections", "0"},
         {"log_disconnections", "0"},
         {"log_stats", "0"},
     };
     put_tls(parameters, spec);
+    put_sizes(parameters, spec.sizes);
+    put_session_state(parameters, spec);
+    if (spec.version.looks_up_centrally) {
+        parameters["auth_dbname"] = "postgres";
+        parameters["auth_query"] = spec.password_query;
+    }
     for (const auto& [name, value] : spec.wish.settings) parameters[name] = value;
     std::string text = fmt::format(
         "; Written by pgherd. Settings of your own belong into the cluster's configuration: "
-        "pgherd.pooler.settings.\n[databases]\n* = host={} port={} auth_user={}\n\n[pgbouncer]\n",
-        hosts(spec.servers), spec.servers.front().port, spec.login);
+        "pgherd.pooler.settings.\n[databases]\n* = host={} port={}{}\n\n[pgbouncer]\n",
+        hosts(spec.servers), spec.servers.front().port,
+        spec.version.looks_up_centrally ? " auth_user=" + spec.login : "");
     for (const auto& [name, value] : parameters) text += fmt::format("{} = {}\n", name, value);
+    return text;
+}
+
+std::string pgbouncer_servers(std::string_view ini) {
+    const std::size_t begin = std::min(ini.find("\n* = "), ini.size());
+    return std::string(
+        ini.substr(begin, std::min(ini.find(" auth_user=", begin), ini.find("\n\n", begin)) - begin));
+}
+
+// With the method md5 PgBouncer uses SCRAM for every user whose hash is of that kind.
+std::string render_pgbouncer_hba(const Restrictions& users) {
+    std::string text = "local all all md5\n";
+    const auto add = [&](std::string_view user, std::string_view network, std::string_view method) {
+        text += fmt::format("host all {} {} {}\n", user, network, method);
+    };
+    constexpr std::array kEverywhere{"0.0.0.0/0", "::/0"};
+    for (const auto& [user, networks] : users) {
+        for (const std::string& network : networks)
+            add(quote_identifier(user), without_host_bits(network), "md5");
+        for (const char* network : kEverywhere) add(quote_identifier(user), network, "reject");
+    }
+    for (const char* network : kEverywhere) add("all", network, "md5");
     return text;
 }
 
 std::string render_pgbouncer_users(const std::vector<PoolerLogin>& logins) {
     std::string text;
     for (const PoolerLogin& login : logins)
-        text += fmt::format("\"{}\" \"{}\"\n", login.role, login.password);
+        if (!login.role.contains('\n') && !login.password.contains('\n'))
+            text += fmt::format("{} {}\n", quote_identifier(login.role), quote_identifier(login.password));
     return text;
 }
 
 std::vector<PoolerLogin> read_pgbouncer_users(std::string_view text) {
-    constexpr std::size_t kParts = 5;  // what lies between the quotes of a line, and around them
     std::vector<PoolerLogin> logins;
-    for (const std::string& line : split(text, '\n'))
-        if (const auto parts = split(line, '"'); parts.size() == kParts)
-            logins.push_back({parts[1], parts[3]});
+    for (const std::string& whole : split(text, '\n')) {
+        std::string_view line = whole;
+        const auto role = take_quoted(line);
+        const auto password = take_quoted(line);
+        if (role && password) logins.push_back({*role, *password});
+    }
     return logins;
 }
 
-supervise::Service pgbouncer_service(const std::string& program, const std::string& ini,
-                                     const std::string& what) {
+supervise::Service pgbouncer_service(const std::string& program, const care::PgbouncerVersion& version,
+                                     const std::string& ini, const std::string& what) {
     supervise::Service service;
     service.summary = what;
+    service.description = "PgBouncer " + version.number;
+    // It has nothing to save, and its clients would keep it waiting.
+    if (version.waits_at_sigterm) service.kill_delay = 200ms;
     service.startup = "enabled";
     service.override = "replace";
     service.command = join_command({program, ini});

@@ -5,14 +5,17 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/spec/access.h"
 #include "cluster/spec/care.h"
 #include "lib/base/endpoint.h"
 #include "lib/base/tls_files.h"
+#include "steward/policy/pgbouncer_versions.h"
+#include "steward/policy/pooler.h"
 #include "supervisor/plan/layer.h"
 
 namespace pgherd {
 
-// Where Debian's package puts it.
+// Where Debian's package puts it, which is not on the PATH of ordinary users.
 inline constexpr const char* kPgbouncer = "/usr/sbin/pgbouncer";
 // May look up passwords for PgBouncer, and do nothing else. The logins of the poolers are its members.
 inline constexpr const char* kPoolerRole = "pgherd_pooler";
@@ -24,26 +27,34 @@ struct PoolerLogin {
 };
 
 struct PgbouncerSpec {
-    PoolerWish wish;
+    PoolerWish wish;  // with only those `settings` that this version accepts
+    care::PgbouncerVersion version;
     std::vector<Endpoint> servers;  // all with one port, in turn; at least one
     Endpoint listen;
     std::string directory;  // of its socket; the console is there, too
     std::string users_file;
-    std::string login;      // the role that looks up passwords; the file has its password
-    int pool_size = 0;      // server connections for one database and user
-    int database_size = 0;  // … for one database
-    TlsFiles tls;           // offered to clients; cert_file empty = none
+    std::string hba_file;
+    std::string login;           // the role that looks up passwords; the file has its password
+    std::string password_query;  // with which it does that
+    care::PoolSizes sizes;
+    TlsFiles tls;  // offered to clients; cert_file empty = none
     bool tls_required = false;
     std::string server_sslmode;  // as libpq's; empty = none
     std::string server_ca_file;
 };
 std::string render_pgbouncer_ini(const PgbouncerSpec& spec);
+// The part of such a text that says where clients are led.
+std::string pgbouncer_servers(std::string_view ini);
+// `users` have only networks as places.
+std::string render_pgbouncer_hba(const Restrictions& users);
+// Names that the file cannot hold are left out.
 std::string render_pgbouncer_users(const std::vector<PoolerLogin>& logins);
 // Reads what render_pgbouncer_users() has written.
 std::vector<PoolerLogin> read_pgbouncer_users(std::string_view text);
 
-// `program`: PgBouncer's path. `what`: for people.
-supervise::Service pgbouncer_service(const std::string& program, const std::string& ini,
-                                     const std::string& what);
+// `program`: PgBouncer's path. `what`: for people. Another version gives another description, and so a
+// restart.
+supervise::Service pgbouncer_service(const std::string& program, const care::PgbouncerVersion& version,
+                                     const std::string& ini, const std::string& what);
 
 }  // namespace pgherd

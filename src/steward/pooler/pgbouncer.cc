@@ -71,21 +71,21 @@ std::string PgBouncer::file() const {
 }
 
 std::string PgBouncer::stamp() const {
-    std::vector<std::string> files = certificates_;
+    std::vector<std::string> files = files_;
     files.push_back(file());
     return file_stamp(files);
 }
 
-Async<void> PgBouncer::run(const std::string& program, const std::string& first,
-                           std::vector<std::string> certificates) {
-    certificates_ = std::move(certificates);
+Async<void> PgBouncer::run(Setup setup) {
+    files_ = std::move(setup.files);
+    if (std::exchange(version_, setup.version) != setup.version) console_.reset();
     if (!console_ || !co_await tell("SHOW VERSION")) {
         const auto running = co_await sql::Connection::open(console_address(), after(kCommand));
-        PGHERD_CO_CHECK(find_configuration(first, running.has_value()));
+        PGHERD_CO_CHECK(find_configuration(setup.ini, running.has_value()));
         const std::string read = stamp();
-        PGHERD_CO_TRY(
-            const bool started,
-            co_await services_.run(identity_.service, pgbouncer_service(program, file(), identity_.what)));
+        const supervise::Service service =
+            pgbouncer_service(tools_.settings.pgbouncer, version_, file(), identity_.what);
+        PGHERD_CO_TRY(const bool started, co_await services_.run(identity_.service, service));
         PGHERD_CO_TRY(console_, co_await open_console(after(kFirstAnswer)));
         state_ = State::unknown;
         if (started) PGHERD_CO_CHECK(write_quickly(file() + kInForce, read));
@@ -108,7 +108,8 @@ Async<void> PgBouncer::reload() {
 // So it gets pools without room for another connection, and RELOAD when the last login has ended. With that
 // it takes back the size that its file says.
 Async<void> PgBouncer::await_end_of_logins() {
-    PGHERD_CO_CHECK(co_await tell("SET default_pool_size = 0"));
+    PGHERD_CO_CHECK(co_await tell(version_.zero_is_unlimited ? "SET default_pool_size = 1"
+                                                             : "SET default_pool_size = 0"));
     const Instant deadline = after(kLogins);
     while (console_ && boottime_now() < deadline) {
         PGHERD_CO_TRY(const sql::Table pools, co_await console_->query("SHOW POOLS", after(kCommand)));
@@ -139,7 +140,9 @@ Async<void> PgBouncer::stop() {
 Async<void> PgBouncer::configure(std::string ini) {
     PGHERD_CO_CHECK(write_quickly(file(), ini));
     PGHERD_CO_CHECK(co_await reload());
+    const bool same_servers = pgbouncer_servers(configuration_) == pgbouncer_servers(ini);
     configuration_ = std::move(ini);
+    if (same_servers) co_return Status{};
     // Sessions on a former primary end with the transaction that is under way.
     co_return co_await tell("SET server_fast_close = 1");
 }
@@ -261,10 +264,11 @@ Async<void> PgBouncer::resume(bool first_those_who_wait, const std::string& logi
     co_return Status{};
 }
 
-// To look up the passwords of new clients, each database has a pool. When its last login has failed and
+// To look up the passwords of new clients, PgBouncer has a pool. When its last login has failed and
 // nobody waits in it, PgBouncer would refuse all new clients at first. So a user who does not exist waits
 // there.
 Async<void> PgBouncer::knock(const std::string& login) {
+    if (!version_.looks_up_centrally) co_return Status{};
     const Instant arrived = after(kArrival);
     for (bool first = true;; first = false) {
         PGHERD_CO_TRY(const sql::Table pools, co_await console_->query("SHOW POOLS", after(kCommand)));

@@ -13,6 +13,7 @@
 #include "postgres/sql/connection.h"
 #include "steward/core/services.h"
 #include "steward/core/tools.h"
+#include "steward/policy/pgbouncer_versions.h"
 #include "steward/policy/pooler.h"
 
 namespace pgherd::steward {
@@ -26,14 +27,18 @@ class PgBouncer {
         std::string what;              // it is for, in words
         Endpoint Settings::* listens;  // where
     };
+    struct Setup {
+        care::PgbouncerVersion version;
+        std::string ini;
+        std::vector<std::string> files;  // that it names
+    };
     // `changed` is called when all transactions have ended after pause().
     PgBouncer(const Tools& tools, Identity identity, std::function<void()> changed);
     ~PgBouncer() { pausing_.close(); }
 
-    // Afterwards it runs with what its files say, and its console answers. `first`: its configuration if it
-    // does not run yet. `certificates`: the files that the configuration names.
-    Async<void> run(const std::string& program, const std::string& first,
-                    std::vector<std::string> certificates);
+    // Afterwards it runs with what its files say, and its console answers. It gets `setup.ini` only if it
+    // does not run yet.
+    Async<void> run(Setup setup);
     Async<void> stop();
 
     // What is in force, once it runs.
@@ -44,7 +49,7 @@ class PgBouncer {
     // still lets clients in.
     void pause(bool in_order);
     // `first_those_who_wait`: until it has logged in for them it hears nobody else, if that does not take
-    // long. `login`: with which it looks up passwords.
+    // long. `login`: with which it looks up passwords, if it does.
     Async<void> resume(bool first_those_who_wait, const std::string& login);
     State state() const { return state_; }
     // Its process pauses at this signal, too. Whoever has it sent says so afterwards.
@@ -76,7 +81,8 @@ class PgBouncer {
     std::function<void()> changed_;
     Services services_;
     std::string configuration_;
-    std::vector<std::string> certificates_;
+    care::PgbouncerVersion version_;
+    std::vector<std::string> files_;
     std::unique_ptr<sql::Connection> console_;
     State state_ = State::unknown;
     std::uint64_t pauses_ = 0;

@@ -4,13 +4,12 @@
 #include <unistd.h>
 
 #include "cluster/client/member_client.h"
-#include "lib/base/files.h"
-#include "lib/eventloop/watched_files.h"
-#include "postgres/sql/own_session.h"
+#include "lib/base/text.h"
 #include "steward/policy/pooler.h"
 #include "steward/policy/render_pgbouncer.h"
 #include "steward/pooler/pgbouncer.h"
 #include "steward/pooler/pooler_files.h"
+#include "steward/pooler/pooler_probe.h"
 #include "steward/pooler/primary_session.h"
 
 namespace pgherd::steward {
@@ -23,11 +22,13 @@ constexpr Duration kUsualLook = 10s;
 constexpr Duration kLookForLogin = 1s;  // nothing tells when the primary has made it
 constexpr Duration kHandOver = 15s;     // beyond the time for transactions: then it has failed
 
+constexpr Duration kLongHold = 20s;  // beside a primary that takes writes
+
 class PoolerDuty : public Duty {
   public:
-    explicit PoolerDuty(const Tools& tools)
+    PoolerDuty(const Tools& tools, std::shared_ptr<PoolerFiles> files)
         : tools_(tools),
-          files_(tools),
+          files_(std::move(files)),
           session_(
               tools.loop, [this] { look_again(); },
               [this] {
@@ -53,15 +54,25 @@ class PoolerDuty : public Duty {
             co_return Report{
                 .text =
                     fmt::format("there is no PgBouncer at {}; `apt install pgbouncer` installs it", program)};
-        PGHERD_CO_CHECK(co_await files_.find_login(session_.state() == care::PoolerFacts::Session::refused));
+        PGHERD_CO_CHECK(
+            co_await files_->prepare(news, now, session_.state() == care::PoolerFacts::Session::refused));
         const std::optional<Endpoint> primary = address_of(now->primary_member());
-        session_.follow(primary, session_parameters(*now, primary));
-        const std::vector<std::string> certificates = files_.certificates(*now);
-        certificate_files_.watch(certificates);
-        PGHERD_CO_CHECK(co_await pooler_.run(program, configuration(*now, primary), certificates));
+        session_.follow(primary, files_->session_on(*now, primary.value_or(Endpoint{}), kPoolerSession));
+        if (!files_->knows_users()) {
+            if (handing_over() && !announced_) announce(*now);
+            co_return report(*now, "waits for the users' passwords", false);
+        }
+        PGHERD_CO_CHECK(co_await pooler_.run(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
         PGHERD_CO_TRY(const std::string_view rule, co_await lead_clients(*now, primary));
-        co_return Report{.text = describe(*now, rule), .again = next_look()};
+        const bool open = pooler_.state() == PgBouncer::State::open;
+        probe_.repeat(open ? files_->visit_of(tools_.settings.pooler) : PoolerProbe::Visit{});
+        co_return report(*now, describe(*now, rule), open);
+    }
+
+    // The field is there once a client has been served.
+    void show(JsonObject& shown) const override {
+        if (prepared_statements_) shown["prepared_statements"] = *prepared_statements_;
     }
 
     void show_metrics(Exposition& metrics) const override {
@@ -86,7 +97,7 @@ class PoolerDuty : public Duty {
 
     care::PoolerFacts facts(const Situation& now, const std::optional<Endpoint>& primary) const {
         return {.has_primary = primary.has_value(),
-                .leads_there = pooler_.configuration() == configuration(now, primary),
+                .leads_there = pooler_.configuration() == setup(now, primary).ini,
                 .handing_over = handing_over(),
                 .announced = announced_,
                 .session = session_.state(),
@@ -108,12 +119,12 @@ class PoolerDuty : public Duty {
                     break;
                 case PoolerOrder::announce: announce(now); break;
                 case PoolerOrder::lead:
-                    PGHERD_CO_CHECK(co_await pooler_.configure(configuration(now, primary)));
+                    PGHERD_CO_CHECK(co_await pooler_.configure(setup(now, primary).ini));
                     break;
                 case PoolerOrder::resume:
                 case PoolerOrder::readmit:
                     PGHERD_CO_CHECK(
-                        co_await pooler_.resume(step.order == PoolerOrder::readmit, files_.login().role));
+                        co_await pooler_.resume(step.order == PoolerOrder::readmit, files_->login().role));
                     break;
             }
         }
@@ -133,6 +144,9 @@ class PoolerDuty : public Duty {
         if (handing_over() && !announced_) announce(now);
         if (tools_.settings.supervisor_socket.empty()) co_return Report{.text = "off"};
         session_.follow(std::nullopt, {});
+        probe_.repeat({});
+        files_->rest();
+        prepared_statements_.reset();
         PGHERD_CO_CHECK(co_await pooler_.stop());
         co_return Report{.text = "off"};
     }
@@ -141,47 +155,49 @@ class PoolerDuty : public Duty {
 
     // Without a primary, what is there already; and at the very first start this member, which refuses
     // writes.
-    std::string configuration(const Situation& now, const std::optional<Endpoint>& primary) const {
-        return files_.configuration(now, tools_.settings.pooler,
-                                    {primary.value_or(tools_.settings.agent.postgres.connect_address)});
+    PgBouncer::Setup setup(const Situation& now, const std::optional<Endpoint>& primary) const {
+        return files_->setup(now, tools_.settings.pooler,
+                             {primary.value_or(tools_.settings.agent.postgres.connect_address)});
     }
 
-    sql::ConnectionParameters session_parameters(const Situation& now,
-                                                 const std::optional<Endpoint>& primary) const {
-        sql::ConnectionParameters parameters = files_.login_options(now, {primary.value_or(Endpoint{})});
-        parameters["user"] = files_.login().role;
-        parameters["password"] = files_.login().password;
-        parameters["dbname"] = "postgres";
-        parameters["application_name"] = fmt::format("pgherd pooler {}", tools_.settings.agent.name.text());
-        parameters["gssencmode"] = "disable";
-        parameters["options"] = sql::usual_settings();
-        // A host that is gone says nothing.
-        parameters["keepalives_idle"] = "3";
-        parameters["keepalives_interval"] = "1";
-        parameters["keepalives_count"] = "3";
-        return parameters;
+    Report report(const Situation& now, std::string text, bool open) {
+        if (probe_.has_passed()) prepared_statements_ = files_->keeps_prepared_statements(now);
+        held_since_ =
+            open || !now.primary || handing_over() ? Instant::max() : std::min(held_since_, boottime_now());
+        std::vector<std::string> parts = files_->troubles();
+        if (open && !probe_.trouble().empty()) parts.push_back("it serves no client: " + probe_.trouble());
+        const bool trouble = !parts.empty() || boottime_now() - kLongHold > held_since_;
+        parts.insert(parts.begin(), std::move(text));
+        if (!files_->keeps_prepared_statements(now) && !files_->version().prepared_statements)
+            parts.push_back(fmt::format(
+                "drivers that prepare statements must connect directly (PgBouncer {} is older than {})",
+                files_->version().number, care::kFirstWithPreparedStatements));
+        return {.text = join(parts, "; "), .again = next_look(), .trouble = trouble};
     }
 
     std::string describe(const Situation& now, std::string_view rule) const {
         if (pooler_.state() == PgBouncer::State::open)
-            return fmt::format("leads to {}", now.primary.value_or("nobody"));
+            return fmt::format("leads to {}{}", now.primary.value_or("nobody"),
+                               probe_.has_passed() ? "" : " (not tried yet)");
         const std::string& why = session_.trouble();
         return fmt::format("holds clients ({}){}", rule, why.empty() ? "" : ": " + why);
     }
     Duration next_look() const {
         const bool awaits_login =
-            files_.login_is_former() || session_.state() == care::PoolerFacts::Session::refused;
+            files_->login_is_former() || session_.state() == care::PoolerFacts::Session::refused;
         const Duration usual = awaits_login ? kLookForLogin : kUsualLook;
         return handing_over() ? std::min(usual, hand_over_ends_ - boottime_now()) : usual;
     }
 
     const Tools& tools_;
     News* news_ = nullptr;
-    PoolerFiles files_;
+    std::shared_ptr<PoolerFiles> files_;
     PrimarySession session_;
     PgBouncer pooler_;
     MemberClient agents_;
-    WatchedFiles certificate_files_{tools_.loop, [this] { look_again(); }};
+    PoolerProbe probe_{tools_.loop, [this] { look_again(); }};
+    std::optional<bool> prepared_statements_;
+    Instant held_since_ = Instant::max();
     std::optional<std::string> hands_over_;
     Instant hand_over_ends_{};
     bool announced_ = false;
@@ -190,8 +206,12 @@ class PoolerDuty : public Duty {
 
 }  // namespace
 
-std::unique_ptr<Duty> make_pooler_duty(const Tools& tools) {
-    return std::make_unique<PoolerDuty>(tools);
+std::shared_ptr<PoolerFiles> make_pooler_files(const Tools& tools) {
+    return std::make_shared<PoolerFiles>(tools);
+}
+
+std::unique_ptr<Duty> make_pooler_duty(const Tools& tools, std::shared_ptr<PoolerFiles> files) {
+    return std::make_unique<PoolerDuty>(tools, std::move(files));
 }
 
 }  // namespace pgherd::steward

@@ -11,10 +11,17 @@
 
 namespace pgherd::steward {
 
-std::unique_ptr<Duty> make_pooler_duty(const Tools& tools);
-std::unique_ptr<Duty> make_standby_pooler_duty(const Tools& tools);
-// Beside the primary: the role and the functions with which PgBouncer looks up passwords.
+class PoolerFiles;
+
+std::shared_ptr<PoolerFiles> make_pooler_files(const Tools& tools);
+std::unique_ptr<Duty> make_pooler_duty(const Tools& tools, std::shared_ptr<PoolerFiles> files);
+std::unique_ptr<Duty> make_standby_pooler_duty(const Tools& tools, std::shared_ptr<PoolerFiles> files);
+// Beside the primary: the role with which PgBouncer looks up passwords.
 std::unique_ptr<Duty> make_pooler_login_duty(const Tools& tools);
+
+// What a steward's session on the primary is for, as its application_name says: "pgherd pooler of MEMBER".
+// Release 0.1 has "pgherd pooler MEMBER", which tells that its PgBouncer needs care::Lookup::function.
+inline constexpr std::string_view kPoolerSession = "pooler of";
 
 // Where a member's server listens, if it is there and says so.
 inline std::optional<Endpoint> address_of(const MemberSeen* member) {

@@ -1,17 +1,18 @@
 #include "steward/pooler/pooler_files.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
+#include <array>
 #include <thread>
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/server/identity.h"
+#include "postgres/sql/own_session.h"
 #include "steward/policy/pooler.h"
+#include "steward/pooler/pooler_duty.h"
 #include "steward/pooler/pooler_password.h"
 
 namespace pgherd::steward {
@@ -39,7 +40,88 @@ std::string option(const sql::ConnectionParameters& options, const std::string& 
     return found == options.end() ? "" : found->second;
 }
 
+// PgBouncer has to reload a file that was touched.
+Status write_if_changed(const std::string& path, const std::string& text) {
+    if (const auto there = read_file(path); there && *there == text) return {};
+    return write_file_atomically(path, text, 0600, std::nullopt, Sync::later);
+}
+
+bool is_own_login(const PoolerLogin& login) {
+    const std::string prefix = fmt::format("{}_", kPoolerRole);
+    return login.role.starts_with(prefix) && parse_uint(login.role.substr(prefix.size()));
+}
+
+// A standby cluster has no primary, and its leader has the passwords.
+std::optional<Endpoint> leader_of(const Situation& now) {
+    if (now.primary) return address_of(now.primary_member());
+    for (const auto& [name, member] : now.members)
+        if (member.role == "standby_leader") return address_of(&member);
+    return std::nullopt;
+}
+
 }  // namespace
+
+PoolerFiles::PoolerFiles(const Tools& tools)
+    : tools_(tools),
+      program_(tools),
+      hba_(tools, [this] { look_again(); }),
+      passwords_(tools, [this] { look_again(); }),
+      certificate_files_(tools.loop, [this] { look_again(); }) {}
+
+void PoolerFiles::look_again() {
+    if (news_) news_->look_again();
+}
+
+// Both duties call this, and one waits for the other.
+Async<void> PoolerFiles::prepare(News& news, SituationPtr now, bool refused) {
+    news_ = &news;
+    while (preparing_) co_await prepared_.wait(Instant::max());
+    preparing_ = true;
+    const Status updated = co_await update(std::move(now), refused);
+    preparing_ = false;
+    prepared_.notify();
+    co_return updated;
+}
+
+Async<void> PoolerFiles::update(SituationPtr now, bool refused) {
+    if (logins_.empty()) {
+        PGHERD_CO_CHECK(postgres::make_directory({}, tools_.settings.directory));
+        read_users();
+    }
+    PGHERD_CO_CHECK(co_await program_.examine(now->care.pooler.settings));
+    PGHERD_CO_CHECK(co_await find_login(refused));
+    const std::optional<Endpoint> leader = leader_of(*now);
+    passwords_.follow(leader ? session_on(*now, *leader, "passwords for") : sql::ConnectionParameters(),
+                      !version().looks_up_centrally);
+    certificate_files_.watch(certificates(*now));
+    PGHERD_CO_CHECK(write_if_changed(hba_file(), hba_.text(now->config.document)));
+    co_return write_users();
+}
+
+void PoolerFiles::rest() {
+    passwords_.follow({}, false);
+}
+
+bool PoolerFiles::keeps_prepared_statements(const Situation& now) const {
+    return now.care.pooler.mode == PoolMode::session ||
+           (version().prepared_statements && option(program_.accepted(), "max_prepared_statements") != "0");
+}
+
+std::vector<std::string> PoolerFiles::troubles() const {
+    std::vector<std::string> troubles = program_.refusals();
+    if (!passwords_.trouble().empty())
+        troubles.push_back("cannot read the users' passwords: " + passwords_.trouble());
+    for (const char* own : {"auth_type", "auth_hba_file"})
+        if (hba_.restricts_somebody() && program_.accepted().contains(own))
+            troubles.push_back(fmt::format(
+                "with pooler.settings.{}, the users' `from` does not hold through the pooler", own));
+    for (const char* own : {"auth_query", "auth_user"})
+        if (!version().looks_up_centrally && program_.accepted().contains(own))
+            troubles.push_back(fmt::format(
+                "pooler.settings.{} has no effect with PgBouncer {}, which gets all passwords in a file", own,
+                version().number));
+    return troubles;
+}
 
 std::vector<std::string> PoolerFiles::certificates(const Situation& now) const {
     const Settings& settings = tools_.settings;
@@ -63,24 +145,64 @@ sql::ConnectionParameters PoolerFiles::login_options(const Situation& now,
     return options;
 }
 
+sql::ConnectionParameters PoolerFiles::session_on(const Situation& now, const Endpoint& server,
+                                                  std::string_view purpose) const {
+    sql::ConnectionParameters parameters = login_options(now, {server});
+    parameters["host"] = server.host;
+    parameters["port"] = std::to_string(server.port);
+    parameters["user"] = login().role;
+    parameters["password"] = login().password;
+    parameters["dbname"] = "postgres";
+    parameters["application_name"] = fmt::format("pgherd {} {}", purpose, tools_.settings.agent.name.text());
+    parameters["gssencmode"] = "disable";
+    parameters["options"] = sql::usual_settings();
+    // A host that is gone says nothing.
+    parameters["keepalives_idle"] = "3";
+    parameters["keepalives_interval"] = "1";
+    parameters["keepalives_count"] = "3";
+    return parameters;
+}
+
+// Where users have their own idea of who gets in at the port, the visit goes to the socket.
+PoolerProbe::Visit PoolerFiles::visit_of(const Endpoint& listen) const {
+    const bool own_rules =
+        std::ranges::any_of(std::array{"listen_addr", "auth_type", "auth_hba_file", "client_tls_sslmode"},
+                            [&](const char* name) { return program_.accepted().contains(name); });
+    const std::string address = listen.host == "0.0.0.0" || listen.host == "*" ? "127.0.0.1"
+                                : listen.host == "::"                          ? "::1"
+                                                                               : listen.host;
+    return {.client = {{"host", own_rules ? tools_.settings.directory : address},
+                       {"port", std::to_string(listen.port)},
+                       {"user", login().role},
+                       {"password", login().password},
+                       {"dbname", "postgres"},
+                       {"gssencmode", "disable"}},
+            .statement = care::password_query(passwords_.lookup())};
+}
+
+// What an earlier steward knew counts until this one knows better.
+void PoolerFiles::read_users() {
+    hashes_.clear();
+    for (PoolerLogin& user : read_pgbouncer_users(read_file(users_file()).value_or("")))
+        (is_own_login(user) ? logins_ : hashes_).push_back(std::move(user));
+}
+
 Async<void> PoolerFiles::find_login(bool refused) {
     PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent));
-    const std::vector<PoolerLogin> known = read_pgbouncer_users(read_file(users_file()).value_or(""));
     login_is_former_ = false;
-    if (!known.empty()) login_ = known.front();
-    if (!known.empty() && login_.password == password && !refused) co_return Status{};
+    if (!logins_.empty() && login().password == password && !refused) co_return Status{};
     // Without an answer, the members of a new cluster know what the first login will be called.
     auto role = co_await role_with(password);
-    if (!role && known.empty()) role = care::next_pooler_login(kPoolerRole, {});
+    if (!role && logins_.empty()) role = care::next_pooler_login(kPoolerRole, {});
     if (!role) {
-        login_is_former_ = login_.password != password;
+        login_is_former_ = login().password != password;
         co_return Status{};
     }
     // The other PgBouncer of this member may still use the former one.
     std::vector<PoolerLogin> logins{{*role, password}};
-    if (!known.empty() && known.front().role != *role) logins.push_back(known.front());
-    login_ = logins.front();
-    co_return write_users(logins);
+    if (!logins_.empty() && login().role != *role) logins.push_back(login());
+    logins_ = std::move(logins);
+    co_return Status{};
 }
 
 // Error: there is none, as far as this member's server knows.
@@ -92,37 +214,42 @@ Async<std::string> PoolerFiles::role_with(std::string password) const {
     co_return fail(ErrorCode::unavailable, "the password of the poolers has no login yet");
 }
 
-Status PoolerFiles::write_users(const std::vector<PoolerLogin>& logins) const {
-    const std::string text = render_pgbouncer_users(logins);
-    if (const auto there = read_file(users_file()); there && *there == text) return {};
-    if (::mkdir(tools_.settings.directory.c_str(), 0700) != 0 && errno != EEXIST)
-        return fail(fmt::format("cannot create {}: {}", tools_.settings.directory, std::strerror(errno)));
-    return write_file_atomically(users_file(), text);
+Status PoolerFiles::write_users() {
+    if (!passwords_.hashes().empty()) hashes_ = passwords_.hashes();
+    if (version().looks_up_centrally) hashes_.clear();
+    std::erase_if(hashes_, is_own_login);
+    return write_if_changed(users_file(), render_pgbouncer_users(logins_) + render_pgbouncer_users(hashes_));
 }
 
-std::string PoolerFiles::configuration(const Situation& now, const Endpoint& listen,
-                                       std::vector<Endpoint> servers) const {
+PgBouncer::Setup PoolerFiles::setup(const Situation& now, const Endpoint& listen,
+                                    std::vector<Endpoint> servers) const {
     static const int cores = static_cast<int>(std::thread::hardware_concurrency());
     const care::PoolSizes sizes =
         care::pool_sizes(now.care.pooler, {.cores = cores,
                                            .max_connections = max_connections(now),
                                            .members = static_cast<int>(now.members.size()),
                                            .databases = databases(now)});
-    const std::vector<std::string> files = certificates(now);
+    std::vector<std::string> files = certificates(now);
     const sql::ConnectionParameters options = login_options(now, servers);
-    return render_pgbouncer_ini(
-        {.wish = now.care.pooler,
+    PoolerWish wish = now.care.pooler;
+    wish.settings = program_.accepted();
+    std::string ini = render_pgbouncer_ini(
+        {.wish = std::move(wish),
+         .version = version(),
          .servers = std::move(servers),
          .listen = listen,
          .directory = tools_.settings.directory,
          .users_file = users_file(),
-         .login = login_.role,
-         .pool_size = sizes.each,
-         .database_size = sizes.database,
+         .hba_file = hba_file(),
+         .login = login().role,
+         .password_query = care::password_query(passwords_.lookup()),
+         .sizes = sizes,
          .tls = files.empty() ? TlsFiles{} : TlsFiles{.cert_file = files[0], .key_file = files[1]},
          .tls_required = now.care.tls.required,
          .server_sslmode = option(options, "sslmode"),
          .server_ca_file = option(options, "sslrootcert")});
+    files.insert(files.end(), {hba_file(), users_file()});
+    return {.version = version(), .ini = std::move(ini), .files = std::move(files)};
 }
 
 }  // namespace pgherd::steward

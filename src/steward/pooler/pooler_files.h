@@ -1,44 +1,80 @@
-// What the PgBouncers of this member read: their users, and the texts of their configurations.
+// What the two PgBouncers of this member have in common: the program, their login, who may log in from where,
+// and the texts of their configurations.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "lib/base/endpoint.h"
-#include "steward/core/situation.h"
+#include "lib/eventloop/watched_files.h"
+#include "steward/core/duty.h"
 #include "steward/core/tools.h"
 #include "steward/policy/render_pgbouncer.h"
+#include "steward/pooler/password_watch.h"
+#include "steward/pooler/pgbouncer.h"
+#include "steward/pooler/pgbouncer_program.h"
+#include "steward/pooler/pooler_hba.h"
+#include "steward/pooler/pooler_probe.h"
 
 namespace pgherd::steward {
 
 class PoolerFiles {
   public:
-    explicit PoolerFiles(const Tools& tools) : tools_(tools) {}
+    explicit PoolerFiles(const Tools& tools);
 
-    // Certificate, key and authorities; none if clients get no TLS. Clients see the certificate that
-    // PostgreSQL shows them, which may be another one than members show one another.
-    std::vector<std::string> certificates(const Situation& now) const;
+    // Brings the files up to date, and calls look_again() of `news` whenever that is due again. `refused`:
+    // the primary has not accepted the login that is in use.
+    Async<void> prepare(News& news, SituationPtr now, bool refused = false);
+    // Until the next prepare() nothing is watched.
+    void rest();
+
+    const care::PgbouncerVersion& version() const { return program_.version(); }
+    // A PgBouncer that started without this would refuse the right passwords.
+    bool knows_users() const { return version().looks_up_centrally || !hashes_.empty(); }
+    bool keeps_prepared_statements(const Situation& now) const;
+    // What an administrator has to put right.
+    std::vector<std::string> troubles() const;
+
+    // A new password gives another login, which the primary makes at its own time. Until it has arrived in
+    // this member's copy, the former one stays.
+    const PoolerLogin& login() const { return logins_.front(); }
+    bool login_is_former() const { return login_is_former_; }
     // How PgBouncer and its steward connect to these servers. One that has no TLS yet is not asked for it.
     sql::ConnectionParameters login_options(const Situation& now, const std::vector<Endpoint>& servers) const;
-    // Sees to it that PgBouncer has a login that PostgreSQL accepts. A new password gives another login,
-    // which the primary makes at its own time. Until it has arrived in this member's copy, the former one
-    // stays. `refused`: the primary has not accepted the one that is in use.
-    Async<void> find_login(bool refused = false);
-    const PoolerLogin& login() const { return login_; }
-    bool login_is_former() const { return login_is_former_; }
+    // For a session of the steward's with the poolers' login. `purpose` is a part of its application_name.
+    sql::ConnectionParameters session_on(const Situation& now, const Endpoint& server,
+                                         std::string_view purpose) const;
+    PoolerProbe::Visit visit_of(const Endpoint& listen) const;
+
     // `servers`: all with one port, at least one.
-    std::string configuration(const Situation& now, const Endpoint& listen,
-                              std::vector<Endpoint> servers) const;
+    PgBouncer::Setup setup(const Situation& now, const Endpoint& listen, std::vector<Endpoint> servers) const;
 
   private:
     std::string users_file() const { return tools_.settings.directory + "/pgbouncer.users"; }
+    std::string hba_file() const { return tools_.settings.directory + "/pgbouncer.hba"; }
+    // Certificate, key and authorities; none if clients get no TLS. Clients see the certificate that
+    // PostgreSQL shows them, which may be another one than members show one another.
+    std::vector<std::string> certificates(const Situation& now) const;
 
+    Async<void> update(SituationPtr now, bool refused);
+    void read_users();
+    Async<void> find_login(bool refused);
     Async<std::string> role_with(std::string password) const;
-    Status write_users(const std::vector<PoolerLogin>& logins) const;
+    Status write_users();
+    void look_again();
 
     const Tools& tools_;
-    PoolerLogin login_;
+    News* news_ = nullptr;
+    PgBouncerProgram program_;
+    PoolerHba hba_;
+    PasswordWatch passwords_;
+    WatchedFiles certificate_files_;
+    std::vector<PoolerLogin> logins_;  // the one in use, and the one before
+    std::vector<PoolerLogin> hashes_;  // of all other roles, if PgBouncer does not look them up
     bool login_is_former_ = false;
+    bool preparing_ = false;
+    Notifier prepared_;
 };
 
 }  // namespace pgherd::steward

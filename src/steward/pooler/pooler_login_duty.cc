@@ -1,9 +1,9 @@
-// Gives PgBouncer its login in PostgreSQL, and in each database the function by which it knows users. The
-// steward beside the primary does this.
-#include <map>
-
+// Gives PgBouncer its login in PostgreSQL, and removes what release 0.1 kept for it in the users' databases.
+// The steward beside the primary does this.
 #include <fmt/format.h>
 
+#include "lib/base/text.h"
+#include "postgres/sql/own_session.h"
 #include "steward/core/own_login.h"
 #include "steward/policy/pooler_login.h"
 #include "steward/policy/render_pgbouncer.h"
@@ -16,14 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kStatement = 10s;
-// Databases that somebody has made from another template than template1 have no function yet.
-constexpr Duration kNewDatabases = 30s;
-// `grants` changes when a right of the group is revoked in that database, or its function is dropped. All
-// databases share pg_shdepend, so this takes no session in any of them.
-constexpr const char* kDatabasesAndGrants = R"(SELECT d.oid, datname,
- concat(g.oid, has_database_privilege(g.oid, d.oid, 'CONNECT'),
-  ARRAY(SELECT objid FROM pg_shdepend WHERE dbid = d.oid AND refobjid = g.oid ORDER BY objid)) AS grants
- FROM pg_database d, pg_roles g WHERE datallowconn AND rolname = $1 ORDER BY datname = 'postgres' DESC, datname)";
+constexpr Duration kLookAtRoles = 30s;  // for what somebody has changed by SQL
 
 class PoolerLoginDuty : public Duty {
   public:
@@ -32,27 +25,19 @@ class PoolerLoginDuty : public Duty {
 
     Async<Report> attend(News& news) override {
         const SituationPtr now = news.latest();
-        if (!now->care.pooler.enabled || !now->beside_primary()) {
-            done_.clear();
-            co_return Report{.text = now->care.pooler.enabled ? "the primary's steward does it" : "off",
-                             .elsewhere = now->care.pooler.enabled};
+        const bool enabled = now->care.pooler.enabled;
+        if (!now->beside_primary()) {
+            last_in_use_.reset();
+            functions_are_gone_ = false;
+            co_return Report{.text = enabled ? "the primary's steward does it" : "off", .elsewhere = enabled};
         }
+        if (!enabled && functions_are_gone_) co_return Report{.text = "off"};
         PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", after(kStatement)));
-        PGHERD_CO_CHECK(co_await care_for_roles(*session));
-        PGHERD_CO_TRY(const sql::Table databases,
-                      co_await session->query(kDatabasesAndGrants, {kPoolerRole}, after(kStatement)));
-        std::map<std::string, std::string> done;  // oid to grants
-        for (std::size_t row = 0; row < databases.rows.size(); ++row) {
-            const std::string oid = databases.at(row, "oid"), name = databases.at(row, "datname");
-            const std::string grants = databases.at(row, "grants");
-            if (!done_.contains(oid) || done_[oid] != grants)
-                PGHERD_CO_CHECK(co_await care_for_database(name));
-            done.emplace(oid, grants);
-        }
-        done_ = std::move(done);
-        co_return Report{
-            .text = fmt::format("users of {} databases can log in through the pooler", done_.size()),
-            .again = kNewDatabases};
+        if (enabled) PGHERD_CO_CHECK(co_await care_for_roles(*session));
+        PGHERD_CO_TRY(const std::string users, co_await remove_functions(*session));
+        std::string text = enabled ? "the poolers can read the users' passwords" : "off";
+        if (!users.empty()) text += "; the function pgherd.login stays for the earlier release on " + users;
+        co_return Report{.text = std::move(text), .again = kLookAtRoles};
     }
 
   private:
@@ -68,8 +53,18 @@ class PoolerLoginDuty : public Duty {
             wish.login = care::next_pooler_login(kPoolerRole, there);
             PGHERD_CO_TRY(wish.verifier, session.encrypt_password(wish.login, password));
         }
+        // Nobody gets to use a login that lacks its rights.
+        PGHERD_CO_CHECK(co_await session.query("BEGIN", after(kStatement)));
         for (const std::string& statement : care::pooler_role_statements(wish, there))
             PGHERD_CO_CHECK(co_await session.query(statement, after(kStatement)));
+        PGHERD_CO_TRY(const sql::Table missing,
+                      co_await session.query(
+                          care::pooler_rights_query(kPoolerRole, wish.login,
+                                                    sql::usual_settings() + " -c search_path=pg_catalog"),
+                          after(kStatement)));
+        for (std::size_t row = 0; row < missing.rows.size(); ++row)
+            PGHERD_CO_CHECK(co_await session.query(missing.at(row, "statement"), after(kStatement)));
+        PGHERD_CO_CHECK(co_await session.query("COMMIT", after(kStatement)));
         if (!wish.verifier.empty()) PGHERD_CO_CHECK(co_await end_stewards_sessions(session, there));
         co_return co_await keep_login(session, tools_.log, wish.login, kPoolerRole, after(kStatement));
     }
@@ -85,18 +80,44 @@ class PoolerLoginDuty : public Duty {
         co_return Status{};
     }
 
-    Async<void> care_for_database(const std::string& name) {
-        PGHERD_CO_TRY(const auto session, co_await tools_.connect(name, after(kStatement)));
-        PGHERD_CO_TRY(const sql::Table answer,
-                      co_await session->query(care::pooler_function_query(kPoolerRole), after(kStatement)));
-        if (answer.at(0, "there") == "t") co_return Status{};
-        PGHERD_CO_CHECK(
-            co_await session->query(care::pooler_function_statements(kPoolerRole, name), after(kStatement)));
+    // Gives the members whose poolers still use them. They stay a while longer, in case that such a pooler is
+    // just logging in. A database that refuses holds up no other.
+    Async<std::string> remove_functions(sql::Connection& session) {
+        PGHERD_CO_TRY(
+            const sql::Table databases,
+            co_await session.query(care::databases_with_function_query(kPoolerRole), after(kStatement)));
+        functions_are_gone_ = databases.rows.empty();
+        if (functions_are_gone_) co_return "";
+        PGHERD_CO_TRY(
+            const sql::Table older,
+            co_await session.query(
+                "SELECT string_agg(split_part(application_name, ' ', 3), ', ') AS members FROM "
+                "pg_stat_activity WHERE starts_with(usename, $1) AND "
+                "starts_with(application_name, 'pgherd pooler ') AND NOT starts_with(application_name, $2)",
+                {kPoolerRole, fmt::format("pgherd {} ", kPoolerSession)}, after(kStatement)));
+        const std::string members = older.at(0, "members");
+        if (!last_in_use_ || !members.empty()) last_in_use_ = boottime_now();
+        if (boottime_now() < *last_in_use_ + kLookAtRoles) co_return members;
+        std::vector<std::string> problems;
+        for (std::size_t row = 0; row < databases.rows.size(); ++row)
+            if (const Status removed = co_await remove_function(databases.at(row, "datname")); !removed)
+                problems.push_back(
+                    fmt::format("cannot remove the function pgherd.login from the database \"{}\": {}",
+                                databases.at(row, "datname"), removed.error().message));
+        if (!problems.empty()) co_return fail(join(problems, "; "));
+        co_return "";
+    }
+
+    Async<void> remove_function(std::string database) const {
+        PGHERD_CO_TRY(const auto session, co_await tools_.connect(database, after(kStatement)));
+        PGHERD_CO_CHECK(co_await session->query(
+            "SET lock_timeout = '3s'; " + care::function_removal(kPoolerRole, database), after(kStatement)));
         co_return Status{};
     }
 
     const Tools& tools_;
-    std::map<std::string, std::string> done_;
+    bool functions_are_gone_ = false;
+    std::optional<Instant> last_in_use_;  // when the functions may last have been needed
 };
 
 }  // namespace

@@ -2,13 +2,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/eventloop/watched_files.h"
 #include "steward/policy/pooler.h"
 #include "steward/pooler/pgbouncer.h"
 #include "steward/pooler/pooler_duty.h"
 #include "steward/pooler/pooler_files.h"
+#include "steward/pooler/pooler_probe.h"
 
 namespace pgherd::steward {
 namespace {
@@ -20,14 +19,14 @@ constexpr Duration kLookForPlace = 1s;  // for a standby, while readers are on t
 
 class StandbyPoolerDuty : public Duty {
   public:
-    explicit StandbyPoolerDuty(const Tools& tools)
+    StandbyPoolerDuty(const Tools& tools, std::shared_ptr<PoolerFiles> files)
         : tools_(tools),
-          files_(tools),
+          files_(std::move(files)),
           pooler_(tools,
                   {"pgbouncer-standbys", tools.settings.service_prefix + "standby-pooler",
                    "PgBouncer, leads readers to standbys", &Settings::standby_pooler},
                   [] {}),
-          certificate_files_(tools.loop, [this] {
+          probe_(tools.loop, [this] {
               if (news_) news_->look_again();
           }) {}
 
@@ -38,22 +37,27 @@ class StandbyPoolerDuty : public Duty {
         const SituationPtr now = news.latest();
         if (tools_.settings.standby_pooler.port == 0) co_return Report{.text = "this member has none"};
         if (!now->care.pooler.enabled) {
+            probe_.repeat({});
+            files_->rest();
             if (!tools_.settings.supervisor_socket.empty()) PGHERD_CO_CHECK(co_await pooler_.stop());
             co_return Report{.text = "off"};
         }
-        std::vector<Endpoint> places = care::places_for_readers(
-            standbys(*now), now->self, now->care.pooler.max_lag, places_, address_of(now->primary_member()));
+        PGHERD_CO_CHECK(co_await files_->prepare(news, now));
+        if (!files_->knows_users()) co_return Report{.text = "waits for the users' passwords"};
+        std::vector<Endpoint> places =
+            care::places_for_readers(standbys(*now), now->self, now->care.pooler.max_lag, places_,
+                                     address_of(now->primary_member()), takes_only_one_host(*now));
         if (places.empty()) co_return Report{.text = "there is no server for readers", .again = kLookAtLags};
         places_ = std::move(places);
-        PGHERD_CO_CHECK(co_await files_.find_login());
-        const std::string ini = files_.configuration(*now, tools_.settings.standby_pooler, places_);
-        const std::vector<std::string> certificates = files_.certificates(*now);
-        certificate_files_.watch(certificates);
-        PGHERD_CO_CHECK(co_await pooler_.run(tools_.settings.pgbouncer, ini, certificates));
-        if (pooler_.configuration() != ini) PGHERD_CO_CHECK(co_await pooler_.configure(ini));
+        const PgBouncer::Setup setup = files_->setup(*now, tools_.settings.standby_pooler, places_);
+        PGHERD_CO_CHECK(co_await pooler_.run(setup));
+        if (pooler_.configuration() != setup.ini) PGHERD_CO_CHECK(co_await pooler_.configure(setup.ini));
+        probe_.repeat(files_->visit_of(tools_.settings.standby_pooler));
         const bool on_primary = places_.front() == address_of(now->primary_member());
-        const bool soon = on_primary || files_.login_is_former();
-        co_return Report{.text = describe(), .again = soon ? kLookForPlace : kLookAtLags};
+        const bool soon = (on_primary && now->members.size() > 1) || files_->login_is_former();
+        co_return Report{.text = describe(),
+                         .again = soon ? kLookForPlace : kLookAtLags,
+                         .trouble = !probe_.trouble().empty()};
     }
 
   private:
@@ -66,24 +70,32 @@ class StandbyPoolerDuty : public Duty {
         return standbys;
     }
 
+    // Weaker checks of the servers' certificates would be the other way out.
+    bool takes_only_one_host(const Situation& now) const {
+        return !files_->version().verifies_host_lists &&
+               files_->login_options(now, {})["sslmode"] == "verify-full";
+    }
+
     std::string describe() const {
         std::vector<std::string> names;
         for (const Endpoint& place : places_) names.push_back(to_string(place));
-        return "leads readers to " + join(names, ", ");
+        const std::string text = "leads readers to " + join(names, ", ");
+        if (!probe_.trouble().empty()) return text + "; it serves no client: " + probe_.trouble();
+        return probe_.has_passed() ? text : text + " (not tried yet)";
     }
 
     const Tools& tools_;
     News* news_ = nullptr;
-    PoolerFiles files_;
+    std::shared_ptr<PoolerFiles> files_;
     PgBouncer pooler_;
     std::vector<Endpoint> places_;
-    WatchedFiles certificate_files_;
+    PoolerProbe probe_;
 };
 
 }  // namespace
 
-std::unique_ptr<Duty> make_standby_pooler_duty(const Tools& tools) {
-    return std::make_unique<StandbyPoolerDuty>(tools);
+std::unique_ptr<Duty> make_standby_pooler_duty(const Tools& tools, std::shared_ptr<PoolerFiles> files) {
+    return std::make_unique<StandbyPoolerDuty>(tools, std::move(files));
 }
 
 }  // namespace pgherd::steward

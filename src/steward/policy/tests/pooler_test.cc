@@ -91,6 +91,11 @@ TEST_F(Readers, GoToAllStandbysThatAreNotBehind) {
     EXPECT_EQ(places(), std::vector{at("10.0.0.3")});
 }
 
+TEST_F(Readers, GoToOneStandbyIfPgbouncerCannotVerifyAList) {
+    EXPECT_EQ(places_for_readers(standbys_, standbys_[1].name, kMaxLag, {}, primary_, true),
+              std::vector{at("10.0.0.3")});
+}
+
 TEST_F(Readers, GoToThePrimaryWithoutAFitStandby) {
     standbys_[0].streams = false;
     standbys_[1].excluded = true;
@@ -121,6 +126,14 @@ TEST(PoolSizes, ShareTheServersConnections) {
     const PoolSizes shared = pool_sizes({}, {.max_connections = 100, .members = 3, .databases = 4});
     EXPECT_EQ(shared.database, 6) << "3 members, 4 databases: 72 of the 80 that are to be had";
     EXPECT_EQ(shared.each, 6);
+    EXPECT_FALSE(shared.overbooked);
+}
+
+TEST(PoolSizes, StayUsableWithManyDatabases) {
+    const PoolSizes sizes = pool_sizes({}, {.max_connections = 100, .members = 3, .databases = 21});
+    EXPECT_EQ(sizes.each, 4);
+    EXPECT_EQ(sizes.each + sizes.reserve, sizes.database);
+    EXPECT_TRUE(sizes.overbooked);
 }
 
 }  // namespace

@@ -7,15 +7,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-PgbouncerSpec spec() {
+PgbouncerSpec spec(std::string_view version = "1.24.1") {
     return {.wish = {.hold = 90s},
+            .version = care::pgbouncer_version(version).value(),
             .servers = {{"10.0.0.1", 5432}},
             .listen = {"0.0.0.0", 6432},
             .directory = "/srv/steward",
             .users_file = "/srv/steward/users",
             .login = "reader",
-            .pool_size = 10,
-            .database_size = 30};
+            .password_query = "SELECT 1, 2",
+            .sizes = {.each = 10, .database = 30}};
 }
 
 void expect_line(const std::string& text, const std::string& line) {
@@ -50,9 +51,38 @@ TEST(RenderPgbouncer, OffersAndUsesTls) {
 }
 
 TEST(RenderPgbouncer, ReadsTheLoginsThatItHasWritten) {
-    const std::vector<PoolerLogin> logins{{"reader_2", "new"}, {"reader_1", "former"}};
+    const std::vector<PoolerLogin> logins{{"reader_2", "new"}, {"a \"b\"", "\""}};
     EXPECT_EQ(read_pgbouncer_users(render_pgbouncer_users(logins)), logins);
     EXPECT_TRUE(read_pgbouncer_users("half a \"line").empty());
+}
+
+TEST(RenderPgbouncer, NamesOnlySettingsThatTheVersionHas) {
+    const std::string oldest = render_pgbouncer_ini(spec("PgBouncer 1.18.0\nlibevent 2.1.12-stable\n"));
+    for (const char* later :
+         {"auth_user", "auth_dbname", "track_extra_parameters", "max_prepared_statements"})
+        EXPECT_FALSE(oldest.contains(later)) << later;
+    const std::string first = render_pgbouncer_ini(spec("1.21.0"));
+    expect_line(first, "auth_dbname = postgres");
+    expect_line(first, "max_prepared_statements = 200");
+    EXPECT_TRUE(first.contains("\nserver_reset_query = CLOSE ALL;")) << "it would not notice DISCARD ALL";
+    EXPECT_FALSE(render_pgbouncer_ini(spec("1.22.0")).contains("\nserver_reset_query = "));
+    EXPECT_FALSE(care::pgbouncer_version("no such program"));
+}
+
+TEST(RenderPgbouncer, DoesNotWaitForTheClientsOfAVersionThatWould) {
+    EXPECT_FALSE(pgbouncer_service("pgbouncer", spec("1.22.1").version, "a.ini", "").kill_delay);
+    EXPECT_EQ(pgbouncer_service("pgbouncer", spec("1.23.0").version, "a.ini", "").kill_delay, 200ms);
+}
+
+TEST(RenderPgbouncer, LetsARestrictedUserInFromItsNetworksAlone) {
+    EXPECT_EQ(render_pgbouncer_hba({{"all", {"10.1.200.3/17", "fd00::1/8"}}}),
+              "local all all md5\n"
+              "host all \"all\" 10.1.128.0/17 md5\n"
+              "host all \"all\" fd00::/8 md5\n"
+              "host all \"all\" 0.0.0.0/0 reject\n"
+              "host all \"all\" ::/0 reject\n"
+              "host all all 0.0.0.0/0 md5\n"
+              "host all all ::/0 md5\n");
 }
 
 TEST(RenderPgbouncer, TakesAUsersOwnSettings) {

@@ -1,0 +1,29 @@
+#include "steward/policy/pgbouncer_versions.h"
+
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::care {
+
+Result<PgbouncerVersion> pgbouncer_version(std::string_view printed) {
+    const std::string line = split(trim(printed), '\n').front();
+    const std::string number = split(line, ' ').back();
+    const std::vector<std::string> parts = split(number, '.');
+    const auto major = parse_int(parts.front());
+    const auto minor = parse_int(parts.size() > 1 ? parts[1] : "");
+    if (!major || !minor) return invalid(fmt::format("cannot find PgBouncer's version in \"{}\"", line));
+    const auto since = [&](int first_minor) { return *major > 1 || *minor >= first_minor; };
+    return PgbouncerVersion{.number = number,
+                            .tracks_parameters = since(20),
+                            .looks_up_centrally = since(21),
+                            .prepared_statements = since(21),
+                            .notices_discard = since(22),
+                            .waits_at_sigterm = since(23),
+                            .zero_is_unlimited = since(24),
+                            .verifies_host_lists = since(25)};
+}
+
+}  // namespace pgherd::care

@@ -1,0 +1,29 @@
+// The versions of PgBouncer, and what differs between them. The source is its release notes.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "lib/base/result.h"
+
+namespace pgherd::care {
+
+inline constexpr std::string_view kFirstWithPreparedStatements = "1.21";
+
+struct PgbouncerVersion {
+    std::string number;               // "1.18.0"
+    bool tracks_parameters = false;   // It has track_extra_parameters.
+    bool looks_up_centrally = false;  // It can look up all passwords in one database (auth_dbname).
+    bool prepared_statements =
+        false;  // It keeps a client's prepared statements from one transaction to the next.
+    bool notices_discard = false;      // It knows that DISCARD ALL ends the statements that it has prepared.
+    bool waits_at_sigterm = false;     // It stops only when all clients have left.
+    bool zero_is_unlimited = false;    // A pool of size 0 has no limit; before, it had no room.
+    bool verifies_host_lists = false;  // verify-full works with more than one host.
+    bool operator==(const PgbouncerVersion&) const = default;
+};
+
+// `printed` is the output of `pgbouncer --version`.
+Result<PgbouncerVersion> pgbouncer_version(std::string_view printed);
+
+}  // namespace pgherd::care

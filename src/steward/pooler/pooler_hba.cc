@@ -1,0 +1,61 @@
+#include "steward/pooler/pooler_hba.h"
+
+#include <algorithm>
+
+#include "lib/eventloop/resolve.h"
+#include "steward/policy/render_pgbouncer.h"
+
+namespace pgherd::steward {
+namespace {
+
+constexpr Duration kNameServer = std::chrono::seconds(5);
+constexpr Duration kNamesLast = std::chrono::minutes(1);
+
+}  // namespace
+
+std::string PoolerHba::text(const JsonObject& config) {
+    const PostgresConfig& server = tools_.settings.agent.postgres;
+    Restrictions users = restrictions(
+        config, {server.superuser.username, server.replication.username, server.rewind.username});
+    restricts_somebody_ = !users.empty();
+    Addresses names;
+    bool has_new_name = false;
+    for (auto& [user, places] : users) {
+        std::vector<std::string> networks;
+        for (const std::string& place : places) {
+            if (place.contains('/')) {
+                networks.push_back(place);
+                continue;
+            }
+            has_new_name = has_new_name || !addresses_.contains(place);
+            const std::vector<std::string>& known = names[place] =
+                addresses_.contains(place) ? addresses_[place] : std::vector<std::string>();
+            networks.insert(networks.end(), known.begin(), known.end());
+        }
+        places = std::move(networks);
+    }
+    if (!names.empty() && !resolving_ && (has_new_name || boottime_now() >= resolve_again_)) {
+        resolving_ = true;
+        tasks_.spawn(resolve_names(std::move(names)));
+    }
+    return render_pgbouncer_hba(users);
+}
+
+// A name keeps its addresses while the name server does not answer.
+asio::awaitable<void> PoolerHba::resolve_names(Addresses names) {
+    for (auto& [name, addresses] : names) {
+        const auto found = co_await resolve(name, 0, after(kNameServer));
+        if (!found && found.error().code == ErrorCode::timeout) continue;
+        addresses.clear();
+        if (!found) continue;
+        for (const auto& endpoint : *found)
+            addresses.push_back(endpoint.address().to_string() +
+                                (endpoint.address().is_v4() ? "/32" : "/128"));
+        std::ranges::sort(addresses);
+    }
+    resolving_ = false;
+    resolve_again_ = after(kNamesLast);
+    if (std::exchange(addresses_, names) != names) changed_();
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,43 @@
+// The rules by which PgBouncer enforces the users' `from`. PostgreSQL sees only the pooler's address.
+//
+// PgBouncer knows no host names, so they are resolved here. A name without an address lets nobody in.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/spec/access.h"
+#include "lib/eventloop/async.h"
+#include "steward/core/tools.h"
+
+namespace pgherd::steward {
+
+class PoolerHba {
+  public:
+    // `changed` is called when names have other addresses than before.
+    PoolerHba(const Tools& tools, std::function<void()> changed)
+        : tools_(tools), changed_(std::move(changed)), tasks_(tools.loop.context()) {}
+    ~PoolerHba() { tasks_.close(); }
+    PoolerHba(const PoolerHba&) = delete;
+    PoolerHba& operator=(const PoolerHba&) = delete;
+
+    // Waits for no name server. `config`: the cluster's whole record.
+    std::string text(const JsonObject& config);
+    bool restricts_somebody() const { return restricts_somebody_; }
+
+  private:
+    using Addresses = std::map<std::string, std::vector<std::string>>;  // of host names
+
+    asio::awaitable<void> resolve_names(Addresses names);
+
+    const Tools& tools_;
+    std::function<void()> changed_;
+    bool restricts_somebody_ = false;
+    Addresses addresses_;
+    bool resolving_ = false;
+    Instant resolve_again_{};
+    Tasks tasks_;
+};
+
+}  // namespace pgherd::steward
