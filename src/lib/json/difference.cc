@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <span>
+#include <unordered_map>
 #include <vector>
 
 #include <boost/json/array.hpp>
@@ -26,15 +29,16 @@ struct Edit {
     std::string line;
 };
 
-// By the longest common subsequence; configurations are short.
-std::vector<Edit> edits(const std::vector<std::string>& before, const std::vector<std::string>& after) {
+using Lines = std::span<const std::string>;
+
+// By the longest common subsequence, which takes time and memory for each pair of lines.
+void add_shortest_edits(Lines before, Lines after, std::vector<Edit>& result) {
     std::vector<std::vector<std::size_t>> common(before.size() + 1,
                                                  std::vector<std::size_t>(after.size() + 1));
     for (std::size_t i = before.size(); i-- > 0;)
         for (std::size_t j = after.size(); j-- > 0;)
             common[i][j] = before[i] == after[j] ? common[i + 1][j + 1] + 1
                                                  : std::max(common[i + 1][j], common[i][j + 1]);
-    std::vector<Edit> result;
     for (std::size_t i = 0, j = 0; i < before.size() || j < after.size();) {
         if (i < before.size() && j < after.size() && before[i] == after[j]) {
             result.push_back({' ', before[i]});
@@ -45,7 +49,43 @@ std::vector<Edit> edits(const std::vector<std::string>& before, const std::vecto
             result.push_back({'+', after[j++]});
         }
     }
-    return result;
+}
+
+// The positions of the middle one of the lines that each text has exactly once.
+std::optional<std::pair<std::size_t, std::size_t>> common_landmark(Lines before, Lines after) {
+    struct Seen {
+        int before = 0;
+        int after = 0;
+        std::size_t position_after = 0;
+    };
+    std::unordered_map<std::string_view, Seen> seen;
+    for (const std::string& line : before) ++seen[line].before;
+    for (std::size_t j = 0; j < after.size(); ++j) {
+        Seen& line = seen[after[j]];
+        ++line.after;
+        line.position_after = j;
+    }
+    std::vector<std::pair<std::size_t, std::size_t>> landmarks;
+    for (std::size_t i = 0; i < before.size(); ++i)
+        if (const Seen& line = seen[before[i]]; line.before == 1 && line.after == 1)
+            landmarks.emplace_back(i, line.position_after);
+    return landmarks.empty() ? std::nullopt : std::optional(landmarks[landmarks.size() / 2]);
+}
+
+// Long texts are divided at a line that both have. Keys are sorted, so such lines keep their order.
+void add_edits(Lines before, Lines after, std::vector<Edit>& result) {
+    constexpr std::size_t kMostPairs = 100'000;
+    for (; !before.empty() && !after.empty() && before[0] == after[0]; after = after.subspan(1)) {
+        result.push_back({' ', before[0]});
+        before = before.subspan(1);
+    }
+    if (before.size() * after.size() <= kMostPairs) return add_shortest_edits(before, after, result);
+    if (const auto landmark = common_landmark(before, after)) {
+        add_edits(before.first(landmark->first), after.first(landmark->second), result);
+        return add_edits(before.subspan(landmark->first), after.subspan(landmark->second), result);
+    }
+    for (const std::string& line : before) result.push_back({'-', line});
+    for (const std::string& line : after) result.push_back({'+', line});
 }
 
 }  // namespace
@@ -65,7 +105,8 @@ Json sorted_keys(const Json& value) {
 }
 
 std::string difference_of_lines(const std::string& before, const std::string& after) {
-    auto all = edits(lines_of(before), lines_of(after));
+    std::vector<Edit> all;
+    add_edits(lines_of(before), lines_of(after), all);
     std::string text;
     bool left_out = false;
     for (std::size_t i = 0; i < all.size(); ++i) {

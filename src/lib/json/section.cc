@@ -1,15 +1,49 @@
 #include "lib/json/section.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <limits>
 
 #include <fmt/format.h>
 
+#include "lib/base/characters.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
 namespace pgherd {
+namespace {
+
+constexpr std::size_t kMostMistakes = 200;
+
+// YAML 1.1 also writes whole numbers as 1_000 and 0x1F. They arrive as texts, because a name may look so.
+std::optional<std::int64_t> other_yaml_integer(std::string_view text) {
+    if (text.empty() || !is_digit(text.front())) return std::nullopt;
+    const bool hexadecimal = text.starts_with("0x");
+    if (!hexadecimal && text.front() == '0') return std::nullopt;
+    std::string digits(text.substr(hexadecimal ? 2 : 0));
+    std::erase(digits, '_');
+    std::int64_t number = 0;
+    const char* last = digits.data() + digits.size();
+    const auto [end, error] = std::from_chars(digits.data(), last, number, hexadecimal ? 16 : 10);
+    return error == std::errc{} && end == last && number >= 0 ? std::optional(number) : std::nullopt;
+}
+
+// The text of a duration or a size.
+std::optional<std::string> quantity_text(const Json& json) {
+    if (json.is_bool()) return std::nullopt;
+    const auto number = json.is_string() ? other_yaml_integer(json.get_string()) : std::nullopt;
+    return number ? std::to_string(*number) : scalar_text(json);
+}
+
+// Keeps both ends of a message that quotes a huge key or value.
+std::string shortened(std::string text) {
+    constexpr std::size_t kEnd = 500;
+    if (text.size() > 2 * kEnd) text.replace(kEnd, text.size() - 2 * kEnd, "...");
+    return text;
+}
+
+}  // namespace
 
 std::string Places::of(std::string_view path) const {
     // A section that comes from variables only has no place in a file.
@@ -26,9 +60,10 @@ std::string Places::of(std::string_view path) const {
 }
 
 void Mistakes::add(std::string_view path, std::string_view what) {
+    if (mistakes_.size() == kMostMistakes) return;
     const std::string place = places_ ? places_->of(path) + ": " : "";
     const std::string key = path.empty() ? "" : fmt::format("key \"{}\": ", path);
-    std::string text = fmt::format("{}{}{}", place, key, what);
+    std::string text = place + visible(shortened(key + std::string(what)));
     // Who looks twice finds the same.
     if (std::ranges::find(mistakes_, text, &Mistake::text) == mistakes_.end())
         mistakes_.push_back({place, std::move(text)});
@@ -47,6 +82,7 @@ Status Mistakes::all() const {
         sorted.emplace(std::pair(mistake.place.size(), mistake.place), mistake.text);
     std::vector<std::string> lines;
     for (const auto& [place, text] : sorted) lines.push_back(text);
+    if (mistakes_.size() == kMostMistakes) lines.emplace_back("further mistakes are not listed");
     return fail(ErrorCode::invalid, join(lines, "\n"));
 }
 
@@ -79,7 +115,7 @@ std::optional<std::int64_t> scalar_int(const Json& json) {
         return static_cast<std::int64_t>(json.get_double());
     if (!json.is_string()) return std::nullopt;
     auto number = parse_int(trim(json.get_string()));
-    return number ? std::optional(*number) : std::nullopt;
+    return number ? std::optional(*number) : other_yaml_integer(json.get_string());
 }
 
 std::string describe(const Json& json) {
@@ -155,7 +191,7 @@ void Section::read(std::string_view key, std::uint16_t& target) const {
 void Section::read(std::string_view key, Duration& target) const {
     const Json* value = find(key);
     if (!value) return;
-    auto text = value->is_bool() ? std::nullopt : scalar_text(*value);
+    auto text = quantity_text(*value);
     if (!text) return mistake(key, fmt::format("expected seconds, got {}", describe(*value)));
     auto duration = parse_duration(*text);
     if (!duration) return mistake(key, fmt::format("expected seconds, but {}", duration.error().message));
@@ -165,7 +201,7 @@ void Section::read(std::string_view key, Duration& target) const {
 void Section::read_bytes(std::string_view key, std::int64_t& target) const {
     const Json* value = find(key);
     if (!value) return;
-    auto text = value->is_bool() ? std::nullopt : scalar_text(*value);
+    auto text = quantity_text(*value);
     if (!text) return mistake(key, fmt::format("expected bytes, got {}", describe(*value)));
     auto bytes = parse_bytes(*text);
     if (!bytes) return mistake(key, fmt::format("expected bytes, but {}", bytes.error().message));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -13,91 +14,102 @@
 namespace pgherd {
 namespace {
 
-constexpr int kMaxYamlDepth = 64;
-constexpr int kMaxNodes = 20'000;  // after the expansion of aliases
+// A long key is repeated in the path of everything below it.
+constexpr std::size_t kMaxPlacesSize = 16 * kMaxYamlSize;
 
 struct Refused : std::runtime_error {
     Refused(const YamlNode& where, const std::string& what) : std::runtime_error(what), line(where.line) {}
     int line;
 };
 
+// The pairs of a mapping that count, chosen as PyYAML does: of equal keys the last one, and then those that
+// only a merge key brings in.
+class Entries {
+  public:
+    explicit Entries(const YamlNode& mapping) { add(mapping); }
+    const std::vector<YamlNode::Pair>& all() const { return pairs_; }
+
+  private:
+    void add(const YamlNode& mapping) {
+        const std::size_t first = pairs_.size();
+        for (const YamlNode::Pair& pair : mapping.pairs) {
+            if (!pair.key->is_scalar())
+                throw Refused(*pair.key, pair.key->is_null() ? "a key must be a text; put it in quotes"
+                                                             : "a key must be a text");
+            if (pair.key->is_merge_key()) continue;
+            const auto [found, fresh] = positions_.emplace(pair.key->text, pairs_.size());
+            if (fresh)
+                pairs_.push_back(pair);
+            else if (found->second >= first)
+                pairs_[found->second] = pair;
+        }
+        for (std::size_t at = mapping.pairs.size(); at-- > 0;)
+            if (mapping.pairs[at].key->is_merge_key()) merge(*mapping.pairs[at].value);
+    }
+
+    // "<<: *defaults" and "<<: [*a, *b]": of a list, the first one that has a key counts.
+    void merge(const YamlNode& node) {
+        if (node.is_mapping()) return add(node);
+        if (!node.is_list()) throw Refused(node, "\"<<\" needs a mapping");
+        for (const YamlNode* item : node.items) merge(*item);
+    }
+
+    std::vector<YamlNode::Pair> pairs_;
+    std::map<std::string_view, std::size_t> positions_;
+};
+
 class Converter {
   public:
-    explicit Converter(Places& places) : places_(places) {}
+    explicit Converter(YamlDocument& document) : document_(document) {}
 
-    Json convert(const YamlNode& node, const std::string& path, int depth = 0) {
-        if (depth > kMaxYamlDepth) throw Refused(node, "nested too deeply");
-        if (++nodes_ > kMaxNodes) throw Refused(node, "too large (do aliases multiply each other?)");
-        if (!path.empty()) places_.places.insert_or_assign(path, place(node));
+    Json convert(const YamlNode& node, const std::string& path) {
         switch (node.kind) {
-            case YamlNode::Kind::mapping: return mapping(node, path, depth);
-            case YamlNode::Kind::list: return list(node, path, depth);
-            case YamlNode::Kind::scalar: return scalar(node);
+            case YamlNode::Kind::mapping: return mapping(node, path);
+            case YamlNode::Kind::list: return list(node, path);
+            case YamlNode::Kind::scalar: return scalar(node, path);
             default: return nullptr;
         }
     }
 
   private:
-    std::string place(const YamlNode& node) const { return fmt::format("{}:{}", places_.source, node.line); }
-
-    static Json scalar(const YamlNode& node) {
-        const bool plain = node.tag == "?" || node.tag.empty();
-        return plain ? plain_scalar(node.text) : Json(node.text);
+    void note_place(const std::string& path, const YamlNode& node) {
+        Places& places = document_.places;
+        places_size_ += path.size() + places.source.size();
+        if (places_size_ > kMaxPlacesSize) throw Refused(node, "too large: its keys are too long");
+        places.places.insert_or_assign(path, fmt::format("{}:{}", places.source, node.line));
     }
 
-    Json list(const YamlNode& node, const std::string& path, int depth) {
+    Json scalar(const YamlNode& node, const std::string& path) {
+        if (!node.is_plain()) return Json(node.text);
+        Json value = plain_scalar(node.text);
+        if (!value.is_string() && scalar_text(value) != node.text) document_.spellings[path] = node.text;
+        return value;
+    }
+
+    Json list(const YamlNode& node, const std::string& path) {
         boost::json::array array;
-        for (const YamlNode* item : node.items)
-            array.push_back(convert(*item, fmt::format("{}[{}]", path, array.size()), depth + 1));
+        for (const YamlNode* item : node.items) {
+            const std::string inner = fmt::format("{}[{}]", path, array.size());
+            note_place(inner, *item);
+            array.push_back(convert(*item, inner));
+        }
         return array;
     }
 
-    Json mapping(const YamlNode& node, const std::string& path, int depth) {
+    Json mapping(const YamlNode& node, const std::string& path) {
         JsonObject object;
-        JsonObject merged;
-        for (const auto& entry : node.pairs) {
-            if (!entry.key->is_scalar()) throw Refused(*entry.key, "a key must be a text");
-            const std::string& key = entry.key->text;
-            if (key == "<<" && entry.key->tag != "!") {
-                merge(*entry.value, path, depth, merged);
-                continue;
-            }
-            auto inner = path.empty() ? key : fmt::format("{}.{}", path, key);
-            object.insert_or_assign(key, convert(*entry.value, inner, depth + 1));
-            places_.places.insert_or_assign(inner,
-                                            place(*entry.key));  // the key's line, not its value's
+        const Entries entries(node);
+        for (const auto& [key, value] : entries.all()) {
+            const std::string inner = path.empty() ? key->text : fmt::format("{}.{}", path, key->text);
+            note_place(inner, *key);
+            object.emplace(key->text, convert(*value, inner));
         }
-        for (auto& [key, value] : merged)
-            if (!object.contains(key)) object.emplace(key, value);
         return object;
     }
 
-    // "<<: *defaults" and "<<: [*a, *b]": of several, the first one that has a key counts.
-    void merge(const YamlNode& node, const std::string& path, int depth, JsonObject& merged) {
-        if (node.is_list()) {
-            for (const YamlNode* item : node.items) merge(*item, path, depth + 1, merged);
-            return;
-        }
-        if (!node.is_mapping() || depth > kMaxYamlDepth) throw Refused(node, "\"<<\" needs a mapping");
-        Json source = convert(node, path, depth + 1);
-        for (auto& [key, value] : source.get_object())
-            if (!merged.contains(key)) merged.emplace(key, value);
-    }
-
-    Places& places_;
-    int nodes_ = 0;
+    YamlDocument& document_;
+    std::size_t places_size_ = 0;
 };
-
-// The line number of the first line that is indented with a tab; 0 = none.
-std::size_t tab_indented_line(std::string_view yaml) {
-    std::size_t number = 0;
-    for (const auto& line : split(yaml, '\n')) {
-        ++number;
-        auto text = line.find_first_not_of(" \t");
-        if (text != std::string::npos && line[text] != '#' && line.find('\t') < text) return number;
-    }
-    return 0;
-}
 
 // yaml-cpp's words, with a hint where wrong indentation is the usual reason.
 std::string explained(const std::string& what) {
@@ -107,23 +119,29 @@ std::string explained(const std::string& what) {
     return what;
 }
 
-Error syntax_error(std::string_view yaml, const std::string& source, const YamlError& error) {
-    if (auto line = tab_indented_line(yaml); line != 0)
-        return {ErrorCode::invalid,
-                fmt::format("{}:{}: cannot read YAML: indented with a tab; YAML wants blanks", source, line)};
-    const std::string place =
-        error.line == 0 ? source : fmt::format("{}:{}:{}", source, error.line, error.column);
+Error syntax_error(const std::string& source, const YamlError& error) {
+    std::string place = source;
+    if (error.line != 0) place += fmt::format(":{}", error.line);
+    if (error.column != 0) place += fmt::format(":{}", error.column);
     return {ErrorCode::invalid, fmt::format("{}: cannot read YAML: {}", place, explained(error.what))};
 }
 
+// A tree with one document at most. Empty ones, such as a "---" at the end begins, are left out.
 Result<YamlTree> load(std::string_view yaml, const std::string& source) {
-    constexpr std::size_t kOneTooMany = 2;
-    if (const auto error = unclosed_yaml_quote(yaml, kOneTooMany))
-        return std::unexpected(syntax_error(yaml, source, *error));
-    auto tree = read_yaml_tree(yaml, kOneTooMany);
-    if (!tree) return std::unexpected(syntax_error(yaml, source, tree.error()));
-    if (tree->documents.size() == kOneTooMany)
-        return fail(ErrorCode::invalid, fmt::format("{}: cannot read YAML: more than one document", source));
+    constexpr std::size_t kTooMany = 8;
+    auto tree = read_yaml_tree(yaml, kTooMany);
+    if (!tree && tree.error().past_limit) return std::unexpected(syntax_error(source, tree.error()));
+    if (const auto error = unclosed_yaml_quote(yaml, kTooMany))
+        return std::unexpected(syntax_error(source, *error));
+    if (!tree) return std::unexpected(syntax_error(source, tree.error()));
+    std::vector<const YamlNode*>& documents = tree->documents;
+    const int stuck_at = documents.size() == kTooMany ? documents.back()->line : 0;
+    std::erase_if(documents, [](const YamlNode* root) { return root->is_null(); });
+    if (documents.size() > 1)
+        return invalid(
+            fmt::format("{}:{}: cannot read YAML: more than one document", source, documents[1]->line));
+    if (stuck_at != 0)
+        return invalid(fmt::format("{}:{}: cannot read YAML: a stray comma or bracket", source, stuck_at));
     return std::move(*tree);
 }
 
@@ -174,16 +192,24 @@ Json plain_scalar(std::string_view text) {
 Result<YamlDocument> read_yaml(std::string_view yaml, const std::string& source) {
     PGHERD_TRY(const YamlTree tree, load(yaml, source));
     YamlDocument document{nullptr, {source, {}}};
+    for (const YamlError& flaw : tree.flaws)
+        document.flaws.push_back(fmt::format("{}:{}: {}", source, flaw.line, flaw.what));
     if (tree.documents.empty()) return document;
     try {
-        document.json = Converter(document.places).convert(*tree.documents.front(), "");
+        document.json = Converter(document).convert(*tree.documents.front(), "");
         return document;
     } catch (const Refused& error) {
         return fail(ErrorCode::invalid,
                     fmt::format("{}:{}: cannot read YAML: {}", source, error.line, error.what()));
     } catch (const std::exception& error) {
-        return std::unexpected(syntax_error(yaml, source, {.what = error.what()}));
+        return std::unexpected(syntax_error(source, {.what = error.what()}));
     }
+}
+
+Result<YamlDocument> read_flawless_yaml(std::string_view yaml, const std::string& source) {
+    PGHERD_TRY(YamlDocument document, read_yaml(yaml, source));
+    if (!document.flaws.empty()) return invalid(join(document.flaws, "\n"));
+    return document;
 }
 
 Result<Json> parse_yaml(std::string_view yaml, const std::string& source) {

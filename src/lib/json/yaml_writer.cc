@@ -1,6 +1,7 @@
 // JSON to YAML in block style, as people edit it (`ctl edit-config`, the files of `pgherd up`).
 #include <algorithm>
 
+#include "lib/base/characters.h"
 #include "lib/json/json.h"
 #include "lib/json/yaml.h"
 
@@ -17,15 +18,17 @@ bool needs_quotes(std::string_view text) {
     if (text.back() == ' ' || text.back() == ':') return true;
     constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ/_";
     if (letters.find(text.front()) == std::string_view::npos) return true;
+    if (find_invisible_character(text)) return true;
     if (text.find(": ") != std::string_view::npos || text.find(" #") != std::string_view::npos) return true;
     return std::ranges::any_of(text,
                                [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
 }
 
-// YAML's double quotes understand all of JSON's escapes.
+// YAML's double quotes understand all of JSON's escapes. They need more of them, such as for DEL.
 std::string scalar(const Json& json) {
-    if (!json.is_string() || needs_quotes(json.get_string())) return to_text(json);
-    return std::string(json.get_string());
+    if (!json.is_string()) return to_text(json);
+    if (!needs_quotes(json.get_string())) return std::string(json.get_string());
+    return visible(to_text(json));
 }
 
 void write(const Json& json, std::size_t indent, std::string& out);
