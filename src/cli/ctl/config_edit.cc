@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
+#include "lib/json/yaml_tree.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -36,8 +37,11 @@ Status apply_assignment(JsonObject& document, const std::string& assignment) {
         return fail(
             ErrorCode::invalid,
             fmt::format("\"{}\" is not a setting: expected key=value, for instance ttl=10", assignment));
-    PGHERD_TRY(auto value, parse_yaml(std::string_view(assignment).substr(equals + 1), assignment));
-    set(document, split(path, '.'), value, false);
+    const std::vector<std::string> keys = split(path, '.');
+    if (keys.size() > kMaxYamlDepth) return invalid(fmt::format("a key has at most {} parts", kMaxYamlDepth));
+    PGHERD_TRY(const auto value,
+               read_flawless_yaml(std::string_view(assignment).substr(equals + 1), assignment));
+    set(document, keys, value.json, false);
     return {};
 }
 

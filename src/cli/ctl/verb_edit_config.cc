@@ -3,7 +3,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <iostream>
-#include <sstream>
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
 #include "lib/json/yaml.h"
+#include "lib/json/yaml_tree.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -34,7 +34,8 @@ struct EditOptions {
 };
 
 Result<JsonObject> parse_document(const std::string& text, const std::string& source) {
-    PGHERD_TRY(auto document, parse_yaml(text, source));
+    PGHERD_TRY(YamlDocument written, read_flawless_yaml(text, source));
+    Json& document = written.json;
     if (document.is_null()) return JsonObject{};
     if (!document.is_object())
         return fail(ErrorCode::invalid, fmt::format("cannot use {}: expected a mapping of settings", source));
@@ -43,9 +44,9 @@ Result<JsonObject> parse_document(const std::string& text, const std::string& so
 
 Result<JsonObject> read_document(const std::string& path) {
     if (path == "-") {
-        std::ostringstream text;
-        text << std::cin.rdbuf();
-        return parse_document(text.str(), "standard input");
+        std::string text(kMaxYamlSize + 1, '\0');  // one byte more is enough to refuse it
+        text.resize(static_cast<std::size_t>(std::cin.read(text.data(), std::ssize(text)).gcount()));
+        return parse_document(text, "standard input");
     }
     PGHERD_TRY(const std::string text, read_named_file(path, ErrorCode::invalid));
     return parse_document(text, path);

@@ -6,6 +6,7 @@
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/files.h"
 #include "lib/command_line/argument_parser.h"
+#include "postgres/scram/document_passwords.h"
 #include "steward/backup/origin.h"
 
 namespace pgherd::app {
@@ -17,14 +18,18 @@ constexpr const char* kCheckExamples =
     "  pgherd check --schema >cluster.schema.json    for editors that complete and check YAML\n"
     "\nexit codes: 0 the spec is valid, 2 it is invalid or unreadable, or wrong usage.";
 
+std::string programs_of(const ClusterDocument& document) {
+    return document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
+}
+
 Status check(const std::string& path) {
     PGHERD_TRY(const std::string text, read_file(path));
     const auto refused = [](const ClusterDocument& document) {
-        const std::string bin =
-            document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
-        return refused_parameters(document, bin);
+        return refused_parameters(document, programs_of(document));
     };
-    PGHERD_TRY(const ClusterDocument document, read_cluster_document(text, path, refused));
+    PGHERD_TRY(ClusterDocument document, read_cluster_document(text, path, refused));
+    add_postgres_doubts(document, programs_of(document));
+    print_warnings(document, path);
     if (const Status usable = steward::check_backup_spec(document); !usable)
         return std::unexpected(with_context(usable.error(), path + ": backup"));
     fmt::print("{}: good\n", path);

@@ -13,4 +13,8 @@ namespace pgherd::app {
 std::map<std::string, std::string> refused_parameters(const ClusterDocument& document,
                                                       const std::string& postgres_bin);
 
+// Adds doubts about parameters that pgherd overrules, and about extensions and a time zone that the
+// PostgreSQL of this machine does not have. The members may run on other machines, so these are not refused.
+void add_postgres_doubts(ClusterDocument& document, const std::string& postgres_bin);
+
 }  // namespace pgherd::app

@@ -26,6 +26,9 @@ struct ClusterDocument {
     std::map<std::string, std::string> parameters;
     Care care;
     bool names_backup = false;  // there is a section for backups
+    Places places;              // of its keys
+    // By key, what is allowed but is probably a mistake. Whoever knows more than the text adds to it.
+    std::multimap<std::string, std::string> doubts;
 };
 
 // Gives the parameters of a document that PostgreSQL would refuse, by name, and why.
@@ -35,10 +38,15 @@ using ParameterCheck = std::function<std::map<std::string, std::string>(const Cl
 Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
                                               const ParameterCheck& refused = {});
 
+// The document's doubts in the order of the file, each in a line of its own with file, line and key.
+std::string warnings_of(const ClusterDocument& document);
+
 // The section `pgherd` of the cluster's configuration. `config`: the whole record. No section: an empty care.
 Result<Care> read_care(const JsonObject& config);
-// For a configuration that is about to be written. It refuses all that a document would be refused for.
-Status check_new_care(const JsonObject& config);
+// For a configuration that is about to be written. It refuses all that a document would be refused for,
+// unless the configuration that it replaces has the same mistake: what was stored earlier forbids no other
+// change.
+Status check_new_care(const JsonObject& config, const JsonObject& before = {});
 
 // How the configuration of a running cluster should be, given how it is: the document's keys are replaced,
 // what it has no keys for (`ttl`, `pause`, `pg_hba`, …) stays. Users must have their passwords in the form of

@@ -1,5 +1,6 @@
 #include "cluster/spec/cron.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 
@@ -14,9 +15,31 @@ struct Field {
     std::string_view name;
     std::int64_t least;
     std::int64_t most;
+    std::string_view names = {};  // of the values from `least` on
 };
 constexpr std::array<Field, 5> kFields{
-    {{"minute", 0, 59}, {"hour", 0, 23}, {"day of the month", 1, 31}, {"month", 1, 12}, {"weekday", 0, 7}}};
+    {{"minute", 0, 59},
+     {"hour", 0, 23},
+     {"day of the month", 1, 31},
+     {"month", 1, 12,
+      "january february march april may june july august september october november december"},
+     {"weekday", 0, 7, "sunday monday tuesday wednesday thursday friday saturday"}}};
+constexpr std::array<std::pair<std::string_view, std::string_view>, 7> kNicknames{
+    {{"@hourly", "0 * * * *"},
+     {"@daily", "0 0 * * *"},
+     {"@midnight", "0 0 * * *"},
+     {"@weekly", "0 0 * * 0"},
+     {"@monthly", "0 0 1 * *"},
+     {"@yearly", "0 0 1 1 *"},
+     {"@annually", "0 0 1 1 *"}}};
+
+// A number, or a name of which three letters are enough; -1 if it is neither.
+std::int64_t value_of(std::string_view word, const Field& field) {
+    const std::vector<std::string> names = split(field.names, ' ');
+    for (std::size_t at = 0; at < names.size() && word.size() >= 3; ++at)
+        if (names[at].starts_with(to_lower(word))) return field.least + std::int64_t(at);
+    return parse_int(word).value_or(-1);
+}
 
 bool has(std::uint64_t bits, unsigned value) {
     return (bits >> value & 1) != 0;
@@ -34,15 +57,17 @@ Result<std::uint64_t> parse_item(std::string_view item, const Field& field) {
     std::int64_t first = field.least, last = field.most;
     if (range != "*") {
         const auto dash = range.find('-');
-        first = parse_int(range.substr(0, dash)).value_or(-1);
+        first = value_of(range.substr(0, dash), field);
         if (dash != std::string_view::npos)
-            last = parse_int(range.substr(dash + 1)).value_or(-1);
+            last = value_of(range.substr(dash + 1), field);
         else if (slash == std::string_view::npos)
             last = first;
     }
+    if (field.name == "weekday" && first > 0 && last == 0) last = 7;  // "sat-sun"
     if (step < 1 || first < field.least || last > field.most || first > last) return wrong();
     std::uint64_t bits = 0;
-    for (std::int64_t value = first; value <= last; value += step) bits |= std::uint64_t(1) << value;
+    for (std::int64_t value = first; value <= last; value += std::min(step, field.most + 1))
+        bits |= std::uint64_t(1) << value;
     return bits;
 }
 
@@ -63,9 +88,13 @@ std::optional<int> highest(std::uint64_t bits, int limit) {
 }  // namespace
 
 Result<Cron> parse_cron(std::string_view line) {
+    std::string fields(trim(line));
+    for (const auto& [nickname, meaning] : kNicknames)
+        if (iequals(fields, nickname)) fields = meaning;
+    std::ranges::replace(fields, '\t', ' ');
     std::vector<std::string> words;
-    for (std::string& word : split(trim(line), ' '))
-        if (!word.empty()) words.push_back(std::move(word));
+    for (std::string& word : split(fields, ' '))
+        if (!word.empty()) words.push_back(word == "?" ? "*" : std::move(word));
     if (words.size() != kFields.size())
         return invalid(
             fmt::format("expected a line of cron with five fields, such as \"0 1 * * 0\" (Sundays at 01:00 "

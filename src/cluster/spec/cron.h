@@ -1,8 +1,9 @@
 // Moments that return, written as a line of cron: minute, hour, day of the month, month, day of the week.
 //
-// A field is `*`, a number, a range, or a list of them, each with an optional step: `*/15`, `1-5`, `0,30`. If
-// both kinds of days are given, one of them is enough, as in cron. Whoever wants another clock than UTC
-// shifts the times that he gives and gets.
+// A field is `*`, a number, a range, or a list of them, each with an optional step: `*/15`, `1-5`, `0,30`.
+// Months and weekdays may be named (`mon-fri`), and `@daily` and its like stand for a whole line. If both
+// kinds of days are given, one of them is enough, as in cron. Whoever wants another clock than UTC shifts the
+// times that he gives and gets.
 #pragma once
 
 #include <cstdint>

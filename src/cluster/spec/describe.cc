@@ -1,4 +1,6 @@
 // What the table says of the keys, for editors and for the guide.
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "cluster/spec/form.h"
@@ -16,10 +18,10 @@ JsonObject kind_of(bool) {
     return {{"type", "boolean"}};
 }
 JsonObject kind_of(Duration) {
-    return {{"type", {"string", "number"}}, {"pattern", "^[0-9.]+ ?(us|ms|s|min|h|d)?$"}};
+    return {{"type", {"string", "number"}}, {"pattern", "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"}};
 }
 JsonObject kind_of(Bytes) {
-    return {{"type", {"string", "integer"}}, {"pattern", "^[0-9]+ ?(B|kB|MB|GB|TB)?$"}};
+    return {{"type", {"string", "integer"}}, {"pattern", "^[0-9.]+ ?(B|bytes?|[kKMGT]i?B?)?$"}};
 }
 JsonObject kind_of(const std::vector<std::string>&) {
     return {{"type", "array"}, {"items", JsonObject{{"type", "string"}}}};
@@ -60,6 +62,7 @@ class Schema {
 
     void operator()(std::string_view key, const auto& field, std::string_view meaning, Range = {}) {
         JsonObject schema = kind_of(field);
+        if (std::ranges::count(kSchedules, key) > 0) schema["type"] = {"string", "null"};
         if (Json usual = to_json(field); !is_empty(usual)) schema["default"] = std::move(usual);
         add(key, std::move(schema), meaning);
     }
@@ -143,6 +146,7 @@ std::string cluster_document_schema() {
     JsonObject schema{{"$schema", "https://json-schema.org/draft/2020-12/schema"},
                       {"title", "A PostgreSQL cluster of pgherd"}};
     for (const auto& [key, value] : schema_of(document)) schema[key] = value;
+    schema["patternProperties"] = {{"^x-", JsonObject{{"description", "Holds anchors, and is not read."}}}};
     return to_pretty(schema) + "\n";
 }
 

@@ -19,6 +19,10 @@
 
 namespace pgherd::cluster_document {
 
+inline constexpr std::size_t kLongestName = 63;  // PostgreSQL cuts longer ones
+// The keys of `backup` that hold a line of cron.
+inline constexpr std::array<std::string_view, 4> kSchedules{"full", "differential", "incremental", "verify"};
+
 struct Range {
     std::int64_t least = std::numeric_limits<int>::min();
     std::int64_t most = std::numeric_limits<int>::max();
@@ -131,7 +135,8 @@ void form(auto& show, OriginWish& origin) {
 void form(auto& show, BackupWish& backup) {
     show("repositories", backup.repositories, "Where backups go, by name. Without one there are no backups.");
     show("keep", backup.keep, "How far back a restore can go. Older backups are removed.");
-    show("full", backup.full, "When full backups begin: a line of cron. An empty one means never.");
+    show("full", backup.full,
+         "When full backups begin: a line of cron, or `@daily`. An empty one means never.");
     show("differential", backup.differential, "When backups begin of what the last full one does not have.");
     show("incremental", backup.incremental, "When backups begin of what no earlier one has.");
     show("verify", backup.verify,

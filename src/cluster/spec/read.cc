@@ -5,7 +5,10 @@
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/cron.h"
+#include "cluster/spec/doubts.h"
 #include "cluster/spec/form.h"
+#include "cluster/spec/new_input.h"
+#include "cluster/spec/quantities.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
@@ -15,18 +18,50 @@ namespace {
 
 using namespace cluster_document;
 
-constexpr std::size_t kLongestName = 63;  // PostgreSQL cuts longer ones
+// What a document has and a stored configuration has not.
+struct Written {
+    const std::map<std::string, std::string>& spellings;
+    std::multimap<std::string, std::string>& doubts;
+};
 
 class Reader {
   public:
-    explicit Reader(Section section) : section_(std::move(section)) {}
+    Reader(Section section, const Written* written) : section_(std::move(section)), written_(written) {}
 
-    void operator()(std::string_view key, auto& field, std::string_view) {
-        known_.emplace_back(key);
+    void operator()(std::string_view key, bool& field, std::string_view) {
+        expect_value(key);
         section_.read(key, field);
     }
-    void operator()(std::string_view key, int& field, std::string_view, Range range) {
+    void operator()(std::string_view key, std::string& field, std::string_view) {
+        section_.read(key, field);
+        respell(key, field);
+        if (!written_ || std::ranges::count(kSchedules, key) == 0) return expect_value(key);
         known_.emplace_back(key);
+        if (is_left_empty(key) || field == "never" || plain_scalar(field) == false) field.clear();
+    }
+    void operator()(std::string_view key, std::vector<std::string>& field, std::string_view) {
+        known_.emplace_back(key);
+        section_.read(key, field);
+        for (std::size_t at = 0; at < field.size(); ++at) respell(fmt::format("{}[{}]", key, at), field[at]);
+    }
+    // PostgreSQL's and PgBouncer's booleans become on and off. The type of `myapp.country` is not known.
+    void operator()(std::string_view key, std::map<std::string, std::string>& field, std::string_view) {
+        known_.emplace_back(key);
+        section_.read(key, field);
+        const Section settings = section_.section(key);
+        for (const auto& [name, json] : settings.object()) {
+            const std::string inner = fmt::format("{}.{}", key, std::string_view(name));
+            if (json.is_null())
+                doubt(inner, "it has no value, so it is not set; an empty text is written \"\"");
+            if (json.is_number() || (json.is_bool() && name.contains('.'))) respell(inner, field[name]);
+        }
+    }
+    void operator()(std::string_view key, Duration& field, std::string_view) {
+        expect_value(key);
+        if (!read_with_unit(key, field, parse_period, "seconds")) section_.read(key, field);
+    }
+    void operator()(std::string_view key, int& field, std::string_view, Range range) {
+        expect_value(key);
         int number = field;
         section_.read(key, number);
         if (section_.has(key) && (number < range.least || number > range.most))
@@ -35,12 +70,12 @@ class Reader {
         field = number;
     }
     void operator()(std::string_view key, Bytes field, std::string_view) {
-        known_.emplace_back(key);
-        section_.read_bytes(key, field.value);
+        expect_value(key);
+        if (!read_with_unit(key, field.value, parse_size, "bytes")) section_.read_bytes(key, field.value);
     }
     template <class Value, std::size_t N>
     void operator()(std::string_view key, Choice<Value, N> field, std::string_view) {
-        known_.emplace_back(key);
+        expect_value(key);
         const Json* json = section_.find(key);
         if (!json) return;
         const std::string text = scalar_text(*json).value_or("");  // YAML reads `off` as false
@@ -58,7 +93,7 @@ class Reader {
         requires requires(Reader& reader, Entry& entry) { form(reader, entry); }
     void operator()(std::string_view key, Entry& field, std::string_view) {
         known_.emplace_back(key);
-        if (!read_switch(key, field)) read_form(section_.section(key), field);
+        if (!read_switch(key, field)) read_form(section_.section(key), field, written_);
     }
     template <class Entry>
         requires(!std::same_as<Entry, std::string>)
@@ -68,18 +103,49 @@ class Reader {
         for (const auto& [name, json] : entries.object()) {
             if (name.empty() || name.size() > kLongestName)
                 entries.mistake(name, fmt::format("a name has 1 to {} bytes", kLongestName));
-            read_form(entries.section(std::string_view(name)), field[std::string(name)]);
+            read_form(entries.section(std::string_view(name)), field[std::string(name)], written_);
         }
     }
 
     template <class Value>
-    static void read_form(const Section& section, Value& value) {
-        Reader reader(section);
+    static void read_form(const Section& section, Value& value, const Written* written = nullptr) {
+        Reader reader(section, written);
         form(reader, value);
         reader.refuse_others();
     }
 
   private:
+    bool is_left_empty(std::string_view key) const {
+        return section_.object().contains(key) && !section_.has(key);
+    }
+
+    void doubt(std::string_view key, std::string_view what) const {
+        if (written_) written_->doubts.emplace(section_.path_of(key), what);
+    }
+
+    void expect_value(std::string_view key) {
+        known_.emplace_back(key);
+        if (is_left_empty(key)) doubt(key, "it has no value, so the default applies");
+    }
+
+    // YAML takes `no` for a boolean and `1.10` for a number, but as names they must stay what was typed.
+    void respell(std::string_view key, std::string& text) const {
+        if (!written_) return;
+        const auto found = written_->spellings.find(section_.path_of(key));
+        if (found != written_->spellings.end() && scalar_text(plain_scalar(found->second)) == text)
+            text = found->second;
+    }
+
+    bool read_with_unit(std::string_view key, auto& field, auto parse, std::string_view expected) const {
+        const Json* json = section_.find(key);
+        if (!json || !json->is_string() || scalar_int(*json)) return false;
+        if (const auto quantity = parse(json->get_string()))
+            field = *quantity;
+        else
+            section_.mistake(key, fmt::format("expected {}, but {}", expected, quantity.error().message));
+        return true;
+    }
+
     // `tls: off` is short for `tls: {enabled: off}`.
     bool read_switch(std::string_view key, auto& field) const {
         const Json* json = section_.find(key);
@@ -94,6 +160,8 @@ class Reader {
     void refuse_others() const {
         for (const auto& [key, value] : section_.object()) {
             if (std::ranges::find(known_, std::string_view(key)) != known_.end()) continue;
+            if (written_ && section_.path_of(key).starts_with("x-"))
+                continue;  // at the top, it holds anchors
             const std::string_view near = nearest_word(key, known_);
             section_.mistake(
                 key, near.empty() ? fmt::format("there is no such key; there are {}", fmt::join(known_, ", "))
@@ -102,6 +170,7 @@ class Reader {
     }
 
     Section section_;
+    const Written* written_;
     std::vector<std::string_view> known_;
 };
 
@@ -173,28 +242,8 @@ void check_backup(const BackupWish& backup, const Section& section) {
                                     {"verify", &backup.verify}})
         if (const auto schedule = parse_cron(*line); !line->empty() && !schedule)
             section.mistake(key, schedule.error().message);
-    if (backup.keep < std::chrono::hours(24)) section.mistake("keep", "expected at least a day (1d)");
-}
-
-// pgBackRest's configuration and the manifests of its backups have one entry in each line. A configuration
-// that a cluster has already is read without this check.
-void check_lines(const Care& care, const Section& section) {
-    const auto check = [](const RepositoryWish& repository, const Section& place) {
-        for (const auto& [key, value] : {std::pair{"path", &repository.path},
-                                         {"bucket", &repository.bucket},
-                                         {"endpoint", &repository.endpoint},
-                                         {"region", &repository.region},
-                                         {"ca_file", &repository.ca_file}})
-            if (value->contains('\n')) place.mistake(key, "expected one line");
-    };
-    const Section backup = section.section("backup");
-    check(care.backup.origin.repository, backup.section("origin").section("repository"));
-    for (const auto& [name, repository] : care.backup.repositories)
-        check(repository, backup.section("repositories").section(name));
-    for (const auto& [name, database] : care.databases)
-        if (name.contains('\n') && !database.absent && !care.backup.repositories.empty())
-            section.section("databases")
-                .mistake(name, "pgBackRest cannot back up a database with a line break in its name");
+    if (backup.keep < std::chrono::hours(24))
+        section.mistake("keep", "expected at least a day, with its unit, as in 14d");
 }
 
 void check_care(const Care& care, const Section& section) {
@@ -209,11 +258,39 @@ void check_care(const Care& care, const Section& section) {
                      "behind the colon");
 }
 
+// For documents and for configurations that are about to be written, but not for stored ones.
+void check_new(const Care& care, const Section& section) {
+    check_new_values(care, section);
+}
+
+// The mistakes of a configuration that is about to be written, one in each line.
+std::vector<std::string> new_mistakes(const JsonObject& config) {
+    Mistakes mistakes;
+    const Section top(config, "", mistakes);
+    Care care;
+    Reader::read_form(top.section("pgherd"), care);
+    check_new(care, top.section("pgherd"));
+    check_access_rules(top.section("postgresql"));
+    const Status all = mistakes.all();
+    return all ? std::vector<std::string>() : split(all.error().message, '\n');
+}
+
+void check_parameters(const ClusterDocument& document, const Section& section) {
+    std::map<std::string, std::string_view> names;
+    for (const auto& [name, value] : document.parameters) {
+        check_one_line(section, name, name);
+        if (value.contains('\0')) section.mistake(name, "a value cannot have a zero byte");
+        if (const auto [first, fresh] = names.emplace(to_lower(name), name); !fresh)
+            section.mistake(name,
+                            fmt::format("\"{}\" is the same parameter; keep one of them", first->second));
+    }
+}
+
 }  // namespace
 
 Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
                                               const ParameterCheck& refused) {
-    PGHERD_TRY(const YamlDocument text, read_yaml(yaml, source));
+    PGHERD_TRY(YamlDocument text, read_flawless_yaml(yaml, source));
     Mistakes mistakes(text.places);
     static const JsonObject empty;
     if (!text.json.is_object() && !text.json.is_null())
@@ -224,15 +301,20 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
     // What a new cluster has unless its document says otherwise. In the record of a running cluster, what is
     // missing is off.
     document.care.pooler.enabled = document.care.tls.enabled = document.care.monitoring.enabled = true;
-    Reader::read_form(top, document);
+    const Written written{.spellings = text.spellings, .doubts = document.doubts};
+    Reader::read_form(top, document, &written);
     document.names_backup = top.has("backup");
     if (document.name.find('/') != std::string::npos)
         top.mistake("name", fmt::format("\"{}\" must not contain \"/\"", document.name));
+    check_one_line(top, "name", document.name);
+    check_parameters(document, top.section("parameters"));
     check_care(document.care, top);
-    check_lines(document.care, top);
+    check_new(document.care, top);
     if (refused && !document.parameters.empty())
         for (const auto& [name, why] : refused(document)) top.section("parameters").mistake(name, why);
     PGHERD_CHECK(mistakes.all());
+    add_doubts(document, top);
+    document.places = std::move(text.places);
     return document;
 }
 
@@ -246,11 +328,15 @@ Result<Care> read_care(const JsonObject& config) {
     return care;
 }
 
-Status check_new_care(const JsonObject& config) {
-    PGHERD_TRY(const Care care, read_care(config));
-    Mistakes mistakes;
-    check_lines(care, Section(config, "", mistakes).section("pgherd"));
-    return mistakes.status();
+Status check_new_care(const JsonObject& config, const JsonObject& before) {
+    PGHERD_CHECK(read_care(config));
+    const std::vector<std::string> mistakes = new_mistakes(config);
+    if (mistakes.empty()) return {};
+    const std::vector<std::string> known = new_mistakes(before);
+    for (const std::string& mistake : mistakes)
+        // The last line of a list that is cut short names no key, and may stand for new mistakes.
+        if (!mistake.starts_with("key ") || std::ranges::count(known, mistake) == 0) return invalid(mistake);
+    return {};
 }
 
 }  // namespace pgherd

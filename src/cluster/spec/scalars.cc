@@ -31,7 +31,7 @@ Json to_json(Duration duration) {
 }
 
 Json to_json(Bytes bytes) {
-    return Json(with_unit(bytes.value, kSizes, ""));
+    return Json(with_unit(bytes.value, kSizes, "B"));
 }
 
 Json to_json(const std::vector<std::string>& list) {

@@ -8,6 +8,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "postgres/scram/scram.h"
 
@@ -24,10 +25,8 @@ Result<std::string> random_bytes(std::size_t count) {
 }
 
 Result<std::string> first_line(const std::string& path) {
-    PGHERD_TRY(const std::string text, read_file(path, "password file"));
-    std::string line = text.substr(0, text.find('\n'));
-    if (line.ends_with('\r')) line.pop_back();
-    return line;
+    PGHERD_TRY(SecretFile file, read_secret_file(path, "password file"));
+    return std::move(file.secret);
 }
 
 Result<std::string> made_password(const std::string& path) {
@@ -57,6 +56,26 @@ std::string made_password_file(const PasswordFolders& folders, const std::string
                     ? fmt::format("%{:02X}", static_cast<unsigned char>(c))
                     : std::string(1, c);
     return (std::filesystem::path(folders.made) / name).string();
+}
+
+void print_warnings(ClusterDocument document, const std::string& path) {
+    for (const auto& [name, user] : document.care.users) {
+        if (user.absent || user.password_file.empty()) continue;
+        const std::string key = fmt::format("users.{}.password_file", name);
+        const auto named = std::filesystem::path(path).parent_path() / user.password_file;
+        if (std::error_code error; std::filesystem::is_other(named, error))
+            continue;  // a pipe is read only once
+        const auto file = read_secret_file(named, "password file");
+        if (!file)
+            document.doubts.emplace(key, file.error().message);
+        else if (!file->warning.empty())
+            document.doubts.emplace(key, file->warning);
+        else if (file->secret.starts_with("SCRAM-SHA-256$"))
+            document.doubts.emplace(
+                key,
+                "the file holds a hash, which becomes the password itself; the key for a hash is `password`");
+    }
+    fmt::print(stderr, "{}", warnings_of(document));
 }
 
 Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders) {

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "cluster/spec/care.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/base/result.h"
 
 namespace pgherd {
@@ -25,6 +25,9 @@ struct PasswordFolders {
 // A verifier of `live` (the users in the record of the running cluster) is kept as long as it accepts the
 // password, so that nothing changes that need not. An error names the user and the file.
 Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders);
+
+// Prints the warnings of the document at `path` to standard error, with those about its password files.
+void print_warnings(ClusterDocument document, const std::string& path);
 
 // The file of a password that is made for this user.
 std::string made_password_file(const PasswordFolders& folders, const std::string& user);

@@ -12,7 +12,9 @@ namespace {
 using namespace std::chrono_literals;
 using Texts = std::vector<std::string>;
 
-constexpr std::string_view kVerifier = "SCRAM-SHA-256$4096:c2FsdA==$c3RvcmVk:c2VydmVy";
+constexpr std::string_view kVerifier =
+    "SCRAM-SHA-256$4096:c2FsdA==$Aqd1oMBFCACVylBOFIlNj2EZaswyqnnkJ9dDqHzJWKU=:"
+    "Aqd1oMBFCACVylBOFIlNj2EZaswyqnnkJ9dDqHzJWKU=";
 
 constexpr std::string_view kShop = R"(name: shop
 members: 2
