@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/files.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "postgres/backups/versions.h"
 #include "postgres/server/child.h"
@@ -27,17 +28,19 @@ constexpr int kLocked = 50 << 8;  // as a wait status
 constexpr Duration kPatienceForLock = 15s;
 constexpr Duration kNextAttempt = 250ms;
 
-Result<std::string> first_line(const std::string& path, std::string_view what) {
+// pgBackRest ignores spaces around a value. `part`: which reading of the file counts.
+Result<std::string> first_line(const std::string& path, std::string_view what,
+                               std::string SecretFile::* part = &SecretFile::secret) {
     if (path.empty()) return std::string();
-    PGHERD_TRY(const std::string text, read_file(path, what));
-    std::string line(trim(split(text, '\n').front()));
-    if (line.empty()) return fail(ErrorCode::invalid, fmt::format("{} {} is empty", what, path));
-    return line;
+    PGHERD_TRY(const SecretFile file, read_secret_file(path, what));
+    if (trim(file.secret).empty()) return invalid(fmt::format("the first line of {} is empty", path));
+    return std::string(trim(file.*part));
 }
 
 Result<BackupSpec::Secrets> secrets_of(const RepositoryWish& repository) {
     BackupSpec::Secrets secrets;
-    PGHERD_TRY(secrets.passphrase, first_line(repository.passphrase_file, "passphrase file"));
+    PGHERD_TRY(secrets.passphrase,
+               first_line(repository.passphrase_file, "passphrase file", &SecretFile::exact_line));
     if (repository.bucket.empty()) return secrets;
     PGHERD_TRY(secrets.key, first_line(repository.key_file, "key file"));
     PGHERD_TRY(secrets.secret, first_line(repository.secret_file, "secret file"));
@@ -111,6 +114,7 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
                 with_context(std::move(secrets).error(), fmt::format("cannot use the repository {}", name)));
         spec.secrets[name] = std::move(*secrets);
     }
+    PGHERD_TRY(const std::string text, render_pgbackrest_conf(wish, spec));
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
     for (const char* folder : {"", "/spool", "/lock", "/log"})
         PGHERD_CHECK(postgres::make_directory(identity, spec.directory + folder));
@@ -118,7 +122,7 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
     for (const auto& [name, repository] : wish.repositories)
         if (repository.bucket.empty())
             static_cast<void>(postgres::make_directory(identity, repository.path, 0750));
-    return postgres::write_file(identity, configuration_, render_pgbackrest_conf(wish, spec));
+    return postgres::write_file(identity, configuration_, text);
 }
 
 bool PgBackRest::is_configured_for(const BackupWish& wish) const {
@@ -131,7 +135,8 @@ bool PgBackRest::is_configured_for(const BackupWish& wish) const {
         });
         return lines;
     };
-    return places(read_file(configuration_).value_or("")) == places(render_pgbackrest_conf(wish, {}));
+    const auto wanted = render_pgbackrest_conf(wish, {});
+    return wanted && places(read_file(configuration_).value_or("")) == places(*wanted);
 }
 
 std::string PgBackRest::session_settings(const AgentConfig& agent) {

@@ -9,17 +9,28 @@ namespace {
 
 constexpr std::int64_t kMegabyte = 1024 * 1024;
 
+// pgBackRest's files have no way to escape a line break, so a value with one would add options.
 class Conf {
   public:
-    void section(std::string_view name) { text_ += fmt::format("[{}]\n", name); }
+    void section(std::string_view name) { add_line("the stanza", fmt::format("[{}]", name)); }
     template <class Value>
     void set(std::string_view key, const Value& value) {
-        text_ += fmt::format("{}={}\n", key, value);
+        add_line(key, fmt::format("{}={}", key, value));
     }
-    std::string take() { return std::move(text_); }
+    Result<std::string> take() {
+        if (broken_.empty()) return std::move(text_);
+        return invalid(
+            fmt::format("cannot write pgbackrest.conf: {} has a line break or a zero byte", broken_));
+    }
 
   private:
+    void add_line(std::string_view what, const std::string& line) {
+        if (line.contains('\n') || line.contains('\0')) broken_ = what;
+        text_ += line + '\n';
+    }
+
     std::string text_ = "# Written by pgherd, changes here are lost.\n";
+    std::string broken_;
 };
 
 void put_bucket(Conf& conf, const std::string& repo, const RepositoryWish& wish,
@@ -60,7 +71,7 @@ void put_server(Conf& conf, const BackupSpec::Server& server, const std::string&
 
 }  // namespace
 
-std::string render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member) {
+Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member) {
     Conf conf;
     conf.section("global");
     int number = 0;

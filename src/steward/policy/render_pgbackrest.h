@@ -9,6 +9,7 @@
 
 #include "cluster/spec/care.h"
 #include "lib/base/endpoint.h"
+#include "lib/base/result.h"
 
 namespace pgherd {
 
@@ -37,7 +38,7 @@ struct BackupSpec {
     };
     std::optional<Server> server = {};
 };
-// pgbackrest.conf. It holds secrets.
-std::string render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
+// pgbackrest.conf. It holds secrets. A value that does not fit into one line is an error.
+Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
 
 }  // namespace pgherd

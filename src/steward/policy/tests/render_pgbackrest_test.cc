@@ -31,7 +31,7 @@ TEST(PgBackRestConf, NumbersTheRepositoriesInTheOrderOfTheirNames) {
                                              .host_style = true,
                                              .ca_file = "/ca.crt"}}},
                           .keep = std::chrono::hours(24 * 30)};
-    const std::string text = render_pgbackrest_conf(wish, member());
+    const std::string text = render_pgbackrest_conf(wish, member()).value();
     for (const char* line :
          {"repo1-path=/backups", "repo1-retention-full=30", "repo2-path=/c1", "repo2-type=s3",
           "repo2-s3-bucket=b", "repo2-s3-endpoint=s3.local:17070", "repo2-s3-region=eu",
@@ -47,7 +47,9 @@ TEST(PgBackRestConf, NumbersTheRepositoriesInTheOrderOfTheirNames) {
 TEST(PgBackRestConf, KeepsBackupsForNoLessThanWasAskedFor) {
     const auto text = [](int hours) {
         return render_pgbackrest_conf(
-            {.repositories = {{"disk", {.path = "/backups"}}}, .keep = std::chrono::hours(hours)}, member());
+                   {.repositories = {{"disk", {.path = "/backups"}}}, .keep = std::chrono::hours(hours)},
+                   member())
+            .value();
     };
     EXPECT_TRUE(has_line(text(24), "repo1-retention-full=1"));
     EXPECT_TRUE(has_line(text(36), "repo1-retention-full=2"));
@@ -56,21 +58,32 @@ TEST(PgBackRestConf, KeepsBackupsForNoLessThanWasAskedFor) {
 
 TEST(PgBackRestConf, LendsFilesOnlyToMembers) {
     BackupSpec spec = member();
-    EXPECT_EQ(render_pgbackrest_conf({}, spec).find("tls-server"), std::string::npos);
+    EXPECT_EQ(render_pgbackrest_conf({}, spec).value().find("tls-server"), std::string::npos);
     spec.server = {.listen = {"10.0.0.1", 8432},
                    .certificate = "/tls/server.crt",
                    .key = "/tls/server.key",
                    .authorities = "/tls/ca.crt",
                    .clients = {"db1", "db2"}};
-    const std::string text = render_pgbackrest_conf({}, spec);
+    const std::string text = render_pgbackrest_conf({}, spec).value();
     for (const char* line : {"tls-server-address=10.0.0.1", "tls-server-port=8432",
                              "tls-server-auth=db1=demo", "tls-server-auth=db2=demo"})
         EXPECT_TRUE(has_line(text, line)) << line << "\n" << text;
 }
 
 TEST(PgBackRestConf, BoundsTheWalThatWaitsForARepository) {
-    const std::string text = render_pgbackrest_conf({.queue = 0}, member());
+    const std::string text = render_pgbackrest_conf({.queue = 0}, member()).value();
     EXPECT_TRUE(has_line(text, "archive-push-queue-max=16777216")) << "a segment must be able to wait";
+}
+
+TEST(PgBackRestConf, NoValueAddsALine) {
+    const auto path =
+        render_pgbackrest_conf({.repositories = {{"disk", {.path = "/b\ncompress-level=7"}}}}, member());
+    ASSERT_FALSE(path);
+    EXPECT_EQ(path.error().message,
+              "cannot write pgbackrest.conf: repo1-path has a line break or a zero byte");
+    BackupSpec spec = member();
+    spec.stanza = "a]\n[global";
+    EXPECT_FALSE(render_pgbackrest_conf({}, spec));
 }
 
 }  // namespace
