@@ -1,6 +1,7 @@
 // identities, identity, add-identities, update-identities, remove-identities.
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
+#include "lib/json/yaml_tree.h"
 #include "supervisor/cli/command.h"
 #include "supervisor/cli/local_file.h"
 
@@ -42,8 +43,9 @@ Result<Json> read_identities(const Arguments& arguments) {
         return fail(ErrorCode::invalid, "the required flag `--from' was not specified");
     const std::string path = arguments.value("--from");
     PGHERD_TRY(LocalFile file, LocalFile::open_to_read(path));
-    PGHERD_TRY(const std::string text, file.read_all());
-    PGHERD_TRY(const Json document, parse_yaml(text, path));
+    PGHERD_TRY(const std::string text, file.read_all(kMaxYamlSize));
+    PGHERD_TRY(const YamlDocument written, read_flawless_yaml(text, path));
+    const Json& document = written.json;
     const Json* found = document.is_object() ? document.get_object().if_contains("identities") : nullptr;
     if (!found || !found->is_object() || found->get_object().empty())
         return fail(

@@ -1,7 +1,10 @@
 // plan, add, replan.
+#include "lib/base/characters.h"
 #include "lib/base/utf8.h"
+#include "lib/json/yaml_tree.h"
 #include "supervisor/cli/command.h"
 #include "supervisor/cli/local_file.h"
+#include "supervisor/plan/layer_yaml.h"
 
 namespace pgherd::pebble_cli {
 namespace {
@@ -17,7 +20,8 @@ Result<int> add(Context& context, const Arguments& arguments) {
     const std::string& label = arguments.words()[0];
     const std::string& path = arguments.words()[1];
     PGHERD_TRY(LocalFile file, LocalFile::open_to_read(path));
-    PGHERD_TRY(const std::string content, file.read_all());
+    PGHERD_TRY(const std::string bytes, file.read_all(kMaxYamlSize));
+    const std::string content = decode_text(bytes);
     if (!is_utf8(content))
         return fail(ErrorCode::invalid, fmt::format("cannot use {} as a layer: it is no UTF-8 text", path));
     PGHERD_CHECK(context.post("/v1/layers", Json{{"action", "add"},
@@ -26,6 +30,8 @@ Result<int> add(Context& context, const Arguments& arguments) {
                                                  {"label", label},
                                                  {"format", "yaml"},
                                                  {"layer", content}}));
+    for (const std::string& flaw : supervise::layer_flaws(content))
+        fmt::print(stderr, "warning: {}: {}\n", path, flaw);
     context.say("Layer \"{}\" added successfully from \"{}\"", label, path);
     return 0;
 }

@@ -5,6 +5,7 @@
 
 #include <unistd.h>
 
+#include "lib/base/files.h"
 #include "lib/json/json.h"
 #include "supervisor/cli/local_file.h"
 #include "supervisor/client/answer.h"
@@ -23,7 +24,7 @@ std::string config_directory() {
 Cursors::Cursors(std::string socket)
     : socket_(std::move(socket)), path_(config_directory() + "/pebble/cli.json") {
     auto file = LocalFile::open_to_read(path_);
-    const auto text = file ? file->read_all() : Result<std::string>(fail("no file"));
+    const auto text = file ? file->read_all(kMaxFileSize) : Result<std::string>(fail("no file"));
     if (auto all = text ? parse_json_object(*text) : Result<JsonObject>(fail("no text")))
         all_ = std::move(*all);
 }

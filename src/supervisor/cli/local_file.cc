@@ -49,12 +49,14 @@ Result<std::string> LocalFile::read_some() {
     return piece;
 }
 
-Result<std::string> LocalFile::read_all() {
+Result<std::string> LocalFile::read_all(std::size_t limit) {
     std::string all;
     for (;;) {
         PGHERD_TRY(const std::string piece, read_some());
         if (piece.empty()) return all;
         all += piece;
+        if (all.size() > limit)
+            return invalid(fmt::format("read {}: too large: the limit is {} MB", path_, limit >> 20U));
     }
 }
 

@@ -22,7 +22,7 @@ class LocalFile {
     LocalFile& operator=(LocalFile&&) = delete;
 
     Result<std::string> read_some();  // empty at the end
-    Result<std::string> read_all();
+    Result<std::string> read_all(std::size_t limit);
     Status write(std::string_view bytes);
     std::string permissions() const;  // "644"
 

@@ -1,6 +1,7 @@
 // /v1/plan and /v1/layers.
 #include <fmt/format.h>
 
+#include "lib/json/yaml_tree.h"
 #include "supervisor/daemon/api.h"
 #include "supervisor/daemon/envelope.h"
 #include "supervisor/daemon/json_body.h"
@@ -36,6 +37,9 @@ HttpResponse post_layers(const AddLayer& add, ApiRequest& request) {
         return error_answer(400, fmt::format("invalid format {}", supervise::in_quotes(format)));
     auto layer = supervise::parse_layer(0, label, yaml);
     if (!layer) return error_answer(400, layer.error().message);
+    if (unclosed_yaml_quote(yaml, 1))
+        return error_answer(
+            400, fmt::format("cannot parse layer {}: a quote is never closed", supervise::in_quotes(label)));
     const Status added = add(std::move(*layer), combine, inner);
     if (added) return sync_answer(true);
     return error_answer(added.error().code == ErrorCode::invalid ? 400 : 500, added.error().message);

@@ -78,8 +78,9 @@ Status Daemon::prepare() {
     PGHERD_TRY(server_, ApiServer::listen(runtime_.loop, options_.socket, options_.http,
                                           std::make_shared<Router>(runtime_, books_.identities, routes())));
     info_.http_address = server_->http_address();
-    PGHERD_TRY(std::vector<Layer> layers, read_layer_directory(options_.directory + "/layers"));
-    PGHERD_CHECK(books_.layers.load(std::move(layers)));
+    PGHERD_TRY(LayerDirectory found, read_layer_directory(options_.directory + "/layers"));
+    for (const std::string& warning : found.warnings) runtime_.log.warning("layers", warning);
+    PGHERD_CHECK(books_.layers.load(std::move(found.layers)));
     if (options_.persist) keeper_.restore(options_.directory + "/.pgherd.state");
     if (!options_.arguments.empty()) PGHERD_CHECK(books_.layers.set_service_arguments(options_.arguments));
     if (!options_.identities.empty()) PGHERD_CHECK(read_identities());
@@ -154,9 +155,10 @@ Status Daemon::read_identities() {
                     fmt::format("cannot read identities from {}: {}", options_.identities, why));
     };
     PGHERD_TRY(const std::string text, read_file(options_.identities));
-    const auto document = parse_yaml(text, options_.identities);
+    const auto document = read_yaml(text, options_.identities);
     if (!document) return complain(document.error().message);
-    const JsonObject* root = document->if_object();
+    for (const std::string& flaw : document->flaws) runtime_.log.warning("identities", flaw);
+    const JsonObject* root = document->json.if_object();
     const Json* inner = root ? root->if_contains("identities") : nullptr;
     if (!inner || !inner->is_object()) return complain("it must have the key \"identities\" with a mapping");
     const auto input = parse_identities(inner->get_object());

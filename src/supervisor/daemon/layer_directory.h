@@ -9,8 +9,13 @@
 
 namespace pgherd::supervisor {
 
+struct LayerDirectory {
+    std::vector<supervise::Layer> layers;
+    std::vector<std::string> warnings;  // about files that are not read, or not as they were meant
+};
+
 // Nothing when the directory does not exist. Errors name the file, and the line where it is a line's fault.
-Result<std::vector<supervise::Layer>> read_layer_directory(const std::string& path);
+Result<LayerDirectory> read_layer_directory(const std::string& path);
 
 // Prepares $PEBBLE: makes it if `create`, otherwise it must exist. When it is empty, it gets the content of
 // the directory `copy_once`.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -17,7 +18,10 @@ namespace {
 // What is wrong with a text, told together and by line.
 class Mistakes {
   public:
-    void add(const YamlNode& where, std::string what) { lines_.emplace_back(where.line, std::move(what)); }
+    void add(const YamlNode& where, std::string what) {
+        constexpr std::size_t kMostLines = 200;
+        if (lines_.size() < kMostLines) lines_.emplace_back(where.line, std::move(what));
+    }
     bool none() const { return lines_.empty(); }
     std::string text() {
         std::ranges::sort(lines_);
@@ -52,13 +56,13 @@ class Pairs {
         for (const auto& pair : map.pairs) {
             if (!pair.key->is_scalar()) {
                 mistakes.add(*pair.key, fmt::format("a key must be a text, not {}", describe(*pair.key)));
-            } else if (pair.key->text == "<<" && !is_quoted(*pair.key)) {
+            } else if (pair.key->is_merge_key()) {
                 merged.push_back(pair.value);
             } else if (const auto* before = find(pair.key->text)) {
                 mistakes.add(*pair.key, fmt::format("{} stands in line {} already", in_quotes(before->name),
                                                     before->key->line));
             } else {
-                pairs_.push_back({pair.key, pair.value, pair.key->text});
+                add(pair);
             }
         }
         for (const YamlNode* source : merged) merge(*source);
@@ -70,12 +74,16 @@ class Pairs {
         bool used = false;
     };
     Pair* find(std::string_view name) {
-        const auto found = std::ranges::find(pairs_, name, &Pair::name);
-        return found == pairs_.end() ? nullptr : &*found;
+        const auto found = positions_.find(name);
+        return found == positions_.end() ? nullptr : &pairs_[found->second];
     }
     std::vector<Pair>& all() { return pairs_; }
 
   private:
+    void add(const YamlNode::Pair& pair) {
+        positions_.emplace(pair.key->text, pairs_.size());
+        pairs_.push_back({pair.key, pair.value, pair.key->text});
+    }
     void merge(const YamlNode& source) {
         if (source.is_list()) {
             for (const YamlNode* item : source.items)
@@ -84,11 +92,13 @@ class Pairs {
             mistakes_.add(source, fmt::format("\"<<\" must name a mapping, not {}", describe(source)));
         } else {
             for (const auto& pair : source.pairs)
-                if (pair.key->is_scalar() && !find(pair.key->text))
-                    pairs_.push_back({pair.key, pair.value, pair.key->text});
+                if (pair.key->is_scalar() && !pair.key->is_merge_key() && !find(pair.key->text)) add(pair);
+            for (const auto& pair : source.pairs)
+                if (pair.key->is_merge_key()) merge(*pair.value);
         }
     }
     std::vector<Pair> pairs_;
+    std::map<std::string_view, std::size_t> positions_;
     Mistakes& mistakes_;
 };
 
@@ -309,12 +319,27 @@ Result<Layer> parse_layer(int order, std::string_view label, std::string_view ya
     };
     // Like Pebble, this reads the first document and does not look at the rest.
     const auto tree = read_yaml_tree(yaml, 1);
+    if (!tree && tree.error().line == 0) return refuse(" " + tree.error().what);
     if (!tree) return refuse(fmt::format(" line {}: {}", tree.error().line, tree.error().what));
     Mistakes mistakes;
     if (!tree->documents.empty()) read_layer(*tree->documents.front(), layer, mistakes);
     if (!mistakes.none()) return refuse(mistakes.text());
     PGHERD_CHECK(validate_layer(layer));
     return layer;
+}
+
+std::vector<std::string> layer_flaws(std::string_view yaml) {
+    std::vector<std::string> flaws;
+    const auto tree = read_yaml_tree(yaml, 1);
+    if (!tree) return flaws;
+    for (const YamlError& flaw : tree->flaws)
+        flaws.push_back(fmt::format("line {}: {}", flaw.line, flaw.what));
+    if (unclosed_yaml_quote(yaml, 1))
+        flaws.emplace_back("a quote is never closed, so the rest of the file is one value");
+    const auto two = read_yaml_tree(yaml, 2);
+    if (!two || (two->documents.size() == 2 && !two->documents[1]->is_null()))
+        flaws.emplace_back("only the first document is read; put the others into files of their own");
+    return flaws;
 }
 
 }  // namespace pgherd::supervise
