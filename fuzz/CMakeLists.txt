@@ -23,3 +23,4 @@ pgherd_fuzz(json_body MODULES supervisor_plan SOURCES supervisor/daemon/json_bod
 target_include_directories(fuzz_json_body PRIVATE ${CMAKE_BINARY_DIR}/include/supervisor_daemon)
 pgherd_fuzz(agent_config MODULES cluster_patroni)
 pgherd_fuzz(records MODULES cluster_patroni)
+pgherd_fuzz(cluster_document MODULES cluster_spec)
