@@ -66,7 +66,7 @@ void Requests::check_config(JsonObject document, Answer answer) {
     const Json* wanted = document.if_contains("pgherd");
     const Json* present = state_.seen.config.document.if_contains("pgherd");
     const bool as_before = wanted && present && *wanted == *present;
-    if (const Status care = check_new_care(document); !care && !as_before)
+    if (const Status care = check_new_care(document, state_.seen.config.document); !care && !as_before)
         return answer({400, "cannot accept the configuration: " + care.error().message});
     auto changed = std::move(understood->parameters);
     for (const auto& [name, value] : state_.seen.config.parameters)

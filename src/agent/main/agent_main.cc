@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/agent_config.h"
+#include "cluster/patroni/agent_config_flaws.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/base/process_info.h"
 #include "lib/command_line/argument_parser.h"
@@ -68,6 +69,12 @@ int agent_main(const std::vector<std::string>& args) {
                    named ? "" : "; no configuration file was given, see `pgherd agent --help`");
         return 1;
     }
+    const std::vector<std::string> flaws = agent_config_flaws(path, current_environment());
+    for (const std::string& flaw : flaws)
+        fmt::print(stderr, "pgherd agent: {}{}\n", validate ? "" : "warning: ", flaw);
+    for (const std::string& warning : password_file_warnings(*config))
+        fmt::print(stderr, "pgherd agent: warning: {}\n", warning);
+    if (validate && !flaws.empty()) return 1;
     if (validate) {
         fmt::print("{}: the configuration of member {} of cluster {} is good\n", config->source,
                    config->name.text(), config->scope);

@@ -30,7 +30,8 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
                     "the new configuration is not valid, nothing was changed: " + why.message);
     };
     if (auto understood = parse_dynamic_config(wanted); !understood) return refused(understood.error());
-    if (auto understood = check_new_care(wanted); !understood) return refused(understood.error());
+    if (auto understood = check_new_care(wanted, live.document); !understood)
+        return refused(understood.error());
     const auto postgresql = [](const JsonObject& document) {
         const Json* found = document.if_contains("postgresql");
         return found ? *found : Json();

@@ -7,6 +7,7 @@
 
 #include "cli/ctl/named_file.h"
 #include "cluster/patroni/agent_config.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
@@ -34,8 +35,9 @@ Error wrong(const std::string& file, std::string_view why) {
 Result<std::string> password_of(const std::filesystem::path& dir, const JsonObject& section) {
     const std::string file = text_in(section, "password_file");
     if (file.empty()) return "";
-    PGHERD_TRY(auto text, read_named_file(dir / file, ErrorCode::not_found));
-    return std::string(trim(text));
+    auto found = read_secret_file(dir / file, "password file");
+    if (!found) return fail(ErrorCode::not_found, found.error().message);
+    return std::move(found->secret);
 }
 
 // What `pgherd up` wrote into its directory.

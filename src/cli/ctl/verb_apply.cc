@@ -41,6 +41,7 @@ void tell_what_is_left(Context& context, const ClusterDocument& document) {
 
 Status apply(Context& context, const ApplyOptions& options) {
     PGHERD_TRY(ClusterDocument document, load_document(options.file));
+    print_warnings(document, options.file);
     if (!document.name.empty() && document.name != context.scope)
         return invalid(
             fmt::format("{} describes the cluster \"{}\", and this one is \"{}\"; --dir, -c or --store "

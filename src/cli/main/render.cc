@@ -73,6 +73,7 @@ Result<ClusterDocument> load_document(const RenderOptions& options) {
     if (path.empty()) return read_cluster_document("", "");
     PGHERD_TRY(const std::string text, read_file(path));
     PGHERD_TRY(ClusterDocument document, read_cluster_document(text, path));
+    print_warnings(document, path);
     PGHERD_TRY(const std::string made, folder_for_passwords(options));
     PGHERD_CHECK(
         settle_passwords(document.care.users, {}, {.document = fs::path(path).parent_path(), .made = made}));

@@ -12,6 +12,7 @@
 #include "cluster/patroni/patroni_variables.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/files.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
@@ -121,11 +122,9 @@ void read_password(const Section& section, std::string& password, std::string& f
     if (file.empty()) return;
     if (section.has("password"))
         return section.mistake("password_file", "there is a password as well; keep one of them");
-    auto text = read_file(file, "password file");
-    if (!text) return section.mistake("password_file", text.error().message);
-    password = text->substr(0, text->find_first_of("\r\n"));
-    if (password.empty())
-        section.mistake("password_file", fmt::format("the first line of {} is empty", file));
+    auto found = read_secret_file(file, "password file");
+    if (!found) return section.mistake("password_file", found.error().message);
+    password = std::move(found->secret);
 }
 
 Result<std::vector<std::string>> agent_config_files(const std::string& path) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/characters.h"
 #include "lib/base/files.h"
 
 namespace pgherd::container {
@@ -14,6 +15,7 @@ Result<Environment> read_named_files(Environment environment) {
             return fail(ErrorCode::invalid,
                         fmt::format("{} and {} are both set; keep one of them", name, variable));
         PGHERD_TRY(std::string text, read_file(path, variable));
+        text = decode_text(text);
         while (text.ends_with('\n') || text.ends_with('\r')) text.pop_back();
         environment[name] = std::move(text);
     }

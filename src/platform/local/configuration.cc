@@ -6,6 +6,7 @@
 
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/files.h"
+#include "lib/base/secret_file.h"
 #include "lib/eventloop/loop.h"
 #include "platform/member/spec.h"
 #include "postgres/scram/document_passwords.h"
@@ -56,10 +57,6 @@ class IdleStore {
     std::unique_ptr<Store> store_;
 };
 
-std::string first_line(const std::string& text) {
-    return text.substr(0, text.find('\n'));
-}
-
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
 Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given,
@@ -77,9 +74,9 @@ Status settle(const Directory& directory, ClusterDocument& document, const Passw
 Passwords known_passwords(const Directory& directory, const Care& care) {
     Passwords known;
     for (const auto& [name, user] : care.users) {
-        const auto text = read_file(made_password_file({.made = directory.passwords().string()}, name));
-        if (!user.absent && text && scram_accepts(user.password, first_line(*text)))
-            known[name] = first_line(*text);
+        const auto file = read_secret_file(made_password_file({.made = directory.passwords().string()}, name),
+                                           "password file");
+        if (!user.absent && file && scram_accepts(user.password, file->secret)) known[name] = file->secret;
     }
     return known;
 }
@@ -98,11 +95,11 @@ Result<Passwords> read_password_files(const ClusterDocument& document, const std
     Passwords passwords;
     for (const auto& [name, user] : document.care.users) {
         if (user.password_file.empty() || user.absent) continue;
-        auto text = read_file(folder / user.password_file);
+        auto text = read_secret_file(folder / user.password_file, "password file");
         if (!text)
             return std::unexpected(with_context(std::move(text).error(),
                                                 fmt::format("cannot set the password of user \"{}\"", name)));
-        passwords[name] = first_line(*text);
+        passwords[name] = text->secret;
     }
     return passwords;
 }

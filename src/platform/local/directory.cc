@@ -14,6 +14,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 #include "lib/json/section.h"
@@ -39,8 +40,8 @@ fs::path password_file(const fs::path& dir, const std::string& name) {
 }
 
 Result<std::string> password(const fs::path& dir, const std::string& name) {
-    PGHERD_TRY(std::string text, read_file(password_file(dir, name)));
-    return std::string(trim(text));
+    PGHERD_TRY(SecretFile file, read_secret_file(password_file(dir, name), "password file"));
+    return std::move(file.secret);
 }
 
 // Changes the owner of `dir` and of everything in it.

@@ -13,6 +13,7 @@
 #include "platform/local/configuration.h"
 #include "platform/local/leftovers.h"
 #include "platform/local/tcp_ports.h"
+#include "postgres/scram/document_passwords.h"
 
 namespace pgherd::local {
 
@@ -148,6 +149,7 @@ Status read_document(const UpOptions& options, const ParametersRefused& refused,
         return programs ? refused(document, *programs) : std::map<std::string, std::string>();
     };
     PGHERD_TRY(plan.document, read_cluster_document(text, path, by_postgres));
+    print_warnings(*plan.document, path);
     PGHERD_TRY(plan.passwords, read_password_files(*plan.document, path));
     return {};
 }

@@ -17,6 +17,7 @@
 #include "postgres/server/archive.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/overruled.h"
 
 namespace pgherd::postgres {
 
@@ -197,6 +198,7 @@ Async<void> Instance::leave_out_refused() {
 
 std::map<std::string, std::string> Instance::not_in_force() const {
     auto result = refused_;
+    result.merge(overruled_parameters(checked_));
     if (setback())
         for (const auto& name : setback_->differences()) result[name] = setback_->why;
     return result;

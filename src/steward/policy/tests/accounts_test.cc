@@ -81,15 +81,15 @@ std::string in_words(const AccountPlan& plan) {
 
 // Facts with the key `inside` are those of that database, others those of the server.
 std::string plan_for(const testing::Case& test) {
-    const auto document = read_cluster_document(test.given.at(0), "cluster.yml");
-    if (!document) return document.error().message + "\n";
+    const auto care = read_care({{"pgherd", parse_yaml(test.given.at(0), "cluster.yml").value()}});
+    if (!care) return care.error().message + "\n";
     const Json json = parse_yaml(test.given.at(1), "facts").value();
     Mistakes mistakes;
     static const JsonObject nothing;
     const Section facts(json.is_object() ? json.get_object() : nothing, "", mistakes);
     std::string database;
     facts.read("inside", database);
-    const AccountWishes wishes{document->care.databases, document->care.users};
+    const AccountWishes wishes{care->databases, care->users};
     std::string text;
     if (database.empty()) {
         const ServerSeen seen = read_server(facts);
