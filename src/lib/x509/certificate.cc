@@ -231,6 +231,16 @@ bool is_signed_by(const Certificate& certificate, const Certificate& authority) 
     return signed_;
 }
 
+Result<std::string> as_trust_anchor(const Certificate& authority) {
+    const X509Ptr parsed = parse(authority);
+    const Bio pem(BIO_new(BIO_s_mem()));
+    const bool done = parsed && X509_add1_trust_object(parsed.get(), OBJ_nid2obj(NID_server_auth)) == 1 &&
+                      X509_add1_trust_object(parsed.get(), OBJ_nid2obj(NID_client_auth)) == 1 &&
+                      PEM_write_bio_X509_AUX(pem.get(), parsed.get()) == 1;
+    if (!done) return refused("make a trust anchor");
+    return text_of(pem);
+}
+
 Result<Certificate> make_authority(const std::string& name, care::Validity valid, const std::string& key) {
     const Key own = parse_key(key);
     const X509Ptr certificate = own ? begin(name, valid, own.get()) : nullptr;

@@ -28,6 +28,10 @@ Result<std::string> make_key();
 bool fits(const Certificate& certificate, const std::string& key);
 bool is_signed_by(const Certificate& certificate, const Certificate& authority);
 
+// As a "TRUSTED CERTIFICATE". In a file of CA certificates OpenSSL accepts that as the end of a chain, also
+// if it is no root.
+Result<std::string> as_trust_anchor(const Certificate& authority);
+
 // A certificate that signs itself and others. Different authorities need different names.
 Result<Certificate> make_authority(const std::string& name, care::Validity valid, const std::string& key);
 
