@@ -15,7 +15,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 DISPATCH = os.environ.get("PGHERD_DISPATCH", os.path.join(HERE, "..", "..", "build", "charm", "dispatch"))
 TOOLS = ("is-leader", "config-get", "goal-state", "relation-ids", "relation-list", "relation-get", "relation-set", "secret-add", "secret-set",
          "secret-get", "secret-info-get", "secret-grant", "status-set", "application-version-set", "juju-log", "action-get", "action-set",
-         "action-fail", "open-port")
+         "action-fail", "open-port", "relation-model-get", "state-get", "state-set")
+MODEL, OTHER_MODEL = "0b54a7b2-6d0c-4a3f-8c53-0d8a0f1f0b1a", "7c1d9e40-2f6b-4d58-9a17-5e3b8c6f2d94"
 
 
 class Juju:
@@ -32,7 +33,10 @@ class Juju:
         options = yaml.safe_load(subprocess.run([dispatch, "config"], stdout=subprocess.PIPE, check=True).stdout)["options"]
         self._write("state.json", {
             "leader": f"{app}/0", "units": [], "secrets": {}, "config": {name: o["default"] for name, o in options.items() if "default" in o},
-            "relations": {"database-peers:0": {"app": app, "bags": {}}}, "ports": {}})
+            "relations": {"database-peers:0": {"app": app, "bags": {}, "model": MODEL}}, "ports": {}, "kept": {},
+            "dying": [],            # units that are being removed
+            "goal_fails": False,    # as in Juju 3.6 after a relation between models was removed by force
+            "unreadable": {}})      # relations that are still listed then, with the words of the failure
 
     def _path(self, name):
         return os.path.join(self.folder, name)
@@ -49,10 +53,12 @@ class Juju:
     def change(self, **wishes):
         self._write("state.json", {**self.state, **wishes})
 
-    def relate(self, key, app, bag, **units):
-        """`units`: what single ones of them say, by their numbers, as in `_0={…}`."""
+    def relate(self, key, app, bag, offer=None, **units):
+        """`offer`: "ours" if an application of another model consumes an offer of this one, "theirs" if it is the other way round.
+        `units`: what single ones of them say, by their numbers, as in `_0={…}`."""
         state = self.state
-        state["relations"][key] = {"app": app, "bags": {app: bag, **{f"{app}/{number[1:]}": said for number, said in units.items()}}}
+        state["relations"][key] = {"app": app, "bags": {app: bag, **{f"{app}/{number[1:]}": said for number, said in units.items()}},
+                                   "offer": offer, "model": OTHER_MODEL if offer else MODEL}
         self._write("state.json", state)
 
     def unrelate(self, key):
@@ -68,7 +74,7 @@ class Juju:
 
     def _environment(self, unit, **more):
         return {"JUJU_DOUBLE": self.folder, "JUJU_CONTEXT_ID": f"{unit}-x", "JUJU_UNIT_NAME": unit, "JUJU_MODEL_NAME": self.model,
-                "JUJU_MODEL_UUID": "0b54a7b2-6d0c-4a3f-8c53-0d8a0f1f0b1a", "JUJU_CHARM_DIR": self.folder,
+                "JUJU_MODEL_UUID": MODEL, "JUJU_CHARM_DIR": self.folder,
                 "PATH": self._path("tools") + ":/usr/bin:/bin", **({"PGHERD_NOW": self.now.isoformat()} if self.now else {}), **more}
 
     def hook(self, unit, name, **more):
@@ -78,10 +84,20 @@ class Juju:
         if done.returncode == 0:
             with open(self._path("pending.json")) as file:
                 state = json.load(file)
+            if "refused" in state:
+                return subprocess.CompletedProcess(done.args, 1, done.stdout, state["refused"])
             for secret in state["secrets"].values():
                 secret.pop("new", None)
             self._write("state.json", state)
         return done
+
+    def calls_of(self, unit, name, **more):
+        """Runs a hook. Gives each tool that it has called, with its arguments but the options."""
+        os.truncate(self._path("calls"), 0)
+        done = self.hook(unit, name, **more)
+        assert done.returncode == 0, done.stderr
+        with open(self._path("calls")) as file:
+            return [json.loads(line) for line in file]
 
     def action(self, unit, name, **parameters):
         """(results, the failure's text or None)"""

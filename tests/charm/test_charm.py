@@ -32,6 +32,8 @@ def test_an_application_gets_a_login_that_works(charm):
     assert [access["target"] for access in secret["access"]] == ["application-shop"]
     done = charm.psql(secret["content"]["uris"], "create table t as select 1 as n; select n from t")
     assert done.stdout.split()[-1] == "1", done.stderr
+    # It has not asked for secrets, as libraries from before they had them.
+    assert secret["content"].items() <= charm.juju.data("database:4").items()
 
 
 def test_an_application_may_ask_for_databases_by_prefix_and_for_all_rights(charm):
@@ -305,7 +307,7 @@ def test_the_check_before_a_refresh_fails_while_a_backup_is_made(charm):
 
 def test_no_secret_is_in_a_log(charm):
     secrets = [value for secret in charm.juju.state["secrets"].values() for key, value in secret["content"].items() if "password" in key]
-    told = charm.story() + str(charm.juju.log())
+    told = charm.containers["pgherd/0"].log_text() + charm.containers["pgherd/0"].duties() + str(charm.juju.log())
     assert not [value for value in secrets if value in told and len(value) > 8]
 
 
@@ -324,19 +326,13 @@ def test_a_unit_opens_its_ports_when_it_starts(charm):
 
 def test_hooks_need_few_calls(charm):
     relations = len(charm.juju.state["relations"]) - 1
-    calls = os.path.join(charm.juju.folder, "calls")
-    os.truncate(calls, 0)
-    charm.hook("pgherd/0", "update-status")
-    with open(calls) as file:
-        assert len(file.readlines()) <= 6 + 3 * relations
+    endpoints = 12
+    assert len(charm.juju.calls_of("pgherd/0", "update-status")) <= 5 + endpoints + 3 * relations
 
 
 def test_the_pods_readiness_makes_no_work(charm):
     """Juju runs a hook for each change of it, one after the other, and a busy machine has many."""
-    calls = os.path.join(charm.juju.folder, "calls")
-    os.truncate(calls, 0)
-    charm.hook("pgherd/0", "postgresql-pebble-check-failed", JUJU_PEBBLE_CHECK_NAME="postgresql")
-    assert os.path.getsize(calls) == 0
+    assert charm.juju.calls_of("pgherd/0", "postgresql-pebble-check-failed", JUJU_PEBBLE_CHECK_NAME="postgresql") == []
 
 
 def test_a_slow_answer_of_the_agent_makes_no_hook(charm):

@@ -14,8 +14,29 @@ namespace {
 constexpr std::string_view kNote = "user-of-";
 constexpr std::size_t kLongestName = 63;
 
-std::string note_of(const Relation& relation) {
-    return std::string(kNote) + relation.key();
+std::string note_of(const Request& request) {
+    return std::string(kNote) + request.key();
+}
+
+// Whether `name` is that of a request. `name_of` gives one that begins with that of the request's relation.
+bool names_a_request(const Facts& facts, const std::string& name, std::string (*name_of)(const Request&),
+                     char separator) {
+    return std::ranges::any_of(facts.relations, [&](const Relation& relation) {
+        const std::string of_relation = name_of(Request{&relation});
+        if (name != of_relation && !name.starts_with(of_relation + separator)) return false;
+        const auto requests = requests_in(relation);
+        return !requests || relation.remote.empty() || std::ranges::count(*requests, name, name_of) > 0 ||
+               (requests->empty() && name == of_relation);
+    });
+}
+
+std::string usual_name(const Request& request) {
+    return fmt::format("{}{}{}", kClientPrefix, request.relation->id,
+                       request.is_version_1() ? "_" + request.id : "");
+}
+
+bool is_note_in_use(const Facts& facts, const std::string& note) {
+    return names_a_request(facts, note, note_of, '-');
 }
 
 bool is_user_name(std::string_view name) {
@@ -40,14 +61,9 @@ bool has_user(const Care& live, const std::string& name) {
     return user != live.users.end() && !user->second.absent;
 }
 
-bool has_relation(const Facts& facts, const std::string& name) {
-    return std::ranges::any_of(facts.relations,
-                               [&](const Relation& relation) { return user_of(facts, relation) == name; });
-}
-
 // The name of a relation that is gone is free at once.
 bool is_taken(const Facts& facts, const Care& live, const Changes& changes, const std::string& name) {
-    return is_reserved(name) || has_relation(facts, name) ||
+    return is_reserved(name) || is_asked_for(facts, name) ||
            (has_user(live, name) && !is_noted(facts.peers->own, name)) ||
            std::ranges::any_of(changes.bags,
                                [&](const BagChange& change) { return is_noted(change.values, name); });
@@ -59,19 +75,22 @@ bool knows_users(const Facts& facts) {
 
 }  // namespace
 
-bool is_plain(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '-';
+std::string user_of(const Facts& facts, const Request& request) {
+    const std::string chosen = value_in(facts.peers->own, note_of(request));
+    return chosen.empty() ? usual_name(request) : chosen;
 }
 
-std::string user_of(const Facts& facts, const Relation& relation) {
-    const std::string chosen = value_in(facts.peers->own, note_of(relation));
-    return chosen.empty() ? fmt::format("{}{}", kClientPrefix, relation.id) : chosen;
+bool is_asked_for(const Facts& facts, const std::string& user) {
+    return names_a_request(facts, user, usual_name, '_') ||
+           std::ranges::any_of(facts.peers->own, [&](const auto& entry) {
+               return entry.second == user && is_note_in_use(facts, entry.first);
+           });
 }
 
-Result<std::optional<std::string>> settle_chosen_login(const Facts& facts, const Relation& relation,
+Result<std::optional<std::string>> settle_chosen_login(const Facts& facts, const Request& request,
                                                        const Care& live, Changes& changes) {
-    const std::string address = value_in(relation.remote, "requested-entity-secret");
-    if (address.empty() || relation.own.contains("secret-user")) return std::string();
+    const std::string address = value_in(request.asked, "requested-entity-secret");
+    if (address.empty() || request.is_served()) return std::string();
     // Anything else could be the label of one of this application's own secrets.
     if (!address.starts_with("secret:")) return invalid("invalid requested entity secret");
     if (!knows_users(facts)) return std::nullopt;
@@ -85,9 +104,9 @@ Result<std::optional<std::string>> settle_chosen_login(const Facts& facts, const
     std::string password = value_in(content->second, "password");
     if (!is_user_name(name) || (!password.empty() && !is_usable_password(password)))
         return invalid("invalid requested entity secret");
-    if (facts.peers->own.contains(note_of(relation))) return password;
+    if (facts.peers->own.contains(note_of(request))) return password;
     if (is_taken(facts, live, changes, name)) return invalid("Requesting an existing username");
-    tell(changes, *facts.peers, true, {{note_of(relation), name}});
+    tell(changes, *facts.peers, true, {{note_of(request), name}});
     changes.again = true;
     return std::nullopt;
 }
@@ -95,8 +114,8 @@ Result<std::optional<std::string>> settle_chosen_login(const Facts& facts, const
 void release_chosen_names(const Facts& facts, const Care& live, ClientWishes& wishes, Changes& changes) {
     if (!knows_users(facts)) return;
     for (const auto& [key, name] : facts.peers->own) {
-        if (!key.starts_with(kNote) || std::ranges::count(facts.relations, key, note_of) > 0) continue;
-        if (has_user(live, name) && !has_relation(facts, name))
+        if (!key.starts_with(kNote) || is_note_in_use(facts, key)) continue;
+        if (has_user(live, name) && !is_asked_for(facts, name))
             wishes.users[name] = {.adopt = false, .absent = true};
         else
             tell(changes, *facts.peers, true, {{key, ""}});

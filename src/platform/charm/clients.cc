@@ -9,11 +9,11 @@
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/pgbouncer_charm.h"
 #include "lib/base/text.h"
-#include "lib/json/difference.h"
 #include "platform/charm/client_names.h"
 #include "platform/charm/client_roles.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/options.h"
+#include "platform/charm/requests.h"
 #include "platform/charm/tls.h"
 #include "postgres/scram/scram.h"
 
@@ -22,6 +22,7 @@ namespace {
 
 // An application that asks for "shop_*" gets all databases whose names begin with "shop_".
 constexpr std::size_t kShortestPrefix = 3;
+constexpr std::array kLoginFields{"username", "password", "uris", "read-only-uris"};
 
 struct Host {
     std::string name;
@@ -65,9 +66,9 @@ bool is_database_name(std::string_view name) {
 }
 
 // It is known by what it asks for, because its application may have any name.
-bool is_pgbouncer_charm(const Relation& relation) {
-    if (value_in(relation.remote, "database") != pgbouncer_charm::kDatabase) return false;
-    const auto powers = powers_of(value_in(relation.remote, "extra-user-roles"));
+bool is_pgbouncer_charm(const Request& request) {
+    if (value_in(request.asked, "database") != pgbouncer_charm::kDatabase) return false;
+    const auto powers = powers_of(value_in(request.asked, "extra-user-roles"));
     return powers && std::ranges::count(powers->rights, "superuser") > 0;
 }
 
@@ -78,100 +79,157 @@ class Server {
           changes_(changes),
           hosts_(facts, Options(facts.config).flag("pooler_enable")),
           direct_hosts_(facts, false),
-          extensions_(Options(facts.config).extensions()) {
+          extensions_(Options(facts.config).extensions()),
+          issued_(issued_certificate(facts, Viewer::client)) {
         if (facts.cluster) live_ = read_care(facts.cluster->configuration).value_or(Care{});
     }
 
     Clients serve() {
-        for (const Relation& relation : facts_.relations) {
-            if (relation.endpoint == "database" && !asks_for_many(relation)) serve_client(relation);
-            if (relation.endpoint == "db" || relation.endpoint == "db-admin") serve_old_client(relation);
-        }
-        // By now it is known which databases there are.
+        std::vector<std::pair<const Relation*, std::vector<Request>>> all;
         for (const Relation& relation : facts_.relations)
-            if (relation.endpoint == "database" && asks_for_many(relation)) serve_client(relation);
-        renew_tls_secrets();
+            if (auto requests = requests_in(relation))
+                all.emplace_back(&relation, std::move(*requests));
+            else
+                refuse(relation, requests.error().message);
+        // Those that ask for a prefix come last, when it is known which databases there are.
+        for (const bool many : {false, true})
+            for (auto& [relation, requests] : all)
+                for (Request& request : requests) {
+                    if (asks_for_many(request) != many) continue;
+                    if (relation->endpoint == "database")
+                        serve_client(request);
+                    else
+                        serve_old_client(request);
+                }
+        for (const auto& [relation, requests] : all) {
+            for (const Request& request : requests) renew_tls_secret(request);
+            tell_answers(*relation, requests, changes_);
+        }
+        if (tls_renewed_) tell(changes_, *facts_.peers, true, {{"tls", tls_mark()}});
         settle_other_users();
         release_chosen_names(facts_, live_, clients_.wishes, changes_);
         return std::move(clients_);
     }
 
   private:
-    std::string user_of(const Relation& relation) const { return charm::user_of(facts_, relation); }
+    std::string user_of(const Request& request) const { return charm::user_of(facts_, request); }
 
-    static bool asks_for_many(const Relation& relation) {
-        return value_in(relation.remote, "database").ends_with('*');
+    static bool asks_for_many(const Request& request) {
+        return value_in(request.asked, "database").ends_with('*');
     }
 
     // A pooler is not sent through another one.
-    const Hosts& hosts_for(const Relation& relation) const {
-        return is_pgbouncer_charm(relation) ? direct_hosts_ : hosts_;
+    const Hosts& hosts_for(const Request& request) const {
+        return is_pgbouncer_charm(request) ? direct_hosts_ : hosts_;
     }
 
-    void serve_client(const Relation& relation) {
-        const std::string asked = value_in(relation.remote, "database");
-        if (asked.empty()) return;  // not asked yet; to write anything now would confuse the other side
-        const bool many = asks_for_many(relation);
+    // One that has a login from an earlier build keeps it up to date.
+    bool can_be_served(const Request& request) {
+        if (request.asked.contains("entity-type")) {
+            refuse(*request.relation, "additional users and groups (entity-type) are not supported");
+            return request.is_served();
+        }
+        if (request.relation->is_offer && request.wants_in_secret("password")) {
+            refuse(*request.relation,
+                   fmt::format("Juju shares no secrets with an offer. Use `juju offer {}:database` instead",
+                               facts_.application()));
+            return false;
+        }
+        return true;
+    }
+
+    void serve_client(Request& request) {
+        if (!can_be_served(request)) return;
+        const std::string asked = value_in(request.asked, "database");
+        const bool many = asks_for_many(request);
         const std::string prefix = asked.substr(0, asked.size() - (many ? 1 : 0));
         if (many && prefix.size() < kShortestPrefix) return complain("Prefix too short");
-        const bool pgbouncer = is_pgbouncer_charm(relation);
+        const bool pgbouncer = is_pgbouncer_charm(request);
         if (!pgbouncer && !is_database_name(prefix)) return complain("invalid database name");
-        const auto powers = powers_of(value_in(relation.remote, "extra-user-roles"));
+        const auto powers = powers_of(value_in(request.asked, "extra-user-roles"));
         if (!powers) return complain("invalid role(s) for extra user roles");
-        const auto chosen = settle_chosen_login(facts_, relation, live_, changes_);
+        const auto chosen = settle_chosen_login(facts_, request, live_, changes_);
         if (!chosen) return complain(chosen.error().message);
         if (!*chosen) return;
 
         const std::vector<std::string> databases = many ? databases_with(prefix) : std::vector{asked};
-        if (!many && !pgbouncer) wish_database(relation, asked);
-        UserWish& user = wish_user(relation, pgbouncer ? std::vector<std::string>{} : databases, *powers);
+        if (!many && !pgbouncer) wish_database(request, asked);
+        UserWish& user = wish_user(request, pgbouncer ? std::vector<std::string>{} : databases, *powers);
         if (pgbouncer) user.roles.emplace_back(pgbouncer_charm::kRole);
-        std::string address = value_in(relation.own, "secret-user");
-        if (address.empty()) {
-            const auto secret = login_of(relation, databases, **chosen, user);
-            if (!secret || !is_ready(relation, user)) return;
-            address = secret_address(secret->id);
-            offer(relation, "secret-user", *secret);
-            if (const auto tls = facts_.secrets.find(tls_label(relation)); tls == facts_.secrets.end())
-                changes_.questions.insert({Question::About::secret, tls_label(relation)});
-            else if (tls->second)
-                offer(relation, "secret-tls", *tls->second);
-        } else if (is_unknown(relation)) {
-            static_cast<void>(login_of(relation, databases, **chosen, user));
+        const bool begins =
+            gets_secrets(request) ? secret_id(request, "secret-user").empty() : !request.is_served();
+        if (begins || is_unknown(request)) {
+            const auto secret = login_of(request, databases, **chosen, user);
+            if (begins && (!secret || !is_ready(request, user))) return;
+            if (begins && gets_secrets(request)) offer_secrets(request, *secret);
         }
         if (!facts_.cluster) return;  // it knows the version, and which databases there are
-        const Bag news{{"database", asked},
-                       {"endpoints", hosts_for(relation).primary.text()},
-                       {"read-only-endpoints", hosts_for(relation).readers.text()},
-                       {"prefix-databases", many ? join(databases, ",") : ""},
-                       {"version", facts_.cluster->version},
-                       {"data", to_text(sorted_keys(without_snapshot(relation.remote)))}};
-        const auto has_changed = [&](const char* key) {
-            return value_in(relation.own, key) != value_in(news, key);
-        };
-        if (has_changed("endpoints") || has_changed("read-only-endpoints") || has_changed("prefix-databases"))
-            renew_login(relation, address, databases);
-        tell(changes_, relation, true, news);
+        const Bag addresses{{"endpoints", hosts_for(request).primary.text()},
+                            {"read-only-endpoints", hosts_for(request).readers.text()},
+                            {"prefix-databases", many ? join(databases, ",") : ""}};
+        const bool moved = std::ranges::any_of(addresses, [&](const auto& field) {
+            return value_in(request.answer, field.first) != field.second;
+        });
+        const bool lacks_fields =
+            !request.wants_in_secret("password") && !request.answer.contains("password");
+        if (moved || lacks_fields || is_unknown(request)) renew_login(request, databases);
+        for (const auto& [key, value] : addresses) request.answer[key] = value;
+        request.answer["database"] = asked;
+        request.answer["version"] = facts_.cluster->version;
+        settle_plain_fields(request);
     }
 
-    // Lets the application read a secret, and says where it is.
-    void offer(const Relation& relation, const std::string& key, const SecretSeen& secret) {
-        if (!secret.granted.contains(relation.application))
-            changes_.grants.push_back({secret.id, relation.key()});
-        tell(changes_, relation, true, {{key, secret_address(secret.id)}});
+    // Another model may have Juju 2.9, where the library fails on the address of a secret.
+    static bool gets_secrets(const Request& request) {
+        return request.wants_in_secret("password") ||
+               !(request.relation->is_offer || request.relation->is_consumer());
+    }
+
+    // Lets the application read its secrets, and says where they are.
+    void offer_secrets(Request& request, const SecretSeen& login) {
+        const auto offer = [&](const char* key, const SecretSeen& secret) {
+            if (!secret.granted.contains(request.relation->application))
+                changes_.grants.push_back({secret.id, request.relation->key()});
+            request.answer[key] = secret_address(secret.id);
+        };
+        offer("secret-user", login);
+        if (const auto tls = facts_.secrets.find(request.label("tls")); tls == facts_.secrets.end())
+            changes_.questions.insert({Question::About::secret, request.label("tls")});
+        else if (tls->second)
+            offer("secret-tls", *tls->second);
     }
 
     // The addresses in a login follow the cluster: readers get standbys once there are some.
-    void renew_login(const Relation& relation, const std::string& address,
-                     const std::vector<std::string>& databases) {
-        const auto content = facts_.contents.find(user_label(relation));
+    void renew_login(Request& request, const std::vector<std::string>& databases) {
+        const auto content = facts_.contents.find(request.label("user"));
         if (content == facts_.contents.end()) {
-            changes_.questions.insert({Question::About::secret_content, user_label(relation)});
+            changes_.questions.insert({Question::About::secret_content, request.label("user")});
             return;
         }
-        const Bag wanted = login(relation, value_in(content->second, "password"), databases);
-        if (content->second != wanted)
-            changes_.changed_secrets.push_back({address.substr(address.rfind('/') + 1), wanted});
+        const Bag wanted = login(request, value_in(content->second, "password"), databases);
+        if (const std::string id = secret_id(request, "secret-user");
+            !id.empty() && content->second != wanted)
+            changes_.changed_secrets.push_back({id, wanted});
+        if (request.wants_in_secret("password")) return;
+        for (const char* field : kLoginFields) request.answer[field] = value_in(wanted, field);
+    }
+
+    // An application that keeps the password secret does not get it through a URI that it has not named.
+    void settle_plain_fields(Request& request) const {
+        if (request.wants_in_secret("password"))
+            for (const char* field : kLoginFields) request.answer[field] = "";
+        const Bag tls = tls_content(request);
+        const auto is_plain_field = [&](const char* field) {
+            return !gets_secrets(request) || !request.wants_in_secret(field);
+        };
+        request.answer["tls"] = is_plain_field("tls") ? value_in(tls, "tls") : "";
+        request.answer["tls-ca"] = is_plain_field("tls-ca") && issued_ ? issued_->authorities : "";
+    }
+
+    // Empty if the application has not been given that secret.
+    static std::string secret_id(const Request& request, std::string_view field) {
+        const std::string address = value_in(request.answer, field);
+        return address.substr(address.rfind('/') + 1);
     }
 
     // Those of relations, also of former ones, and those that people have added to the configuration.
@@ -183,24 +241,21 @@ class Server {
         return {found.begin(), found.end()};
     }
 
-    static std::string user_label(const Relation& relation) {
-        return fmt::format("{}.{}.user.secret", relation.endpoint, relation.id);
-    }
     // What the secret of a user tells. Without a database there is no address to connect to.
-    Bag login(const Relation& relation, const std::string& password,
+    Bag login(const Request& request, const std::string& password,
               const std::vector<std::string>& databases) const {
-        const std::string name = user_of(relation);
+        const std::string name = user_of(request);
         Bag content{{"username", name}, {"password", password}};
         if (databases.empty()) return content;
-        content["uris"] = uri(name, password, hosts_for(relation).primary, databases.front());
-        content["read-only-uris"] = uri(name, password, hosts_for(relation).readers, databases.front());
+        content["uris"] = uri(name, password, hosts_for(request).primary, databases.front());
+        content["read-only-uris"] = uri(name, password, hosts_for(request).readers, databases.front());
         return content;
     }
 
     // The secret with the user's login, once there is one. A new one is only added now.
-    std::optional<SecretSeen> login_of(const Relation& relation, const std::vector<std::string>& databases,
+    std::optional<SecretSeen> login_of(const Request& request, const std::vector<std::string>& databases,
                                        const std::string& chosen_password, UserWish& user) {
-        const std::string label = user_label(relation);
+        const std::string label = request.label("user");
         const auto secret = facts_.secrets.find(label);
         if (secret == facts_.secrets.end()) {
             changes_.questions.insert({Question::About::secret, label});
@@ -210,8 +265,8 @@ class Server {
             const std::string password =
                 chosen_password.empty() ? new_password(facts_, label) : chosen_password;
             user.password = verifier(password, label);
-            changes_.secrets.push_back({label, login(relation, password, databases)});
-            changes_.secrets.push_back({tls_label(relation), tls_content()});
+            changes_.secrets.push_back({label, login(request, password, databases)});
+            changes_.secrets.push_back({request.label("tls"), tls_content(request)});
             changes_.again = true;
             return {};
         }
@@ -222,12 +277,13 @@ class Server {
             changes_.questions.insert({Question::About::secret_content, label});
             return {};
         }
-        settle_password(relation, value_in(content->second, "password"), label, user);
+        settle_password(request, value_in(content->second, "password"), label, user);
         return secret->second;
     }
 
     // The old interface has no secrets: the login stands in the relation's data, and is kept there.
-    void serve_old_client(const Relation& relation) {
+    void serve_old_client(const Request& request) {
+        const Relation& relation = *request.relation;
         std::string database = value_in(relation.remote, "database");
         for (const auto& [name, bag] : relation.units) {
             if (database.empty()) database = value_in(bag, "database");
@@ -239,24 +295,24 @@ class Server {
         if (database.empty()) database = relation.application;
         if (relation.application.empty()) return;
         if (!is_database_name(database)) return complain("invalid database name");
-        const std::string user = user_of(relation);
+        const std::string user = user_of(request);
         std::string password = value_in(relation.own, "password");
         const bool fresh = password.empty();
         if (fresh) password = new_password(facts_, relation.key());
-        wish_database(relation, database);
+        wish_database(request, database);
         const bool admin = relation.endpoint == "db-admin";
         UserWish& wanted =
-            wish_user(relation, {database},
+            wish_user(request, {database},
                       {.rights = admin ? std::vector<std::string>{"superuser"} : std::vector<std::string>{}});
-        if (value_in(relation.own, "host").empty() || is_unknown(relation))
-            settle_password(relation, password, relation.key(), wanted);
+        if (value_in(relation.own, "host").empty() || is_unknown(request))
+            settle_password(request, password, relation.key(), wanted);
         if (fresh) {
             // Without a host nobody takes it for a login. It becomes one when the user is there.
             tell(changes_, relation, true, {{"password", password}});
             changes_.again = true;
             return;
         }
-        if (!is_ready(relation, wanted)) return;
+        if (!is_ready(request, wanted)) return;
         const auto line = [&](const Host& host) {
             return fmt::format("dbname={} host={} password={} port={} user={}", database, host.name, password,
                                host.port, user);
@@ -274,57 +330,62 @@ class Server {
               {"standbys", facts_.units > 1 ? line(hosts_.readers) : ""}});
     }
 
-    static std::string tls_label(const Relation& relation) {
-        return fmt::format("{}.{}.tls.secret", relation.endpoint, relation.id);
+    // What clients have to know of the certificates. Version 1 reads `tls` as JSON.
+    Bag tls_content(const Request& request) const {
+        if (!request.is_version_1())
+            return {{"tls", issued_ ? "True" : "False"}, {"tls-ca", issued_ ? issued_->authorities : "none"}};
+        return issued_ ? Bag{{"tls", "true"}, {"tls-ca", issued_->authorities}} : Bag{{"tls", "false"}};
     }
-    // What clients have to know of the certificates.
-    Bag tls_content() const {
-        const auto issued = issued_certificate(facts_, Viewer::client);
-        return {{"tls", issued ? "True" : "False"}, {"tls-ca", issued ? issued->authorities : "none"}};
+    std::string tls_mark() const {
+        return derived_password(issued_ ? issued_->authorities : "none", "told").substr(0, kSaltLength);
     }
 
-    // Clients learn when there is another authority, or none any more.
-    void renew_tls_secrets() {
-        const Bag content = tls_content();
-        const std::string told = derived_password(value_in(content, "tls-ca"), "told").substr(0, kSaltLength);
-        if (value_in(facts_.peers->own, "tls") == told) return;
-        for (const Relation& relation : facts_.relations) {
-            const std::string address = value_in(relation.own, "secret-tls");
-            if (address.empty()) continue;
-            changes_.changed_secrets.push_back({address.substr(address.rfind('/') + 1), content});
-            tell(changes_, *facts_.peers, true, {{"tls", told}});
+    // Clients learn when there is another authority, or none any more. One that gets its login only now, or
+    // whose relation was suspended, may have missed that.
+    void renew_tls_secret(const Request& request) {
+        const std::string id = secret_id(request, "secret-tls");
+        if (id.empty()) return;
+        if (value_in(facts_.peers->own, "tls") != tls_mark()) {
+            tls_renewed_ = true;
+        } else {
+            if (!facts_.secrets.contains(request.label("user"))) return;  // its login is settled
+            const auto content = facts_.contents.find(request.label("tls"));
+            if (content == facts_.contents.end())
+                changes_.questions.insert({Question::About::secret_content, request.label("tls")});
+            if (content == facts_.contents.end() || content->second == tls_content(request)) return;
         }
+        changes_.changed_secrets.push_back({id, tls_content(request)});
     }
 
     // The cluster learns the password, unless it has it already.
-    void settle_password(const Relation& relation, const std::string& password, std::string_view label,
+    void settle_password(const Request& request, const std::string& password, std::string_view label,
                          UserWish& user) {
-        if (scram_accepts(live_password(relation), password)) return;
+        if (scram_accepts(live_password(request), password)) return;
         user.password = verifier(password, label);
     }
 
     // The first who asks for a database owns it; all may write in it.
-    void wish_database(const Relation& relation, const std::string& name) {
+    void wish_database(const Request& request, const std::string& name) {
         DatabaseWish& wanted = clients_.wishes.databases[name];
-        if (wanted.owner.empty()) wanted.owner = user_of(relation);
+        if (wanted.owner.empty()) wanted.owner = user_of(request);
         wanted.extensions = extensions_;
     }
-    UserWish& wish_user(const Relation& relation, std::vector<std::string> databases, Powers powers) {
-        UserWish& user = clients_.wishes.users[user_of(relation)];
+    UserWish& wish_user(const Request& request, std::vector<std::string> databases, Powers powers) {
+        UserWish& user = clients_.wishes.users[user_of(request)];
         user.writes = std::move(databases);
         user.roles = std::move(powers.roles);
         user.rights = std::move(powers.rights);
         // An application that chooses its name must not get the role of somebody else by it.
-        user.adopt = user_of(relation).starts_with(kClientPrefix);
+        user.adopt = user_of(request).starts_with(kClientPrefix);
         return user;
     }
 
-    // A relation that is gone takes its user along, but no data. One that asks for something in vain keeps
+    // A request that is gone takes its user along, but no data. One that asks for something in vain keeps
     // the login that it has.
     void settle_other_users() {
         for (const auto& [name, user] : live_.users) {
             if (!name.starts_with(kClientPrefix) || clients_.wishes.users.contains(name)) continue;
-            if (has_relation(name)) {
+            if (is_asked_for(facts_, name)) {
                 clients_.wishes.users[name] = user;
                 continue;
             }
@@ -335,39 +396,29 @@ class Server {
         }
     }
 
-    bool has_relation(const std::string& user) const {
-        return std::ranges::any_of(facts_.relations,
-                                   [&](const Relation& relation) { return user_of(relation) == user; });
-    }
-
     // Whether the login works by now. If that is a matter of moments, another hook looks again.
-    bool is_ready(const Relation& relation, const UserWish& user) {
+    bool is_ready(const Request& request, const UserWish& user) {
         if (!facts_.cluster || !facts_.cluster->leader()) return false;
-        if (user.password.empty() && facts_.cluster->ready_users.contains(user_of(relation))) return true;
+        if (user.password.empty() && facts_.cluster->ready_users.contains(user_of(request))) return true;
         if (!facts_.cluster->accounts_fail) changes_.again = true;
         return false;
     }
 
-    std::string live_password(const Relation& relation) const {
-        const auto found = live_.users.find(user_of(relation));
+    std::string live_password(const Request& request) const {
+        const auto found = live_.users.find(user_of(request));
         return found == live_.users.end() || found->second.absent ? std::string() : found->second.password;
     }
 
-    // The application has a login that the cluster does not know: there were no units for a while, and the
-    // cluster is a new one.
-    bool is_unknown(const Relation& relation) const {
-        return facts_.cluster && live_password(relation).empty();
-    }
+    // The application has a login that the cluster does not know: the relation was suspended, or there were
+    // no units for a while and the cluster is a new one.
+    bool is_unknown(const Request& request) const { return facts_.cluster && live_password(request).empty(); }
 
     void complain(std::string trouble) {
         if (clients_.trouble.empty()) clients_.trouble = std::move(trouble);
     }
 
-    static JsonObject without_snapshot(const Bag& bag) {
-        JsonObject out;
-        for (const auto& [key, value] : bag)
-            if (key != "data") out[key] = value;
-        return out;
+    void refuse(const Relation& relation, std::string_view reason) {
+        complain(fmt::format("Cannot serve {} ({}): {}", relation.application, relation.key(), reason));
     }
 
     static std::string unit_names(const Relation& relation) {
@@ -399,6 +450,8 @@ class Server {
     const Hosts hosts_;
     const Hosts direct_hosts_;
     const std::vector<std::string> extensions_;
+    const std::optional<Issued> issued_;  // for clients
+    bool tls_renewed_ = false;
     Care live_;
     Clients clients_;
 };
@@ -406,6 +459,11 @@ class Server {
 }  // namespace
 
 Clients serve_clients(const Facts& facts, Changes& changes) {
+    // Juju breaks all relations of a unit that is removed, although they go on for the application.
+    if (facts.leaving) {
+        const Care live = facts.cluster ? read_care(facts.cluster->configuration).value_or(Care{}) : Care{};
+        return {.wishes = {live.databases, live.users}};
+    }
     return Server(facts, changes).serve();
 }
 

@@ -30,8 +30,11 @@ struct Relation {
     std::map<std::string, Bag> units;  // of its units, where the interface uses them
     Bag own;                           // of this application; only its leader sees it
     Bag own_unit;                      // of this unit, where the interface uses it
+    bool is_offer = false;  // the other side is one that this model consumes; known only for `database`
 
     std::string key() const;  // "database:5"
+    // The other side is of another model, and consumes an offer of this application.
+    bool is_consumer() const { return application.starts_with("remote-"); }
 };
 
 struct Member {
@@ -76,6 +79,12 @@ struct Authority {
     WallTime good_until;  // then it has to be looked at again
 };
 
+// What makes up for the root that a related authority leaves out of its chain.
+struct Rootless {
+    std::string anchor;             // its certificate in a form that OpenSSL trusts without a root
+    std::vector<std::string> rest;  // the way to the root, if `receive-ca-cert` has given it
+};
+
 // Something that reconcile() wants to know before it decides. Questions are answered in this order, so that
 // an answer may build on those before it.
 struct Question {
@@ -101,6 +110,7 @@ struct Facts {
     std::string model_uuid;
     std::string address;  // of this pod
     bool leader = false;
+    bool leaving = false;               // this unit is being removed
     int units = 1;                      // that the application is to have
     std::int64_t memory = 0;            // bytes, of the machine
     std::int64_t memory_limit = 0;      // bytes, of the workload container; 0 = none
@@ -112,11 +122,12 @@ struct Facts {
     std::string log_rules;              // … of monitoring/log_rules.json, for Loki
     std::string dashboards;             // … of monitoring/dashboards.json
     std::optional<Relation> peers;
-    std::vector<Relation> relations;  // without the one that is breaking
-    bool has_data = false;            // something lies on this unit's volume
-    bool look_closely = false;        // also at what seldom changes by itself
-    bool secret_changed = false;      // Juju says that a secret of somebody else has a new content
-    std::set<Viewer> due;             // this unit's certificates that have to be renewed
+    std::vector<Relation> relations;           // without the one that is breaking
+    bool has_data = false;                     // something lies on this unit's volume
+    bool look_closely = false;                 // also at what seldom changes by itself
+    bool secret_changed = false;               // Juju says that a secret of somebody else has a new content
+    std::map<std::string, Rootless> rootless;  // by the certificate of a related authority
+    std::set<Viewer> due;                      // this unit's certificates that have to be renewed
     std::optional<std::string>
         mark;                        // what the container was given last; nothing: its Pebble does not answer
     std::string watched;             // as in Changes

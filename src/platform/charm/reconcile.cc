@@ -106,6 +106,11 @@ void settle_container(const Facts& facts, JsonObject first, Changes& changes) {
     // A new cluster has no standbys yet that could confirm its first commits.
     first["synchronous_mode_strict"] = false;
     changes.delivery = make_delivery(facts, first);
+    if (clients_lack_root(facts))
+        changes.notes.emplace_back(
+            "The chain of the related CA has no root, and clients that use libpq cannot verify the server "
+            "without "
+            "it. Relate the charm that has the root CA to receive-ca-cert.");
 }
 
 // Has Juju run the next hook when the status may be another one: when the agent's mark changes, or when an
@@ -133,7 +138,8 @@ void settle_configuration(const Facts& facts, const Clients& clients, const Json
     auto wanted = facts.leader ? wanted_configuration(facts, clients.wishes, live) : live;
     if (!wanted) return;
     if (facts.leader) merge_patch(*wanted, settle_system_logins(facts, changes));
-    take_backups(facts.has_primary() ? first : live, *wanted);
+    // A unit that is removed loses the relation with the repository, but the application does not.
+    take_backups(facts.has_primary() && !facts.leaving ? first : live, *wanted);
     changes.configuration = merge_difference(live, *wanted);
 }
 
@@ -159,6 +165,7 @@ Changes reconcile(const Facts& facts) {
         }
     }
     request_certificates(facts, changes);
+    if (trouble.empty()) trouble = refused_certificate(facts);
     make_offers(facts, changes);
     changes.status = unit_status(facts, first ? "" : first.error().message, trouble);
     settle_watch(facts, changes);

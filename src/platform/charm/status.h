@@ -8,7 +8,7 @@
 
 namespace pgherd::charm {
 
-// `mistake`: in the options. `trouble`: what an application asks for in vain. Empty = none.
+// `mistake`: in the options. `trouble`: what an application or this unit asks for in vain. Empty = none.
 UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std::string& trouble);
 
 }  // namespace pgherd::charm

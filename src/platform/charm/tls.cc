@@ -56,6 +56,32 @@ std::string pem(const JsonObject& entry, std::string_view key) {
     return std::string(trim(text_in(entry, key))) + "\n";
 }
 
+// The authorities above a certificate, from its signer upwards. Providers differ in whether `chain` has the
+// certificate itself and `ca`, and older ones begin it with the root.
+std::vector<std::string> chain_of(const JsonObject& entry) {
+    const std::string certificate = pem(entry, "certificate"), signer = pem(entry, "ca");
+    std::vector<std::string> chain;
+    for (const Json& link : list_in(entry, "chain"))
+        if (link.is_string() && !trim(link.get_string()).empty())
+            chain.push_back(std::string(trim(link.get_string())) + "\n");
+    if (!chain.empty() && chain.back() == certificate) std::ranges::reverse(chain);
+    std::erase(chain, certificate);
+    if (std::ranges::count(chain, signer) == 0) chain.push_back(signer);
+    return chain;
+}
+
+Issued issued_by(const JsonObject& entry, const std::string& request, const Facts& facts) {
+    const std::string signer = pem(entry, "ca");
+    std::vector<std::string> chain = chain_of(entry);
+    const auto rootless = facts.rootless.find(signer);
+    // A single root is of no use to those who do not have it already.
+    const bool shows_chain = chain.size() > 1 || rootless != facts.rootless.end();
+    const std::string shown = pem(entry, "certificate") + (shows_chain ? join(chain, "") : "");
+    std::erase(chain, signer);
+    const std::string rest = rootless == facts.rootless.end() ? "" : join(rootless->second.rest, "");
+    return {request, shown, signer + join(chain, "") + rest};
+}
+
 // The key that a unit begins with.
 void request_first_certificate(const Relation& relation, const Facts& facts, Viewer viewer,
                                Changes& changes) {
@@ -114,16 +140,54 @@ std::optional<Issued> issued_certificate(const Facts& facts, Viewer viewer) {
     for (const std::string& request : requests_of(*relation))
         for (const JsonObject& entry : certificates)
             if (trim(text_in(entry, "certificate_signing_request")) == request)
-                return Issued{request, pem(entry, "certificate"), pem(entry, "ca")};
+                return issued_by(entry, request, facts);
     return std::nullopt;
 }
 
-std::string related_authorities(const Facts& facts) {
-    std::set<std::string> found;
+std::map<std::string, std::vector<std::string>> related_chains(const Facts& facts) {
+    std::map<std::string, std::vector<std::string>> chains;
     for (const Viewer viewer : kViewers)
         if (const Relation* relation = authority(facts, viewer))
-            for (const JsonObject& entry : signed_by(*relation)) found.insert(pem(entry, "ca"));
-    return bundle(found);
+            for (const JsonObject& entry : signed_by(*relation)) {
+                std::vector<std::string>& chain = chains[pem(entry, "ca")];
+                for (std::string& link : chain_of(entry))
+                    if (std::ranges::count(chain, link) == 0) chain.push_back(std::move(link));
+            }
+    return chains;
+}
+
+std::string related_authorities(const Facts& facts) {
+    // Of two forms of one certificate OpenSSL keeps the first.
+    std::string anchors;
+    for (const auto& [signer, rootless] : facts.rootless) anchors += rootless.anchor;
+    std::set<std::string> found;
+    for (const auto& [signer, chain] : related_chains(facts)) found.insert(chain.begin(), chain.end());
+    return anchors + bundle(found);
+}
+
+bool clients_lack_root(const Facts& facts) {
+    const auto issued = issued_certificate(facts, Viewer::client);
+    return issued && std::ranges::any_of(facts.rootless, [&](const auto& entry) {
+               return issued->authorities.starts_with(entry.first) && entry.second.rest.empty();
+           });
+}
+
+std::string refused_certificate(const Facts& facts) {
+    for (const Viewer viewer : kViewers) {
+        const Relation* relation = authority(facts, viewer);
+        if (!relation) continue;
+        const std::vector<std::string> requests = requests_of(*relation);
+        const auto issued = issued_certificate(facts, viewer);
+        const auto errors = parse_json(value_in(relation->remote, "request_errors"));
+        if (requests.empty() || (issued && issued->request == requests.front()) || !errors ||
+            !errors->is_array())
+            continue;
+        for (const Json& entry : errors->get_array())
+            if (entry.is_object() && trim(text_in(entry.get_object(), "csr")) == requests.front())
+                return fmt::format("{} does not sign this unit's certificate: {}", relation->application,
+                                   text_in(object_or_empty(entry.get_object(), "error"), "message"));
+    }
+    return {};
 }
 
 void request_certificates(const Facts& facts, Changes& changes) {

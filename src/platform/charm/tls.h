@@ -10,6 +10,7 @@
 // stays at work.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,16 +21,22 @@
 namespace pgherd::charm {
 
 struct Issued {
-    std::string request;  // of the unit
-    std::string certificate;
-    std::string authorities;  // that clients verify it with
+    std::string request;      // of the unit
+    std::string certificate;  // followed by its chain, as a server shows it
+    std::string authorities;  // that clients verify it with; the signer comes first
 };
 // What the operator's authority has signed for this unit; nothing without a relation, or as long as it has
 // not.
 std::optional<Issued> issued_certificate(const Facts& facts, Viewer viewer);
-// The certificates of operators' authorities, in any order: of all that have signed for a unit. Members trust
-// them as soon as one of them shows such a certificate.
+// The certificates of operators' authorities with their chains: of all that have signed for a unit. Members
+// trust them as soon as one of them shows such a certificate.
 std::string related_authorities(const Facts& facts);
+// The same chains, by the certificate of the authority that has signed.
+std::map<std::string, std::vector<std::string>> related_chains(const Facts& facts);
+// Whether the authorities that clients get of this unit's certificate end before the root.
+bool clients_lack_root(const Facts& facts);
+// Why an authority does not sign this unit's latest request, for its status. Empty if none says so.
+std::string refused_certificate(const Facts& facts);
 
 // Asks the authorities for certificates, and for others in time.
 void request_certificates(const Facts& facts, Changes& changes);

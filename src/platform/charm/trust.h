@@ -2,7 +2,8 @@
 // (interface certificate_transfer) gives.
 //
 // OpenSSL reads them wherever a program verifies a server and is not told by which authority. So they count
-// for an S3 server whose relation carries none, and not among the members.
+// for an S3 server whose relation carries none, and not among the members. They also complete the chain that
+// clients get of a related authority.
 #pragma once
 
 #include <set>

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/json/fields.h"
+#include "platform/charm_hooks/hook_tools.h"
 
 namespace pgherd::juju {
 namespace {
@@ -80,8 +81,12 @@ Result<JsonObject> Agent::get(const std::string& where) {
 Result<std::string> Agent::call(std::string method, std::string where, std::string body,
                                 const std::string& password, Duration limit) {
     // A certificate need not be good for the address, which changes with the pod.
-    if (where.starts_with("https:") && authorities_)
-        client_.set_tls({.any_host = true, .ca_data = std::exchange(authorities_, nullptr)()});
+    if (where.starts_with("https:") && authorities_) {
+        PGHERD_TRY(authorities_file_, memory_file(std::exchange(authorities_, nullptr)()));
+        TlsFiles tls{.any_host = true};
+        tls.ca_file = fmt::format("/proc/self/fd/{}", authorities_file_.get());
+        client_.set_tls(std::move(tls));
+    }
     HttpHeaders headers;
     if (!body.empty()) headers.emplace_back("Content-Type", "application/json");
     if (!password.empty()) headers.push_back(basic_authorization(kAgentUser, password));

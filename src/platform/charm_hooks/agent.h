@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "lib/base/descriptor.h"
 #include "lib/http/client.h"
 #include "platform/charm/facts.h"
 
@@ -36,6 +37,7 @@ class Agent {
     EventLoop& loop_;
     HttpClient client_;
     std::function<std::string()> authorities_;  // empty = they are known
+    Descriptor authorities_file_;  // OpenSSL takes trust anchors that are no roots only from a file
 };
 
 // Where the member's agent is, out of GET /cluster: "http://10.1.2.3:8008".

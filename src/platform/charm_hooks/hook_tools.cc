@@ -8,20 +8,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/process/start_process.h"
 
 namespace pgherd::juju {
 namespace {
-
-Result<Descriptor> memory_file(std::string_view content) {
-    Descriptor file(::memfd_create("hook-tool", MFD_CLOEXEC));
-    if (!file || !write_all(file.get(), content) || ::lseek(file.get(), 0, SEEK_SET) != 0)
-        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
-    return file;
-}
 
 std::string read_whole(const Descriptor& file) {
     std::string text(static_cast<std::size_t>(std::max<off_t>(::lseek(file.get(), 0, SEEK_END), 0)), '\0');
@@ -31,6 +23,13 @@ std::string read_whole(const Descriptor& file) {
 }
 
 }  // namespace
+
+Result<Descriptor> memory_file(std::string_view content) {
+    Descriptor file(::memfd_create("hook-tool", MFD_CLOEXEC));
+    if (!file || !write_all(file.get(), content) || ::lseek(file.get(), 0, SEEK_SET) != 0)
+        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
+    return file;
+}
 
 Result<std::string> HookTools::run(std::vector<std::string> command, std::string_view input) {
     const std::string name = command.front();
@@ -47,9 +46,10 @@ Result<std::string> HookTools::run(std::vector<std::string> command, std::string
     }
     if (status == 0) return read_whole(out);
     const std::string said(trim(read_whole(err)));
-    const bool missing = said.contains("not found");
-    return fail(missing ? ErrorCode::not_found : ErrorCode::failed,
-                fmt::format("{} ends with {}: {}", name, exit_code_of(status), said));
+    const ErrorCode code = said.contains("not found")           ? ErrorCode::not_found
+                           : said.contains("permission denied") ? ErrorCode::denied
+                                                                : ErrorCode::failed;
+    return fail(code, fmt::format("{} ends with {}: {}", name, exit_code_of(status), said));
 }
 
 Result<Json> HookTools::ask(std::vector<std::string> command) {

@@ -8,16 +8,20 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/descriptor.h"
 #include "lib/base/environment.h"
 #include "lib/json/json.h"
 
 namespace pgherd::juju {
 
+// A file without a name, which only this process has.
+Result<Descriptor> memory_file(std::string_view content);
+
 class HookTools {
   public:
     explicit HookTools(const Environment& environment) : environment_(environment) {}
 
-    // What the tool prints. An error has what it says of its failure; not_found if it says so.
+    // What the tool prints. An error has what it says of its failure; not_found or denied if it says so.
     Result<std::string> run(std::vector<std::string> command, std::string_view input = {});
     // The same with its answer as JSON.
     Result<Json> ask(std::vector<std::string> command);

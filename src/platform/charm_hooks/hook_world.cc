@@ -19,8 +19,10 @@
 #include "lib/x509/certificate.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/tls.h"
+#include "platform/charm_hooks/chains.h"
 #include "platform/charm_hooks/kubernetes.h"
 #include "platform/charm_hooks/own_authority.h"
+#include "platform/charm_hooks/relations.h"
 #include "platform/charm_hooks/secret_files.h"
 
 namespace pgherd::juju {
@@ -31,15 +33,6 @@ constexpr const char* kData = "/var/lib/postgresql/data";
 // Hooks in which it is worth a call of the Kubernetes API to see whether somebody has removed a Service.
 constexpr std::array<std::string_view, 4> kCloseLooks{"leader-elected", "upgrade-charm", "start",
                                                       "update-status"};
-// Interfaces where single units say something, or are told something.
-constexpr std::array<std::string_view, 4> kRemoteUnits{"logging", "db", "db-admin", "receive-ca-cert"};
-// Only the leader serves them.
-constexpr std::array<std::string_view, 4> kLeaders{"database", "db", "db-admin", "grafana-dashboard"};
-// Interfaces where only units of this application say something.
-constexpr std::array<std::string_view, 4> kOnlyUnits{"logging", "certificates", "client-certificates",
-                                                     "peer-certificates"};
-constexpr std::array<std::string_view, 4> kOwnUnit{"metrics-endpoint", "certificates", "client-certificates",
-                                                   "peer-certificates"};
 
 // The first address that others can reach: a pod has one.
 std::string own_address() {
@@ -62,19 +55,6 @@ std::string own_address() {
 std::string random_seed() {
     std::string seed(32, '\0');
     return ::getrandom(seed.data(), seed.size(), 0) == ssize_t(seed.size()) ? seed : std::string();
-}
-
-charm::Bag to_bag(const Json& json) {
-    charm::Bag bag;
-    if (json.is_object())
-        for (const auto& [key, value] : json.get_object())
-            if (value.is_string()) bag.emplace(key, value.get_string());
-    return bag;
-}
-
-// "database:5" → 5
-int number_of(std::string_view relation) {
-    return static_cast<int>(parse_int(relation.substr(relation.find(':') + 1)).value_or(-1));
 }
 
 bool is_due(const charm::Issued& issued, WallTime now) {
@@ -126,9 +106,11 @@ Result<charm::Facts> HookWorld::gather() {
     facts.leader = leader == Json(true);
     PGHERD_TRY(const Json config, tools_.ask({"config-get"}));
     if (config.is_object()) facts.config = config.get_object();
-    PGHERD_TRY(const Json goal, tools_.ask({"goal-state"}));
-    const JsonObject nothing;
-    PGHERD_CHECK(gather_relations(goal.is_object() ? goal.get_object() : nothing, facts));
+    const bool breaking = variable("JUJU_HOOK_NAME").ends_with("-relation-broken");
+    PGHERD_TRY(const std::vector<std::string> unreadable,
+               read_relations(tools_, breaking ? variable("JUJU_RELATION_ID") : "", facts));
+    for (const std::string& text : unreadable) note(text);
+    facts.rootless = find_rootless(facts);
 
     for (const charm::Viewer viewer : charm::kViewers)
         if (const auto issued = charm::issued_certificate(facts, viewer);
@@ -146,86 +128,49 @@ Result<charm::Facts> HookWorld::gather() {
     }
     facts.mark = container_.mark();
     if (facts.mark && !facts.mark->empty()) std::tie(facts.watched, facts.watch_fails) = container_.watched();
-    if (!facts.mark) return facts;
-    facts.memory_limit = container_.memory_limit();
-    facts.cluster = agent_.cluster(facts.member(), facts.leader);
+    if (facts.mark) {
+        facts.memory_limit = container_.memory_limit();
+        facts.cluster = agent_.cluster(facts.member(), facts.leader);
+    }
+    PGHERD_CHECK(count_units(facts));
     return facts;
 }
 
-// One call tells all relations there are. Those without a partner are not asked for.
-Status HookWorld::gather_relations(const JsonObject& goal, charm::Facts& facts) {
-    const JsonObject& units = object_or_empty(goal, "units");
-    facts.units = static_cast<int>(
-        std::ranges::count_if(units, [](const auto& unit) { return !is_leaving(unit.value()); }));
-    const bool breaking = variable("JUJU_HOOK_NAME").ends_with("-relation-broken");
-    std::vector<std::string> endpoints{kPeers};
-    const JsonObject& relations = object_or_empty(goal, "relations");
-    for (const auto& [endpoint, partners] : relations)
-        if (endpoint != kPeers &&
-            (facts.leader || std::ranges::find(kLeaders, std::string_view(endpoint)) == kLeaders.end()))
-            endpoints.emplace_back(endpoint);
-    for (const std::string& endpoint : endpoints) {
-        PGHERD_TRY(const Json keys, tools_.ask({"relation-ids", endpoint}));
-        if (!keys.is_array()) continue;
-        // The goal may name applications whose relation has not come yet.
-        std::vector<std::string> partners;
-        for (const auto& [name, partner] : object_or_empty(relations, endpoint))
-            if (!name.contains('/')) partners.emplace_back(name);
-        const bool one = keys.get_array().size() == 1 && partners.size() == 1;
-        const std::string application = one ? partners.front() : "";
-        for (const Json& key : keys.get_array()) {
-            const std::string text(key.is_string() ? std::string_view(key.get_string()) : "");
-            if (breaking && text == variable("JUJU_RELATION_ID")) continue;
-            PGHERD_TRY(charm::Relation relation, read_relation(text, application, facts));
-            if (endpoint == kPeers)
-                facts.peers = std::move(relation);
-            else
-                facts.relations.push_back(std::move(relation));
-        }
+// Juju 3.6 fails to tell the goal for good once a relation between models has been removed by force.
+Status HookWorld::count_units(charm::Facts& facts) {
+    const auto goal = tools_.ask({"goal-state"});
+    if (!goal || !goal->is_object()) {
+        if (!goal) note(goal.error().message);
+        return estimate_units(facts);
     }
+    facts.units = 0;
+    for (const auto& [name, unit] : object_or_empty(goal->get_object(), "units"))
+        if (!is_leaving(unit))
+            ++facts.units;
+        else if (name == facts.unit)
+            facts.leaving = true;
     return {};
 }
 
-Result<charm::Relation> HookWorld::read_relation(const std::string& key, std::string application,
-                                                 const charm::Facts& facts) {
-    charm::Relation relation{.endpoint = key.substr(0, key.find(':')), .id = number_of(key)};
-    const bool peers = relation.endpoint == kPeers;
-    const bool tells = std::ranges::find(kOnlyUnits, relation.endpoint) == kOnlyUnits.end();
-    if (peers || (facts.leader && tells)) {
-        PGHERD_TRY(relation.own, read_bag(key, facts.application(), true));
+// From the peers and the members. Too few would weaken synchronous replication, and none would begin a new
+// cluster, so the larger count is taken.
+Status HookWorld::estimate_units(charm::Facts& facts) {
+    // Only the first hooks of a unit that is removed can tell so.
+    facts.leaving = variable("JUJU_DEPARTING_UNIT") == facts.unit ||
+                    variable("JUJU_HOOK_NAME").ends_with("-storage-detaching");
+    if (facts.leaving) {
+        PGHERD_CHECK(tools_.run({"state-set", "leaving=yes"}));
+    } else {
+        PGHERD_TRY(const Json state, tools_.ask({"state-get"}));
+        facts.leaving = to_bag(state).contains("leaving");
     }
-    if (peers) return relation;
-    if (application.empty()) {
-        PGHERD_TRY(const Json name, tools_.ask({"relation-list", "--app", "-r", key}));
-        if (name.is_string()) application = name.get_string();
+    std::size_t known = facts.cluster ? facts.cluster->members.size() : 0;
+    if (facts.peers) {
+        PGHERD_TRY(const Json peers, tools_.ask({"relation-list", "-r", facts.peers->key()}));
+        if (peers.is_array()) known = std::max(known, peers.get_array().size() + 1);
     }
-    relation.application = std::move(application);
-    if (!relation.application.empty()) {
-        PGHERD_TRY(relation.remote, read_bag(key, relation.application, true));
-    }
-    if (std::ranges::find(kOwnUnit, relation.endpoint) != kOwnUnit.end()) {
-        PGHERD_TRY(relation.own_unit, read_bag(key, facts.unit, false));
-    }
-    // An application that gives its authorities by itself has nothing more to say.
-    if (std::ranges::find(kRemoteUnits, relation.endpoint) == kRemoteUnits.end() ||
-        relation.remote.contains("certificates"))
-        return relation;
-    PGHERD_TRY(const Json units, tools_.ask({"relation-list", "-r", key}));
-    if (units.is_array())
-        for (const Json& unit : units.get_array()) {
-            const std::string name(unit.is_string() ? std::string_view(unit.get_string()) : "");
-            PGHERD_TRY(relation.units[name], read_bag(key, name, false));
-        }
-    return relation;
-}
-
-Result<charm::Bag> HookWorld::read_bag(const std::string& relation, const std::string& whose,
-                                       bool application) {
-    std::vector<std::string> command{"relation-get", "-r", relation};
-    if (application) command.emplace_back("--app");
-    command.insert(command.end(), {"-", whose});
-    PGHERD_TRY(const Json bag, tools_.ask(std::move(command)));
-    return to_bag(bag);
+    facts.units = std::max(static_cast<int>(known) - (facts.leaving ? 1 : 0), 1);
+    return {};
 }
 
 Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {

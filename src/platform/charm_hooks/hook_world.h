@@ -10,7 +10,6 @@
 
 namespace pgherd::juju {
 
-inline constexpr const char* kPeers = "database-peers";
 inline constexpr const char* kContainerSocket = "/charm/containers/postgresql/pebble.socket";
 // Of the agents' REST API, in the container.
 inline constexpr const char* kAgentPassword = "/run/pgherd/charm/secrets/restapi-password";
@@ -40,10 +39,8 @@ class HookWorld : public charm::World {
     Container& container() { return container_; }
 
   private:
-    Status gather_relations(const JsonObject& goal, charm::Facts& facts);
-    Result<charm::Relation> read_relation(const std::string& key, std::string application,
-                                          const charm::Facts& facts);
-    Result<charm::Bag> read_bag(const std::string& relation, const std::string& whose, bool application);
+    Status count_units(charm::Facts& facts);
+    Status estimate_units(charm::Facts& facts);
     Status ask_secret(const std::string& label, charm::Facts& facts);
 
     const Environment& environment_;

@@ -1,7 +1,8 @@
 // A small double of everything around a hook: Juju's state, containers, the Kubernetes API and the cluster.
 //
 // It does what was seen on a genuine Juju 4.0.13: what a hook sets takes effect when the hook has ended well,
-// a grant in the hook that adds its secret is lost, a replaced container has lost everything.
+// a grant in the hook that adds its secret is lost, a replaced container has lost everything. By Juju's
+// source, a grant to an offer that this model consumes fails the hook.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +24,7 @@
 #include "platform/charm/hook.h"
 #include "platform/charm/options.h"
 #include "platform/charm/reconcile.h"
+#include "platform/charm/requests.h"
 
 namespace pgherd::charm {
 
@@ -100,12 +102,12 @@ class Double {
                                trim(unit.authorities));
         for (const auto& [name, unit] : units)
             out += fmt::format("{} has the password {}\n", name, unit.password);
-        for (const auto& [id, relation] : relations)
+        for (const auto& [id, relation] : relations) {
+            for (const Request& request : requests_in(relation).value()) out += answer_to(request);
+            if (relation.endpoint == "database") continue;
             for (const auto& [key, value] : relation.own)
-                out += fmt::format("{} {}: {}\n", relation.key(), key,
-                                   key == "secret-user"  ? login(relation)
-                                   : key == "secret-tls" ? "there"
-                                                         : value);
+                out += fmt::format("{} {}: {}\n", relation.key(), key, value);
+        }
         if (!configuration) return out + "no cluster\n";
         for (const char* user : {"monitoring", "backup"})
             out += fmt::format("{} {}\n", user, logs_in(user) ? "logs in" : "does not log in");
@@ -142,18 +144,33 @@ class Double {
                              value_in(secrets.at("database-peers.pgherd.app").content, user + "-password"));
     }
 
-    // Whether the secret that a relation names is readable, and opens the database.
-    std::string login(const Relation& relation) const {
-        for (const auto& [label, secret] : secrets) {
-            if (!value_in(relation.own, "secret-user").ends_with(secret.id)) continue;
-            const Care care = configuration ? read_care(*configuration).value() : Care{};
-            const auto user = care.users.find(value_in(secret.content, "username"));
-            const bool opens = user != care.users.end() &&
-                               scram_accepts(user->second.password, value_in(secret.content, "password"));
-            return fmt::format("{} {}",
-                               secret.granted.contains(relation.application) ? "readable" : "NOT READABLE",
-                               opens ? "opens" : "DOES NOT OPEN");
-        }
+    std::string answer_to(const Request& request) const {
+        std::string out;
+        for (const auto& [key, value] : request.answer)
+            out += fmt::format("{} {}: {}\n", request.key(), key,
+                               key == "secret-user"                           ? login(request)
+                               : key == "password"                            ? opens(request.answer)
+                               : key == "secret-tls" || key.ends_with("uris") ? "there"
+                                                                              : value);
+        return out;
+    }
+
+    std::string opens(const Bag& login) const {
+        const Care care = configuration ? read_care(*configuration).value() : Care{};
+        const auto user = care.users.find(value_in(login, "username"));
+        return user != care.users.end() && scram_accepts(user->second.password, value_in(login, "password"))
+                   ? "opens"
+                   : "DOES NOT OPEN";
+    }
+
+    // Whether the secret that an answer names is readable, and opens the database.
+    std::string login(const Request& request) const {
+        for (const auto& [label, secret] : secrets)
+            if (value_in(request.answer, "secret-user").ends_with(secret.id))
+                return fmt::format(
+                    "{} {}",
+                    secret.granted.contains(request.relation->application) ? "readable" : "NOT READABLE",
+                    opens(secret.content));
         return "NO SUCH SECRET";
     }
 
@@ -288,6 +305,9 @@ class Double {
         }
         Status grant(const Grant& grant) override {
             step();
+            for (const auto& [id, relation] : around_.relations)
+                if (relation.is_offer && relation.key() == grant.relation)
+                    return fail("sharing consumer secrets across a cross model relation not supported");
             if (added_.contains(grant.secret)) return {};  // lost, without an error
             buffered_.push_back([this, grant] {
                 const int id = std::stoi(grant.relation.substr(grant.relation.find(':') + 1));

@@ -16,7 +16,8 @@ Relation client(int id, std::string application, std::string database) {
     return {.endpoint = "database",
             .id = id,
             .application = std::move(application),
-            .remote = {{"database", std::move(database)}}};
+            .remote = {{"database", std::move(database)},
+                       {"requested-secrets", R"(["password", "tls", "tls-ca"])"}}};
 }
 
 void choose_name(Double& now, int id, const std::string& name) {
@@ -49,7 +50,11 @@ const std::vector<Wish>& wishes() {
             now.config["memory_work_mem"] = 8192;
             now.config["system-users"] = "secret:users";
         },
-        [](Double& now) { now.relations[5] = client(5, "reports", "shop"); },
+        [](Double& now) {
+            now.relations[5] = client(5, "reports", "shop");
+            now.relations[5].remote.erase("requested-secrets");
+            now.relations[5].is_offer = true;
+        },
         [](Double& now) { now.units["pgherd/2"] = {}; },
         [](Double& now) { now.trusted = true; },
         [](Double& now) {
@@ -61,12 +66,22 @@ const std::vector<Wish>& wishes() {
             now.change_foreign_secret("secret:users",
                                       {{"operator", "second"}, {"monitoring", "m"}, {"backup", "b"}});
         },
-        [](Double& now) { now.relations[9] = authorities(9, R"(["B"])"); },
+        [](Double& now) {
+            now.relations[9] = authorities(9, R"(["B"])");
+            now.relations[10] = client(10, "remote-5b88", "");
+            now.relations[10].remote = {
+                {"version", "v1"},
+                {"requests",
+                 R"([{"request-id": "a", "resource": "far"}, {"request-id": "b", "resource": "far"}])"}};
+        },
         [](Double& now) {
             now.relations.erase(4);
             now.relations.erase(3);
         },
-        [](Double& now) { now.relations.erase(8); },
+        [](Double& now) {
+            now.relations.erase(8);
+            now.relations[10].remote["requests"] = R"([{"request-id": "b", "resource": "far"}])";
+        },
         [](Double& now) {
             now.relations[7] = client(7, "shop", "other");
             choose_name(now, 7, "kim");
@@ -152,6 +167,9 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
         << expected;
     EXPECT_TRUE(expected.contains("pgherd/1 has the password second\n")) << expected;
     EXPECT_TRUE(expected.contains(R"("other":{"owner":"kim"})")) << expected;
+    EXPECT_TRUE(expected.contains("database:5 password: opens\n")) << expected;
+    EXPECT_TRUE(expected.contains("database:10-b secret-user: readable opens\n")) << expected;
+    EXPECT_FALSE(expected.contains("relation_id_10_a")) << expected;
     EXPECT_TRUE(expected.contains("monitoring logs in\nbackup logs in\n")) << expected;
     const char* asked = std::getenv("HISTORIES");
     const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 1'000;

@@ -82,6 +82,7 @@ Facts read_facts(const std::string& yaml) {
     facts.has_data = flag_in(entry, "has_data");
     facts.look_closely = flag_in(entry, "look_closely");
     if (flag_in(entry, "certificate_due")) facts.due.insert(Viewer::client);
+    facts.leaving = flag_in(entry, "leaving");
     facts.secret_changed = flag_in(entry, "secret_changed");
     facts.refused = flag_in(entry, "refused");
     facts.services = flag_in(entry, "services");
@@ -147,6 +148,8 @@ std::string describe(const Changes& changes) {
             if (file.path == kAuthorities || (file.path == kReceivedAuthorities && !file.text.empty()))
                 out += fmt::format("{} trust {}\n", file.path == kAuthorities ? "members" : "its programs",
                                    join(split(trim(file.text), '\n'), " "));
+            else if (file.path.ends_with("/server.crt"))
+                out += fmt::format("clients see {}\n", join(split(trim(file.text), '\n'), " "));
     }
     if (!changes.watch.empty()) out += fmt::format("watch {}\n", changes.watch);
     if (!changes.configuration.empty()) out += fmt::format("configure {}\n", to_text(changes.configuration));
