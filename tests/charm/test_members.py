@@ -1,5 +1,6 @@
 """Three units of the charm: what members have to do with one another."""
 import datetime
+import json
 import os
 import re
 import subprocess
@@ -9,7 +10,7 @@ import pytest
 from herdtest import paths
 
 from alone import Together
-from authority import Authority
+from partners import Partners
 
 STREAMS = "select count(*) from pg_stat_replication join pg_stat_ssl using (pid) where ssl and state = 'streaming'"
 
@@ -104,15 +105,42 @@ def test_they_verify_one_another(charm):
     assert members.count('"api_url":"https://') == 3, members
 
 
-def test_they_change_to_certificates_of_another_authority_while_they_run(charm, tmp_path):
-    authority = Authority(tmp_path, charm, "peer-certificates:9")
-    charm.juju.relate("peer-certificates:9", "ca", {})
-    charm.everywhere("peer-certificates-relation-created", JUJU_RELATION_ID="peer-certificates:9")
-    for unit in charm.containers:
-        authority.sign(unit)
-    charm.until("its certificates", lambda: all("Issuer: CN = test" in charm.served_certificate(8008, unit) for unit in charm.containers), 30)
+@pytest.fixture(scope="module")
+def partners(charm):
+    partners = Partners(charm)
+    yield partners
+    partners.close()
+
+
+def stream_anew(charm):
+    former = charm.ask_primary("select array_agg(pid) from pg_stat_replication")
     assert charm.ask_primary("select count(pg_terminate_backend(pid)) from pg_stat_replication") == "2"
-    charm.until("streams that are verified anew", lambda: charm.ask_primary(STREAMS) == "2", 30)
+    charm.until("streams that are verified anew", lambda: charm.ask_primary(f"{STREAMS} and pid <> all ('{former}')") == "2", 30)
+
+
+def test_standbys_verify_a_primary_whose_certificate_for_clients_has_a_chain(charm, partners):
+    authority = partners.relate("certificates:8", "ca", "IntermediateAuthority", {"name": "whole", "with_root": True})
+    authority.answer()
+    charm.until("its certificate", lambda: "CN = whole" in charm.served_certificate(5432, charm.primary()), 30)
+    stream_anew(charm)
+    authority.leave()
+
+
+def test_they_change_to_certificates_of_an_authority_that_names_no_root_while_they_run(charm, partners):
+    partners.relate("peer-certificates:9", "vault", "IntermediateAuthority", {"name": "vault", "with_root": False}).answer()
+    charm.until("its certificates", lambda: all("CN = vault" in charm.served_certificate(port, unit)
+                                                for unit in charm.containers for port in (5432, 8008)), 30)
+    stream_anew(charm)
+    # A standby's hook asks the primary's agent.
+    assert charm.juju.action(min(charm.standbys()), "pre-refresh-check") == ({"result": "Charm is ready for refresh"}, None)
+
+
+def test_commits_stay_synchronous_while_juju_cannot_tell_the_number_of_units(charm):
+    charm.juju.change(goal_fails=True)
+    charm.everywhere("update-status")
+    charm.juju.change(goal_fails=False)
+    configuration = json.loads(charm.containers["pgherd/0"].run(["curl", "-s", "http://127.0.0.1:8008/config"]).stdout)
+    assert (configuration["synchronous_mode"], configuration["synchronous_node_count"]) == ("quorum", 2)
 
 
 def test_the_cluster_hears_of_a_repository_when_the_primary_has_its_keys(charm):

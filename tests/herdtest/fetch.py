@@ -4,7 +4,7 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
   s3        the S3 server
   kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
-  pypi      Patroni, ops, and the drivers for Python
+  pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
   postgres  every major version of PostgreSQL
   drivers   the drivers for Java, Go and Node.js
@@ -16,7 +16,7 @@ import os
 import subprocess
 import sys
 
-from . import conda, drivers, ops, paths, patroni, programs, s3
+from . import charm_libraries, conda, drivers, ops, paths, patroni, programs, s3
 
 SKIPPED = 77
 
@@ -32,7 +32,7 @@ def _kube():
 GROUPS = {
     "s3": [s3.program],
     "kube": [_kube],
-    "pypi": [patroni.environment, ops.environment, drivers.python],
+    "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
     "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS],
