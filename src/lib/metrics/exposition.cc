@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "lib/base/utf8.h"
+
 namespace pgherd {
 
 namespace {
@@ -11,27 +13,42 @@ void append_labels(std::string& text, const Exposition::Labels& labels) {
         if (!text.empty()) text += ',';
         text += name;
         text += "=\"";
-        for (const char c : value) {
-            if (c == '\\' || c == '"') text += '\\';
-            if (c == '\n')
-                text += "\\n";
-            else
-                text += c;
-        }
+        text += label_value(value);
         text += '"';
     }
 }
 
 }  // namespace
 
+std::string label_value(std::string_view text) {
+    std::string value;
+    while (!text.empty()) {
+        const char first = text.front();
+        const std::size_t length = utf8_length(text);
+        if (length == 0)
+            value += fmt::format(R"(\\x{:02x})", static_cast<unsigned char>(first));
+        else if (first == '\n')
+            value += "\\n";
+        else if (first == '\\' || first == '"')
+            value += {'\\', first};
+        else
+            value += text.substr(0, length);
+        text.remove_prefix(std::max<std::size_t>(length, 1));
+    }
+    return value;
+}
+
 Exposition::Exposition(const Labels& common) {
     append_labels(common_, common);
 }
 
 void Exposition::family(MetricName metric) {
-    name_ = metric->name;
-    fmt::format_to(std::back_inserter(text_), "# HELP {0} {2}\n# TYPE {0} {1}\n", name_, metric->type,
-                   metric->help);
+    unlisted_family(metric->name, metric->type, metric->help);
+}
+
+void Exposition::unlisted_family(std::string_view name, std::string_view type, std::string_view help) {
+    name_ = name;
+    fmt::format_to(std::back_inserter(text_), "# HELP {0} {2}\n# TYPE {0} {1}\n", name, type, help);
 }
 
 void Exposition::comment(std::string_view text) {

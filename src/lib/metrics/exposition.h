@@ -13,6 +13,10 @@
 
 namespace pgherd {
 
+// A label's value as it stands between the quotes. Prometheus refuses a whole scrape for one byte that is not
+// UTF-8, so such a byte becomes the text \xNN.
+std::string label_value(std::string_view text);
+
 class Exposition {
   public:
     using Labels =
@@ -23,6 +27,8 @@ class Exposition {
 
     // What follows are its samples.
     void family(MetricName metric);
+    // The same for a metric whose name is not known before the program runs.
+    void unlisted_family(std::string_view name, std::string_view type, std::string_view help);
     template <class Value>
     void sample(const Value& value, const Labels& labels = {}) {
         add(fmt::format("{}", value), labels);

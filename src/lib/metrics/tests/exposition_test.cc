@@ -21,6 +21,10 @@ TEST(Exposition, HasOneHeadForEachFamily) {
               "# TYPE pgherd_leader gauge\npgherd_leader 1\n# said\n");
 }
 
+TEST(Exposition, WritesAnyBytesOfALabelAsUtf8) {
+    EXPECT_EQ(label_value("\"\\\n\xc3\xa9\xe9"), R"(\"\\\né\\xe9)");
+}
+
 TEST(Exposition, CountsWhatTookUpToEachBound) {
     Histogram took;
     took.add(std::chrono::milliseconds(20));
