@@ -6,7 +6,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import urllib.error
 import urllib.request
 
 import pytest
@@ -116,21 +115,9 @@ def test_the_newest_exporter_is_started(herd):
         assert is_version("exporter", "newest", version_of(f"/proc/{pid}/exe"))
 
 
-class RefusedScrapeError(Exception):
-    """The exporter answers with an error instead of its metrics."""
-
-
-@pytest.mark.xfail(strict=True, raises=RefusedScrapeError,
-                   reason="the exporter has a pg_replication_lag_seconds of its own, which clashes with the one of pgherd's queries")
 def test_the_newest_exporter_is_scraped(herd):
-    def scrape():
-        try:
-            text = fetch(f"http://127.0.0.1:{port}/metrics")
-        except urllib.error.HTTPError as answer:
-            raise RefusedScrapeError(answer.read().decode()) from None
-        return "\npg_up 1\n" in text and text
     port = herd.ports[herd.wait_healthy()]["metrics_port"]
-    assert "\npg_exporter_last_scrape_error 0\n" in wait_for("PostgreSQL's metrics", scrape)
+    wait_for("PostgreSQL's metrics", lambda: "\npg_exporter_last_scrape_error 0\n" in fetch(f"http://127.0.0.1:{port}/metrics"))
 
 
 def test_the_poolers_follow_a_switchover(herd):

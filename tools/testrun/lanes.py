@@ -118,8 +118,7 @@ SHORT: Mapping[str, Sequence[Job]] = {
 }
 LONG: Mapping[str, Sequence[Job]] = {
     "soak": _soaks(),
-    # The newest exporter fails every scrape (docs/limits.md). test_versions.py notices when that is mended.
-    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest,exporter=oldest"),
+    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
     "asan": _unit("asan", "asan"),
     "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7),
               _compute("sweep", "orders of hooks", "env", "HISTORIES=10000", "build/release/src/platform_charm_test",

@@ -50,12 +50,17 @@ Async<Json> Services::planned(const std::string& name) {
 }
 
 Async<bool> Services::is_active(const std::string& name) {
+    PGHERD_CO_TRY(const std::string current, co_await state(name));
+    co_return current != "inactive";
+}
+
+Async<std::string> Services::state(const std::string& name) {
     PGHERD_CO_TRY(const Json answer, co_await call("GET", "/v1/services", ""));
     if (answer.is_array())
         for (const Json& entry : answer.get_array())
             if (entry.is_object() && text_in(entry.get_object(), "name") == name)
-                co_return text_in(entry.get_object(), "current") != "inactive";
-    co_return false;
+                co_return text_in(entry.get_object(), "current");
+    co_return "inactive";
 }
 
 Async<void> Services::change(std::string_view action, const std::string& name) {

@@ -21,6 +21,8 @@ class Services {
     Async<bool> run(const std::string& name, const supervise::Service& service);
     // Afterwards it does not run. Unknown services do not run.
     Async<void> stop(const std::string& name);
+    // As the supervisor says it: "active", "backoff", "error" or "inactive".
+    Async<std::string> state(const std::string& name);
 
   private:
     Async<Json> call(std::string method, std::string path, std::string body);

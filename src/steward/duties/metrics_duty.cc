@@ -9,12 +9,15 @@
 
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
+#include "lib/base/hash.h"
+#include "lib/base/random_password.h"
 #include "lib/base/text.h"
+#include "lib/http/ask.h"
+#include "lib/json/yaml.h"
+#include "lib/metrics/probe.h"
 #include "postgres/server/identity.h"
 #include "postgres/server/rendering.h"
-#include "postgres/sql/own_session.h"
-#include "steward/core/own_login.h"
-#include "steward/policy/render_exporters.h"
+#include "steward/duties/monitor_role.h"
 
 namespace pgherd::steward {
 namespace {
@@ -22,9 +25,12 @@ namespace {
 using namespace std::chrono_literals;
 namespace fs = std::filesystem;
 
-constexpr Duration kRolePatience = 10s;     // for PostgreSQL
 constexpr Duration kLookAtServices = 5min;  // in case that somebody has changed something
-constexpr Duration kLookSoon = 10s;         // what is missing is on its way
+constexpr Duration kProbeEvery = 30s;
+constexpr Duration kProbePatience = 10s;  // as long as Prometheus waits by default
+constexpr Duration kFailureCounts = 10s;
+constexpr Duration kLookSoon = 2s;  // what is missing is on its way
+constexpr Duration kLookAtTrouble = 5s;
 constexpr std::array kExporters{"prometheus-postgres-exporter", "postgres_exporter"};
 
 std::string find_exporter() {
@@ -43,11 +49,7 @@ std::string own_program() {
     return path;
 }
 
-std::string build_of(const std::string& program) {
-    return file_stamp(std::array{program});
-}
-
-// For the exporters only, as one of the files has the verifier of a password.
+// For the exporters only, as the file has the verifier of a password.
 Status keep_file(const AgentConfig& agent, const std::string& path, const std::string& text) {
     std::error_code ignored;
     fs::create_directory(fs::path(path).parent_path(), ignored);
@@ -61,144 +63,213 @@ std::string user_of_exporters(const AgentConfig& agent) {
     return agent.postgres.run_as.empty() ? "postgres" : agent.postgres.run_as;
 }
 
+bool takes_logins(const Situation& now) {
+    const MemberSeen* self = now.member(now.self);
+    return self &&
+           (self->state == "running" || self->state == "streaming" || self->state == "in archive recovery");
+}
+
+// The certificate need not be good for the address at which a member reaches itself.
+HttpClientOptions probe_options() {
+    HttpClientOptions options;
+    options.tls.verify = false;
+    options.max_kept = 0;
+    options.max_response = std::size_t(1024) * 1024;
+    return options;
+}
+
+Endpoint from_this_machine(Endpoint listen) {
+    if (listen.host.empty() || listen.host == "*" || listen.host == "0.0.0.0") listen.host = "127.0.0.1";
+    if (listen.host == "::") listen.host = "::1";
+    return listen;
+}
+
 }  // namespace
+
+void MetricsDuty::Tries::note(const Status& outcome, Instant began) {
+    last = began;
+    if (outcome) failing_since.reset();
+    if (!outcome && !failing_since) failing_since = began;
+    why = outcome ? "" : outcome.error().message;
+    counts = failing_since && boottime_now() - *failing_since >= kFailureCounts;
+}
+
+MetricsDuty::MetricsDuty(const Tools& tools)
+    : tools_(tools),
+      postgres_{kMetricsService, Services(tools.loop, tools.settings.outermost_supervisor())},
+      pooler_{kPoolerMetricsService, Services(tools.loop, tools.settings.supervisor_socket)},
+      client_(tools.loop, probe_options()) {}
 
 Async<Report> MetricsDuty::attend(News& news) {
     const SituationPtr now = news.latest();
-    const Settings& settings = tools_.settings;
-    if (settings.supervisor_socket.empty()) co_return Report{.text = "no supervisor here runs exporters"};
-    const bool wished = now->care.monitoring.enabled;
+    if (tools_.settings.supervisor_socket.empty())
+        co_return Report{.text = "no supervisor here runs exporters"};
     PGHERD_CO_CHECK(choose_protocol(now->care.monitoring));
-    PGHERD_CO_TRY(const std::string pooler, co_await serve_pooler(wished && now->care.pooler.enabled));
-    PGHERD_CO_TRY(const std::string postgres, co_await serve_postgres(wished));
-    if (!wished) co_return Report{.text = "off"};
-    bool complete = !postgres.empty();
-    if (now->beside_primary()) {
-        PGHERD_CO_TRY(const bool prepared, co_await prepare_role(now->care));
-        complete = complete && prepared;
+    co_await keep_role(news);
+    const Result<std::string> postgres = co_await serve_postgres(*now);
+    const Result<std::string> pooler = co_await serve_pooler(*now);
+    PGHERD_CO_CHECK(postgres);
+    PGHERD_CO_CHECK(pooler);
+    if (!now->care.monitoring.enabled) co_return Report{.text = "off"};
+    Report report{.text = *postgres + *pooler, .again = role_complete_ ? kProbeEvery : kLookAtTrouble};
+    if (role_.counts)
+        report.text += fmt::format(", cannot prepare the role {}: {}", postgres::kMonitorRole, role_.why);
+    for (const Tries* tries : {&role_, &postgres_.probes, &pooler_.probes}) {
+        report.trouble = report.trouble || tries->counts;
+        Duration next = tries->counts ? kLookAtTrouble : kLookSoon;
+        if (!tries->failing_since)
+            next = tries->last && tries != &role_ ? left_until(*tries->last + kProbeEvery) : kProbeEvery;
+        report.again = std::min(*report.again, next);
     }
-    co_return Report{.text = (postgres.empty() ? "waits for PostgreSQL" : postgres) + pooler,
-                     .again = complete ? kLookAtServices : kLookSoon};
+    co_return report;
 }
 
-// The exporters read the certificates again by themselves.
+// The exporters read the certificates and the passwords again by themselves.
 Status MetricsDuty::choose_protocol(const MonitoringWish& wish) {
     const Settings& settings = tools_.settings;
     web_config_.clear();
+    https_ = wish.tls;
     if (!wish.enabled || (!wish.tls && wish.password.empty())) return {};
     TlsFiles tls;
     if (wish.tls) tls = {.cert_file = settings.tls_cert_file, .key_file = settings.tls_key_file};
     if (wish.tls && tls.cert_file.empty())
         return fail("the exporters cannot serve HTTPS (monitoring.tls), as this member has no certificate");
+    if (probe_token_.empty()) {
+        PGHERD_TRY(probe_token_, random_password());
+    }
+    JsonObject config = exporter_web_config(tls, wish.password);
+    config[probe::kTokenKey] = probe_token_;
     const std::string path = settings.directory + "/exporter-web.yml";
-    PGHERD_CHECK(keep_file(settings.agent, path, exporter_web_config(tls, wish.password)));
+    if (const std::string text = to_yaml(config); read_file(path).value_or("") != text)
+        PGHERD_CHECK(keep_file(settings.agent, path, text));
     web_config_ = path;
     return {};
 }
 
-// Gives what there is to say about it; nothing while PostgreSQL has not been started.
-Async<std::string> MetricsDuty::serve_postgres(bool wished) {
-    const Settings& settings = tools_.settings;
-    if (!wished || settings.metrics.port == 0) {
-        PGHERD_CO_CHECK(co_await ensure(kMetricsService, std::nullopt));
-        co_return "no exporter of PostgreSQL";
+asio::awaitable<void> MetricsDuty::keep_role(const News& news) {
+    const SituationPtr now = news.latest();
+    if (!now->care.monitoring.enabled || !now->beside_primary()) {
+        role_ = {};
+        role_complete_ = true;
+        co_return;
     }
-    const std::string program = find_exporter();
-    if (program.empty())
-        co_return fmt::format("PostgreSQL's metrics are missing, as {} is not installed (`apt install {}`)",
-                              kExporters.front(), kExporters.front());
-    auto address = tools_.server_address();
-    if (!address) co_return "";
-    (*address)["user"] = postgres::kMonitorRole;
-    (*address)["dbname"] = "postgres";
-    const std::string queries = settings.directory + "/exporter-queries.yml";
-    PGHERD_CO_CHECK(keep_file(settings.agent, queries, exporter_queries()));
-    supervise::Service service = postgres_exporter_service({.program = program,
-                                                            .listen = settings.metrics,
-                                                            .connection = sql::conninfo_text(*address),
-                                                            .queries = queries,
-                                                            .web_config = web_config_,
-                                                            .run_as = user_of_exporters(settings.agent),
-                                                            .build = build_of(program)});
-    // The exporter cannot read a connection string with blanks in a value.
-    service.environment["PGOPTIONS"] = sql::usual_settings() + " -c statement_timeout=30s";
-    PGHERD_CO_CHECK(co_await ensure(kMetricsService, std::move(service)));
-    co_return "PostgreSQL's metrics at " + to_string(settings.metrics);
+    const bool changed = std::exchange(role_news_, news.number()) != news.number();
+    if (!changed && role_complete_ && !postgres_.probes.counts && !role_.due(kLookAtServices)) co_return;
+    const Instant began = boottime_now();
+    const Result<bool> complete = co_await prepare_monitor_role(tools_, now->care);
+    role_complete_ = complete.value_or(false);
+    role_.note(complete ? Status() : std::unexpected(complete.error()), began);
 }
 
-Async<std::string> MetricsDuty::serve_pooler(bool wished) {
+Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
+    const Endpoint listen = tools_.settings.metrics;
+    if (!now.care.monitoring.enabled || listen.port == 0) {
+        PGHERD_CO_CHECK(co_await ensure(postgres_, std::nullopt));
+        co_return "no exporter of PostgreSQL";
+    }
+    auto address = tools_.server_address();
+    if (!address || !takes_logins(now)) {
+        postgres_.probes = {};
+        role_found_ = false;
+        co_return "waits for PostgreSQL";
+    }
+    (*address)["user"] = postgres::kMonitorRole;
+    (*address)["dbname"] = "postgres";
+    const std::string helper = find_exporter();
+    const Instant began = boottime_now();
+    Status works = co_await ensure(
+        postgres_, postgres_exporter_service(describe(postgres_, listen, *address, helper), helper));
+    if (works && !role_found_) {
+        works = co_await find_monitor_role(tools_);
+        role_found_ = works.has_value();
+    }
+    if (!works || postgres_.probes.due(kProbeEvery)) {
+        if (works) works = co_await probe(postgres_, listen);
+        postgres_.probes.note(works, began);
+    }
+    const std::string what = "PostgreSQL's metrics at " + to_string(listen);
+    if (postgres_.probes.counts) co_return fmt::format("{} fail: {}", what, postgres_.probes.why);
+    if (!works) co_return "waits for " + what;
+    if (!helper.empty()) co_return what;
+    co_return fmt::format("{0} lack the settings, as {1} is not installed (`apt install {1}`)", what,
+                          kExporters.front());
+}
+
+Async<std::string> MetricsDuty::serve_pooler(const Situation& now) {
     const Settings& settings = tools_.settings;
-    if (!wished || settings.pooler.port == 0 || settings.pooler_metrics.port == 0) {
-        PGHERD_CO_CHECK(co_await ensure(kPoolerMetricsService, std::nullopt));
+    const Endpoint listen = settings.pooler_metrics;
+    if (!now.care.monitoring.enabled || !now.care.pooler.enabled || settings.pooler.port == 0 ||
+        listen.port == 0) {
+        PGHERD_CO_CHECK(co_await ensure(pooler_, std::nullopt));
         co_return "";
     }
     const sql::ConnectionParameters console{{"host", settings.directory},
                                             {"port", std::to_string(settings.pooler.port)}};
-    const std::string program = own_program();
-    PGHERD_CO_CHECK(co_await ensure(kPoolerMetricsService,
-                                    pooler_exporter_service({.program = program,
-                                                             .listen = settings.pooler_metrics,
-                                                             .connection = sql::conninfo_text(console),
-                                                             .queries = "",
-                                                             .web_config = web_config_,
-                                                             .run_as = user_of_exporters(settings.agent),
-                                                             .build = build_of(program)})));
-    co_return ", PgBouncer's at " + to_string(settings.pooler_metrics);
+    const Instant began = boottime_now();
+    Status works = co_await ensure(pooler_, pooler_exporter_service(describe(pooler_, listen, console, "")));
+    if (works && ::access(settings.pgbouncer.c_str(), X_OK) != 0) {
+        pooler_.probes = {};  // the pooler's duty says that it is not installed
+        co_return "";
+    }
+    if (!works || pooler_.probes.due(kProbeEvery)) {
+        if (works) works = co_await probe(pooler_, listen);
+        pooler_.probes.note(works, began);
+    }
+    const std::string what = "PgBouncer's at " + to_string(listen);
+    if (pooler_.probes.counts) co_return fmt::format(", {} fail: {}", what, pooler_.probes.why);
+    co_return (works ? ", " : ", waits for ") + what;
 }
 
-Async<void> MetricsDuty::ensure(std::string_view name, std::optional<supervise::Service> wanted) {
-    const auto known = ensured_.find(name);
-    if (known != ensured_.end() && known->second.service == wanted &&
-        boottime_now() - known->second.at < kLookAtServices)
+// A new file of a program, or another protocol, needs a restart.
+ExporterSpec MetricsDuty::describe(const Exporter& exporter, const Endpoint& listen,
+                                   const sql::ConnectionParameters& server, const std::string& helper) const {
+    const std::string program = own_program();
+    return {.program = program,
+            .listen = listen,
+            .connection = sql::conninfo_text(server),
+            .web_config = web_config_,
+            .run_as = user_of_exporters(tools_.settings.agent),
+            .environment = {{probe::kIdVariable, id_of(exporter)},
+                            {"PGHERD_EXPORTER_BUILD", file_stamp(std::array{program, helper})},
+                            {"PGHERD_EXPORTER_PROTOCOL", https_ ? "https" : "http"}}};
+}
+
+std::string MetricsDuty::id_of(const Exporter& exporter) const {
+    return fmt::format("{:x}", hash_of(exporter.name, hash_of(tools_.settings.directory)));
+}
+
+Async<void> MetricsDuty::ensure(Exporter& exporter, std::optional<supervise::Service> wanted) {
+    const bool same = exporter.service == wanted;
+    if (!wanted) exporter.probes = {};
+    if (same && exporter.ensured && boottime_now() - *exporter.ensured < kLookAtServices &&
+        !exporter.probes.counts)
         co_return Status();
-    const std::string service = tools_.settings.service_prefix + std::string(name);
-    Services& services = name == kMetricsService ? outermost_services_ : services_;
+    if (!same) exporter.probes.last.reset();
+    const std::string service = tools_.settings.service_prefix + std::string(exporter.name);
     if (wanted)
-        PGHERD_CO_CHECK(co_await services.run(service, *wanted));
+        PGHERD_CO_CHECK(co_await exporter.services.run(service, *wanted));
     else
-        PGHERD_CO_CHECK(co_await services.stop(service));
-    ensured_.insert_or_assign(std::string(name), Ensured{std::move(wanted), boottime_now()});
+        PGHERD_CO_CHECK(co_await exporter.services.stop(service));
+    exporter.service = std::move(wanted);
+    exporter.ensured = boottime_now();
     co_return Status();
 }
 
-Async<bool> MetricsDuty::prepare_role(const Care& care) {
-    const Instant deadline = after(kRolePatience);
-    PGHERD_CO_TRY(const auto server, co_await tools_.connect("postgres", deadline));
-    const std::string role = quote_identifier(postgres::kMonitorRole);
-    const std::string name = quote_literal(postgres::kMonitorRole);
-    PGHERD_CO_TRY(const sql::Table found,
-                  co_await server->query("SELECT FROM pg_roles WHERE rolname = " + name, deadline));
-    if (found.rows.empty())
-        PGHERD_CO_CHECK(
-            co_await server->query(fmt::format("CREATE ROLE {} LOGIN IN ROLE pg_monitor", role), deadline));
-    PGHERD_CO_CHECK(co_await keep_login(*server, tools_.log, std::string(postgres::kMonitorRole),
-                                        "pg_monitor", deadline));
-    // It tells which queries take the time, if the server has loaded it.
-    PGHERD_CO_TRY(const sql::Table statements,
-                  co_await server->query(
-                      "SELECT 1 FROM pg_available_extensions WHERE name = 'pg_stat_statements' AND "
-                      "installed_version IS NULL AND current_setting('shared_preload_libraries') LIKE "
-                      "'%pg_stat_statements%'",
-                      deadline));
-    if (!statements.rows.empty())
-        PGHERD_CO_CHECK(
-            co_await server->query("CREATE EXTENSION pg_stat_statements SCHEMA public", deadline));
-    // Databases may be closed to the public.
-    PGHERD_CO_TRY(const sql::Table databases,
-                  co_await server->query("SELECT datname, has_database_privilege(" + name +
-                                             ", oid, 'CONNECT') AS open FROM pg_database WHERE datallowconn",
-                                         deadline));
-    std::size_t there = 0;
-    for (std::size_t row = 0; row < databases.rows.size(); ++row) {
-        const std::string database = databases.at(row, "datname");
-        there += care.databases.contains(database) ? 1 : 0;
-        if (databases.at(row, "open") != "t")
-            PGHERD_CO_CHECK(co_await server->query(
-                fmt::format("GRANT CONNECT ON DATABASE {} TO {}", quote_identifier(database), role),
-                deadline));
-    }
-    co_return there == std::size_t(std::ranges::count_if(
-                           care.databases, [](const auto& wish) { return !wish.second.absent; }));
+Async<void> MetricsDuty::probe(Exporter& exporter, Endpoint listen) {
+    const std::string service = tools_.settings.service_prefix + std::string(exporter.name);
+    const std::string url = fmt::format("{}://{}/metrics?{}", https_ ? "https" : "http",
+                                        to_string(from_this_machine(std::move(listen))), probe::kParameter);
+    HttpHeaders headers;
+    if (!web_config_.empty()) headers.emplace_back("Authorization", "Bearer " + probe_token_);
+    auto answer = co_await ask(client_, "GET", url, std::move(headers), "", after(kProbePatience));
+    if (answer && answer->headers[probe::kIdHeader] == id_of(exporter))
+        co_return answer->status == 200 ? Status() : fail(answer->body);
+    const std::string what =
+        answer ? fmt::format("another program has the port, and answers with HTTP status {}", answer->status)
+               : "the exporter does not answer: " + answer.error().message;
+    const Result<std::string> state = co_await exporter.services.state(service);
+    if (state.value_or("active") == "active") co_return fail(what);
+    co_return fail(fmt::format("the service {} does not run, and its log says why; {}", service, what));
 }
 
 }  // namespace pgherd::steward

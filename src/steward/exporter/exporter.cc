@@ -1,5 +1,7 @@
 #include "steward/exporter/exporter.h"
 
+#include <algorithm>
+#include <array>
 #include <csignal>
 #include <memory>
 #include <string_view>
@@ -18,19 +20,19 @@
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/watched_files.h"
 #include "lib/http/server.h"
+#include "lib/metrics/probe.h"
 #include "postgres/sql/connection.h"
-#include "steward/exporter/metrics.h"
+#include "steward/exporter/pooler_source.h"
+#include "steward/exporter/postgres_source.h"
 #include "steward/exporter/web_config.h"
 
 namespace pgherd::exporter {
 namespace {
 
-using namespace std::chrono_literals;
-using sql::Connection;
 using sql::ConnectionParameters;
 
-constexpr Duration kPatience = 5s;  // for all questions of a scrape
-constexpr std::uint16_t kPort = 9127;
+constexpr std::uint16_t kPoolerPort = 9127;
+constexpr std::uint16_t kPostgresPort = 9187;
 constexpr const char* kConnectionVariable = "PGBOUNCER_EXPORTER_CONNECTION_STRING";
 constexpr const char* kFooter =
     "The connection string defaults to port=6432 user=pgbouncer dbname=pgbouncer, on the socket: as "
@@ -41,67 +43,83 @@ constexpr const char* kFooter =
     "  pgherd exporter\n"
     "  PGBOUNCER_EXPORTER_CONNECTION_STRING='host=127.0.0.1 user=stats password=secret' pgherd exporter\n"
     "  pgherd exporter --web.listen-address 127.0.0.1:9127\n"
+    "  pgherd exporter --postgres 'host=/run/postgresql user=pgherd_monitor'\n"
     "\nexit codes: 0 stopped by a signal, 1 the address cannot be listened on, 2 wrong usage.";
 
-// Every scrape opens a new connection to PgBouncer, so that a restart of PgBouncer needs no care. Scrapes at
-// the same time share one.
+// Scrapes at the same time share one reading of the source, so their number does not matter to the server.
 class Exporter {
   public:
-    Exporter(EventLoop& loop, ConnectionParameters parameters, Log& log)
-        : parameters_(std::move(parameters)), log_(log), tasks_(loop.context()) {}
+    using Reply = std::move_only_function<void(HttpResponse)>;
+
+    Exporter(EventLoop& loop, Source& source, Log& log)
+        : source_(source),
+          log_(log),
+          id_(current_environment()[probe::kIdVariable]),
+          tasks_(loop.context()) {}
     ~Exporter() { tasks_.close(); }
     Exporter(const Exporter&) = delete;
     Exporter& operator=(const Exporter&) = delete;
 
-    void answer(const HttpRequest& request, std::move_only_function<void(HttpResponse)> done) {
+    void answer(const HttpRequest& request, Reply done) {
         if (request.path != "/metrics")
-            return done(
-                {request.path == "/" ? 200 : 404, "PgBouncer's metrics are at /metrics\n", "text/plain", {}});
+            return done({request.path == "/" ? 200 : 404, "The metrics are at /metrics\n", "text/plain", {}});
         if (request.method != "GET" && request.method != "HEAD")
             return done({405, "only GET\n", "text/plain", {{"Allow", "GET, HEAD"}}});
-        visitors_.push_back(std::move(done));
-        if (visitors_.size() == 1) tasks_.spawn(visit());
+        (request.parameter(probe::kParameter) ? probes_ : scrapers_).push_back(std::move(done));
+        if (!std::exchange(reading_, true)) tasks_.spawn(read());
     }
 
   private:
-    boost::asio::awaitable<void> visit() {
-        const auto answers = co_await ask(after(kPatience));
-        say(answers ? "" : answers.error().message);
-        const std::string text = answers ? metrics_text(*answers) : down_text();
-        for (auto& done : std::exchange(visitors_, {}))
-            done({200, text, "text/plain; version=0.0.4; charset=utf-8", {}});
-    }
-
-    Async<Answers> ask(Instant deadline) {
-        PGHERD_CO_TRY(const auto connection, co_await Connection::open(parameters_, deadline));
-        Answers answers;
-        for (const std::string& question : kQuestions) {
-            auto table = co_await connection->query("SHOW " + question, deadline);
-            if (!table) co_return std::unexpected(with_context(std::move(table).error(), "SHOW " + question));
-            answers.emplace(question, std::move(*table));
+    asio::awaitable<void> read() {
+        while (!scrapers_.empty() || !probes_.empty()) {
+            const Depth depth = scrapers_.empty() ? Depth::probe : Depth::figures;
+            const Scrape scrape = co_await source_.scrape(depth);
+            say(scrape.trouble);
+            for (Reply& done : std::exchange(probes_, {}))
+                done({scrape.trouble.empty() ? 200 : 503,
+                      scrape.trouble,
+                      "text/plain",
+                      {{probe::kIdHeader, id_}}});
+            if (depth == Depth::probe) continue;
+            for (Reply& done : std::exchange(scrapers_, {}))
+                done({200, scrape.text, "text/plain; version=0.0.4; charset=utf-8", {}});
         }
-        co_return answers;
+        reading_ = false;
     }
 
     void say(const std::string& trouble) {
         if (trouble == trouble_) return;
         trouble_ = trouble;
         if (trouble.empty())
-            log_.info("pgbouncer", "PgBouncer answers again");
+            log_.info("scrape", "scrapes work again");
         else
-            log_.warning("pgbouncer", trouble);
+            log_.warning("scrape", trouble);
     }
 
-    ConnectionParameters parameters_;
+    Source& source_;
     Log& log_;
-    std::vector<std::move_only_function<void(HttpResponse)>> visitors_;
+    std::string id_;
+    std::vector<Reply> scrapers_;
+    std::vector<Reply> probes_;
+    bool reading_ = false;
     std::string trouble_;
     Tasks tasks_;
 };
 
-Result<ConnectionParameters> read_connection(const std::string& text) {
+struct ExporterOptions {
+    Endpoint listen;
+    std::string web_config;  // a file
+    ConnectionParameters server;
+    bool of_postgres = false;
+    std::string postgres_exporter;
+};
+
+Result<ConnectionParameters> read_connection(const std::string& text, bool of_postgres) {
     PGHERD_TRY(auto parameters, sql::parse_connection_string(text));
-    parameters.insert({{"port", "6432"}, {"user", "pgbouncer"}, {"dbname", "pgbouncer"}});
+    if (of_postgres)
+        parameters.emplace("dbname", "postgres");
+    else
+        parameters.insert({{"port", "6432"}, {"user", "pgbouncer"}, {"dbname", "pgbouncer"}});
     return parameters;
 }
 
@@ -116,15 +134,32 @@ Result<WebConfig> read_web_config(const std::string& path) {
     return parse_web_config(text, path);
 }
 
-int serve(Endpoint address, const WebConfig& web, ConnectionParameters parameters) {
+std::unique_ptr<Source> make_source(EventLoop& loop, const ExporterOptions& options, Log& log) {
+    if (!options.of_postgres) return std::make_unique<PoolerSource>(options.server);
+    return std::make_unique<PostgresSource>(loop, options.server, options.postgres_exporter, log);
+}
+
+int serve(const ExporterOptions& options, const WebConfig& web) {
     EventLoop loop;
     LogWriter log("exporter");
     const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
-    Exporter exporter(loop, std::move(parameters), log);
-    Doorkeeper doorkeeper(web.users);
+    const std::unique_ptr<Source> source = make_source(loop, options, log);
+    Exporter exporter(loop, *source, log);
+    Doorkeeper doorkeeper(web.users, web.probe_token);
+    // A new password counts from the next request on.
+    auto follow_passwords = [&, stamp = std::string()]() mutable {
+        if (options.web_config.empty()) return;
+        const std::string now = file_stamp(std::array{options.web_config});
+        if (std::exchange(stamp, now) == now) return;
+        if (const auto changed = read_web_config(options.web_config))
+            doorkeeper = Doorkeeper(changed->users, changed->probe_token);
+        else
+            log.error("web-config", "the old passwords stay: " + changed.error().message);
+    };
     const auto server = HttpServer::listen(
-        loop, {.listen = std::move(address), .tls = web.tls},
+        loop, {.listen = options.listen, .tls = web.tls},
         HttpHandler([&](HttpRequest request, std::move_only_function<void(HttpResponse)> done) {
+            follow_passwords();
             if (doorkeeper.lets_in(request)) return exporter.answer(request, std::move(done));
             done({401, "a user and a password are needed\n", "text/plain", {{"WWW-Authenticate", "Basic"}}});
         }));
@@ -143,25 +178,38 @@ int serve(Endpoint address, const WebConfig& web, ConnectionParameters parameter
 
 int exporter_main(const std::vector<std::string>& args) {
     std::string connection = current_environment()[kConnectionVariable];
-    std::string listen = fmt::format(":{}", kPort);
-    ArgumentParser parser("pgherd exporter", "Serves PgBouncer's statistics to Prometheus, at /metrics.",
+    std::string listen;
+    std::string postgres;
+    ExporterOptions options;
+    ArgumentParser parser("pgherd exporter",
+                          "Serves PgBouncer's or PostgreSQL's statistics to Prometheus, at /metrics.",
                           kFooter);
     parser
         .option("--pgBouncer.connectionString", "TEXT", connection,
                 "how to reach PgBouncer, as libpq takes it; put a password in the variable instead")
         .otherwise = fmt::format("${}", kConnectionVariable);
-    parser.option("--web.listen-address", "ADDRESS", listen, "where to serve").otherwise = listen;
-    std::string web_config;
-    parser.option("--web.config.file", "FILE", web_config,
+    parser.option("--postgres", "TEXT", postgres,
+                  "serve PostgreSQL's statistics instead: how to reach it, as libpq takes it");
+    parser.option("--postgres-exporter", "PROGRAM", options.postgres_exporter,
+                  "with --postgres: run this postgres_exporter for the server's settings");
+    parser.option("--web.listen-address", "ADDRESS", listen, "where to serve").otherwise =
+        fmt::format(":{}, or :{} with --postgres", kPoolerPort, kPostgresPort);
+    parser.option("--web.config.file", "FILE", options.web_config,
                   "who may read, and with which certificate, as for Prometheus' own exporters");
     if (const auto code = parser.read(args)) return *code;
-    auto parameters = read_connection(connection);
+    options.of_postgres = !postgres.empty();
+    if (!options.of_postgres && !options.postgres_exporter.empty())
+        return complain({ErrorCode::invalid, "--postgres-exporter needs --postgres"}, 2);
+    auto parameters = read_connection(options.of_postgres ? postgres : connection, options.of_postgres);
     if (!parameters) return complain(parameters.error(), 2);
-    auto address = parse_endpoint(listen.starts_with(':') ? "*" + listen : listen, kPort);
+    options.server = std::move(*parameters);
+    auto address = parse_endpoint(listen.empty() || listen.starts_with(':') ? "*" + listen : listen,
+                                  options.of_postgres ? kPostgresPort : kPoolerPort);
     if (!address) return complain(with_context(address.error(), "--web.listen-address"), 2);
-    const auto web = read_web_config(web_config);
+    options.listen = std::move(*address);
+    const auto web = read_web_config(options.web_config);
     if (!web) return complain(web.error(), 2);
-    return serve(std::move(*address), *web, std::move(*parameters));
+    return serve(options, *web);
 }
 
 }  // namespace pgherd::exporter

@@ -1,4 +1,4 @@
-// `pgherd exporter`: PgBouncer's statistics for Prometheus.
+// `pgherd exporter`: PgBouncer's or PostgreSQL's statistics for Prometheus.
 #pragma once
 
 #include <string>

@@ -84,16 +84,8 @@ std::span<const std::string_view> labels_of(std::string_view question) {
     return kStatLabels;
 }
 
-// Nothing for what is no number, such as the absence of a value.
-std::optional<double> number(const std::string& text) {
-    char* end = nullptr;
-    const double value = std::strtod(text.c_str(), &end);
-    if (text.empty() || *end != '\0' || !std::isfinite(value)) return std::nullopt;
-    return value;
-}
-
 void add_row(Exposition& out, const Source& source, const Table& table, std::size_t row) {
-    const auto value = number(table.at(row, source.from));
+    const auto value = finite_number(table.at(row, source.from));
     if (!value) return;
     std::vector<std::string> texts;
     for (const std::string_view column : labels_of(source.question)) texts.push_back(table.at(row, column));
@@ -120,7 +112,7 @@ void add_entries(Exposition& out, const Answers& answers) {
         if (found == answers.end()) continue;
         for (const auto& row : found->second.rows) {
             if (row.size() < 2 || row[0] != source.from) continue;
-            const auto value = number(row[1].value_or(""));
+            const auto value = finite_number(row[1].value_or(""));
             if (!value) continue;
             out.family(source.metric);
             out.sample(*value);
@@ -133,6 +125,13 @@ void add_up(Exposition& out, bool up) {
 }
 
 }  // namespace
+
+std::optional<double> finite_number(const std::string& text) {
+    char* end = nullptr;
+    const double value = std::strtod(text.c_str(), &end);
+    if (text.empty() || *end != '\0' || !std::isfinite(value)) return std::nullopt;
+    return value;
+}
 
 const std::vector<std::string> kQuestions{"VERSION", "CONFIG", "LISTS", "DATABASES", "POOLS", "STATS"};
 

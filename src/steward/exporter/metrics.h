@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,9 @@ namespace pgherd::exporter {
 // What is asked: SHOW and this word.
 extern const std::vector<std::string> kQuestions;
 using Answers = std::map<std::string, sql::Table, std::less<>>;
+
+// Nothing for what is no number, such as the absence of a value.
+std::optional<double> finite_number(const std::string& text);
 
 // Prometheus's text format 0.0.4.
 std::string metrics_text(const Answers& answers);

@@ -16,6 +16,17 @@ bool lets_in(Doorkeeper& doorkeeper, const std::string& login) {
     return doorkeeper.lets_in(request);
 }
 
+TEST(Doorkeeper, TakesTheStewardsTokenForProbesOnly) {
+    Doorkeeper doorkeeper({{"prometheus", kSecret}}, "token");
+    HttpRequest request;
+    request.headers["authorization"] = "Bearer token";
+    EXPECT_FALSE(doorkeeper.lets_in(request));
+    request.query.emplace_back("probe", "");
+    EXPECT_TRUE(doorkeeper.lets_in(request));
+    request.headers["authorization"] = "Bearer other";
+    EXPECT_FALSE(doorkeeper.lets_in(request));
+}
+
 TEST(WebConfig, IsTheOneOfOtherExporters) {
     const auto config = parse_web_config(
         "tls_server_config: {cert_file: a.crt, key_file: a.key, min_version: TLS12}\n"
