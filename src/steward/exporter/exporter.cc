@@ -190,7 +190,7 @@ int exporter_main(const std::vector<std::string>& args) {
         .otherwise = fmt::format("${}", kConnectionVariable);
     parser.option("--postgres", "TEXT", postgres,
                   "serve PostgreSQL's statistics instead: how to reach it, as libpq takes it");
-    parser.option("--postgres-exporter", "PROGRAM", options.postgres_exporter,
+    parser.option("--postgres-exporter", "FILE", options.postgres_exporter,
                   "with --postgres: run this postgres_exporter for the server's settings");
     parser.option("--web.listen-address", "ADDRESS", listen, "where to serve").otherwise =
         fmt::format(":{}, or :{} with --postgres", kPoolerPort, kPostgresPort);
