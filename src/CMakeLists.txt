@@ -67,8 +67,8 @@ pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec 
 pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/server steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/duties)
-pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http postgres/sql THIRD_PARTY
-  crypt)
+pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process postgres/sql
+  THIRD_PARTY crypt)
 
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
 pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)
