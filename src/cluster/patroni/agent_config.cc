@@ -2,18 +2,16 @@
 #include "cluster/patroni/agent_config.h"
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
-#include <numeric>
 
 #include <fmt/format.h>
 
 #include "cluster/patroni/agent_config_sections.h"
+#include "cluster/patroni/patroni_spellings.h"
 #include "cluster/patroni/patroni_variables.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
-#include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 #include "lib/json/yaml.h"
@@ -21,28 +19,21 @@
 namespace pgherd {
 namespace {
 
-constexpr std::array<std::string_view, 20> kTopLevel{
-    "name",       "scope", "namespace",  "thread_pool_size", "thread_stack_size", "log",       "bootstrap",
-    "sqlite",     "etcd",  "etcd3",      "consul",           "zookeeper",         "exhibitor", "raft",
-    "kubernetes", "citus", "postgresql", "restapi",          "watchdog",          "tags"};
-
-// Unknown keys are allowed. But a key that is nearly a known one is a typing mistake, which would otherwise
-// be reported as a missing setting.
-void find_misspelt_keys(const Section& root) {
-    for (const auto& [key, value] : root.object()) {
-        std::string_view name = key;
-        if (name == "ctl" || std::ranges::find(kTopLevel, name) != kTopLevel.end()) continue;
-        const std::string_view near =
-            name == "postgres" || name == "pg" ? "postgresql" : nearest_word(name, kTopLevel);
-        if (!near.empty() && !root.object().contains(near))
-            return root.mistake(name, fmt::format("unknown; did you mean \"{}\"?", near));
-    }
+// A key may be missing because it is misspelt. Then that is the mistake to tell.
+Error with_its_cause(Error mistake, const std::vector<Remark>& remarks) {
+    const auto cause = std::ranges::find_if(remarks, [&](const Remark& remark) {
+        if (remark.meant.empty()) return false;
+        if (mistake.message.contains(": no store: ")) return !remark.meant.contains('.');
+        return mistake.message.contains("\": missing") && mistake.message.contains("key \"" + remark.meant);
+    });
+    if (cause != remarks.end()) mistake.message = cause->text;
+    return mistake;
 }
 
 void read_identity(const Section& root, AgentConfig& config) {
     std::string name;
-    root.read("scope", config.scope);
-    root.read("name", name);
+    read_line(root, "scope", config.scope);
+    read_line(root, "name", name);
     root.read("namespace", config.namespace_);
     for (auto [key, text, what] : {std::tuple{"scope", &config.scope, "the name of the cluster"},
                                    std::tuple{"name", &name, "the name of this member"}}) {
@@ -61,13 +52,13 @@ void read_identity(const Section& root, AgentConfig& config) {
     while (config.namespace_.ends_with('/')) config.namespace_.pop_back();
 }
 
-Result<AgentConfig> understand(JsonObject document, const Places& places) {
+Result<AgentConfig> understand(JsonObject document, Places places, std::vector<Remark>* remarks) {
+    rewrite_patroni_spellings(document, places);
     AgentConfig config;
     config.source = places.source;
     config.document = std::move(document);
     Mistakes mistakes(places);
     Section root(config.document, "", mistakes);
-    find_misspelt_keys(root);
     read_identity(root, config);
     read_store(root, config.store);
     config.tags = read_tags(root.section("tags"));
@@ -78,7 +69,9 @@ Result<AgentConfig> understand(JsonObject document, const Places& places) {
     read_postgres(root.section("postgresql"), config.name, config.postgres);
     config.has_bootstrap = root.has("bootstrap");
     read_bootstrap(root.section("bootstrap"), config.bootstrap);
-    PGHERD_CHECK(mistakes.status());
+    if (Status status = mistakes.status(); !status)
+        return std::unexpected(with_its_cause(std::move(status).error(), remarks_on(config, places)));
+    if (remarks) *remarks = remarks_on(config, places);
     return config;
 }
 
@@ -87,9 +80,18 @@ struct Text {
     std::string yaml;
 };
 
+// A variable wins over the file also when one of them has the password and the other a file with it.
+void drop_overridden_passwords(JsonObject& section, const JsonObject& variables) {
+    if (variables.contains("password")) section.erase("password_file");
+    if (variables.contains("password_file")) section.erase("password");
+    for (const auto& [key, value] : variables)
+        if (Json* inner = section.if_contains(key); inner && inner->is_object() && value.is_object())
+            drop_overridden_passwords(inner->get_object(), value.get_object());
+}
+
 // Later texts win over earlier ones, variables over all.
 Result<AgentConfig> combine(const std::string& source, const std::vector<Text>& texts,
-                            const Environment& environment) {
+                            const Environment& environment, std::vector<Remark>* remarks) {
     Places places{source, {}};
     JsonObject document;
     bool first = true;
@@ -110,8 +112,9 @@ Result<AgentConfig> combine(const std::string& source, const std::vector<Text>& 
         add(part.json.get_object(), part.places);
     }
     PGHERD_TRY(EnvironmentDocument variables, read_environment(environment));
+    drop_overridden_passwords(document, variables.object);
     add(variables.object, variables.places);
-    return understand(std::move(document), places);
+    return understand(std::move(document), std::move(places), remarks);
 }
 
 }  // namespace
@@ -127,6 +130,12 @@ void read_password(const Section& section, std::string& password, std::string& f
     password = std::move(found->secret);
 }
 
+void read_line(const Section& section, std::string_view key, std::string& target) {
+    section.read(key, target);
+    if (target.contains('\n') || target.contains('\0'))
+        section.mistake(key, "must not contain a line end or a null character");
+}
+
 Result<std::vector<std::string>> agent_config_files(const std::string& path) {
     std::error_code error;
     if (path.empty()) return {};
@@ -135,6 +144,11 @@ Result<std::vector<std::string>> agent_config_files(const std::string& path) {
     for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end;
          entry.increment(error)) {
         const auto extension = entry->path().extension();
+        // Editors leave links that lead nowhere beside the files that they have open.
+        std::error_code unreadable;
+        const auto type = entry->status(unreadable).type();
+        if (type == std::filesystem::file_type::directory || type == std::filesystem::file_type::not_found)
+            continue;
         if (extension == ".yml" || extension == ".yaml") files.push_back(entry->path());
     }
     if (error)
@@ -147,12 +161,13 @@ Result<std::vector<std::string>> agent_config_files(const std::string& path) {
     return files;
 }
 
-Result<AgentConfig> load_agent_config(const std::string& path, const Environment& environment) {
+Result<AgentConfig> load_agent_config(const std::string& path, const Environment& environment,
+                                      std::vector<Remark>* remarks) {
     if (path.empty()) {
         auto found = environment.find("PATRONI_CONFIGURATION");
         std::string text = found == environment.end() ? "" : found->second;
         return combine(text.empty() ? "environment" : "PATRONI_CONFIGURATION",
-                       {{"PATRONI_CONFIGURATION", text}}, environment);
+                       {{"PATRONI_CONFIGURATION", text}}, environment, remarks);
     }
     PGHERD_TRY(const std::vector<std::string> files, agent_config_files(path));
     std::vector<Text> texts;
@@ -160,12 +175,12 @@ Result<AgentConfig> load_agent_config(const std::string& path, const Environment
         PGHERD_TRY(std::string text, read_file(file, "configuration"));
         texts.push_back({file, std::move(text)});
     }
-    return combine(path, texts, environment);
+    return combine(path, texts, environment, remarks);
 }
 
 Result<AgentConfig> parse_agent_config(std::string_view yaml, const std::string& source,
-                                       const Environment& environment) {
-    return combine(source, {{source, std::string(yaml)}}, environment);
+                                       const Environment& environment, std::vector<Remark>* remarks) {
+    return combine(source, {{source, std::string(yaml)}}, environment, remarks);
 }
 
 }  // namespace pgherd

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/model/agent_config.h"
+#include "cluster/patroni/remarks.h"
 #include "lib/base/environment.h"
 #include "lib/base/result.h"
 
@@ -14,11 +15,13 @@ namespace pgherd {
 
 // Reads `path`. With an empty path the whole configuration comes from the variable PATRONI_CONFIGURATION and
 // the others. An error names the file, the line and the key, and says what would be right; the first mistake
-// is enough.
-Result<AgentConfig> load_agent_config(const std::string& path, const Environment& environment);
+// is enough. `remarks` gets what is doubtful in a configuration that loads.
+Result<AgentConfig> load_agent_config(const std::string& path, const Environment& environment,
+                                      std::vector<Remark>* remarks = nullptr);
 // The same for a text; `source` is for messages.
 Result<AgentConfig> parse_agent_config(std::string_view yaml, const std::string& source,
-                                       const Environment& environment);
+                                       const Environment& environment,
+                                       std::vector<Remark>* remarks = nullptr);
 
 // The files that load_agent_config() reads: the one that `path` names, or all *.yml and *.yaml of a
 // directory, by name. An empty path has none.

@@ -7,6 +7,7 @@
 
 #include "cluster/patroni/agent_config.h"
 #include "cluster/patroni/agent_config_sections.h"
+#include "cluster/patroni/known_keys.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 
@@ -46,7 +47,7 @@ void read_addresses(const Section& postgresql, PostgresConfig& config) {
 }
 
 void read_directories(const Section& postgresql, const MemberName& name, PostgresConfig& config) {
-    postgresql.read("data_dir", config.data_dir);
+    read_line(postgresql, "data_dir", config.data_dir);
     if (config.data_dir.empty())
         return postgresql.mistake("data_dir", "missing; expected the path of the data directory");
     while (config.data_dir.size() > 1 && config.data_dir.back() == '/') config.data_dir.pop_back();
@@ -60,13 +61,15 @@ void read_directories(const Section& postgresql, const MemberName& name, Postgre
 }
 
 void read_credentials(const Section& section, Credentials& credentials) {
-    section.read("username", credentials.username);
+    read_line(section, "username", credentials.username);
     read_password(section, credentials.password, credentials.password_file);
     for (const auto& [key, value] : section.object()) {
         std::string_view option = key;
         if (option == "username" || option.starts_with("password") || value.is_null()) continue;
         section.read(option, credentials.options[std::string(option)]);
     }
+    // libpq would refuse every connection for one such option, which may also be a misspelt password.
+    std::erase_if(credentials.options, [](const auto& option) { return !is_libpq_option(option.first); });
 }
 
 std::vector<ReplicaMethod> find_methods(const Section& postgresql, const std::vector<std::string>& names) {
@@ -76,10 +79,8 @@ std::vector<ReplicaMethod> find_methods(const Section& postgresql, const std::ve
             methods.push_back({.name = name});
         else if (postgresql.has(name))
             methods.push_back(read_method(postgresql.section(name), name));
-        else
-            postgresql.mistake(
-                name,
-                "missing; \"create_replica_methods\" names it, so it needs a section with a \"command\"");
+        else  // Its section may be in the dynamic configuration. Without any, Patroni runs the name.
+            methods.push_back({.name = name, .command = name});
     }
     return methods;
 }
@@ -109,6 +110,9 @@ void read_server_settings(const Section& postgresql, PostgresConfig& config) {
     postgresql.read("recovery_conf", config.recovery_conf);
     if (auto found = config.parameters.find("unix_socket_directories"); found != config.parameters.end())
         config.socket_dir = std::string(trim(split(found->second, ',').front()));
+    if (config.socket_dir.size() > 1 && config.socket_dir.starts_with('"') &&
+        config.socket_dir.ends_with('"'))
+        config.socket_dir = config.socket_dir.substr(1, config.socket_dir.size() - 2);
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ void read_log(const Section& log, LogConfig& config);
 ReplicaMethod read_method(const Section& section, std::string name);
 // `password`, or the first line of the file that `password_file` names (a Secret that is mounted).
 void read_password(const Section& section, std::string& password, std::string& file);
+// A text that goes into files with one entry on each line, such as pg_hba.conf and postmaster.pid.
+void read_line(const Section& section, std::string_view key, std::string& target);
 // Where others reach what listens on `host`: only a concrete address tells.
 bool is_concrete_host(std::string_view host);
 

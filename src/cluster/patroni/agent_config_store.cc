@@ -15,7 +15,8 @@ constexpr std::string_view kSupported[] = {"sqlite", "etcd3", "etcd", "kubernete
 constexpr std::string_view kUnsupported[] = {"consul", "zookeeper", "exhibitor", "raft"};
 
 // "host:port" or "https://host:port".
-void add_endpoint(const Section& etcd, std::string_view key, std::string_view text, StoreConfig& store) {
+void add_endpoint(const Section& etcd, std::string_view key, std::string_view text, std::uint16_t port,
+                  StoreConfig& store) {
     auto rest = trim(text);
     if (auto scheme = rest.find("://"); scheme != std::string_view::npos) {
         if (rest.substr(0, scheme) == "https")
@@ -23,9 +24,9 @@ void add_endpoint(const Section& etcd, std::string_view key, std::string_view te
         else if (rest.substr(0, scheme) != "http")
             return etcd.mistake(key, fmt::format("expected http or https, got \"{}\"", rest));
         rest.remove_prefix(scheme + 3);
-        if (rest.ends_with('/')) rest.remove_suffix(1);
+        rest = rest.substr(0, rest.find('/'));
     }
-    auto endpoint = parse_endpoint(rest, kEtcdPort);
+    auto endpoint = parse_endpoint(rest, port);
     if (!endpoint)
         return etcd.mistake(key, fmt::format("expected host:port, but {}", endpoint.error().message));
     if (std::ranges::find(store.endpoints, *endpoint) == store.endpoints.end())
@@ -47,10 +48,9 @@ void read_etcd(const Section& etcd, StoreConfig& store) {
     etcd.read("url", url);
     etcd.read("port", port);
     etcd.read_list_or_text("hosts", hosts);
-    if (!host.empty() && etcd.has("port")) host = to_string(Endpoint{host, port});
-    if (!host.empty()) add_endpoint(etcd, "host", host, store);
-    if (!url.empty()) add_endpoint(etcd, "url", url, store);
-    for (const auto& entry : hosts) add_endpoint(etcd, "hosts", entry, store);
+    if (!host.empty()) add_endpoint(etcd, "host", host, port, store);
+    if (!url.empty()) add_endpoint(etcd, "url", url, kEtcdPort, store);
+    for (const auto& entry : hosts) add_endpoint(etcd, "hosts", entry, port, store);
     if (store.endpoints.empty()) etcd.mistake("hosts", "missing; expected a list of host:port");
 
     etcd.read("cacert", store.tls.ca_file);
@@ -159,6 +159,9 @@ void read_store(const Section& root, StoreConfig& store) {
     std::vector<std::string_view> found;
     for (auto name : kSupported)
         if (root.object().contains(name)) found.push_back(name);
+    // A template may leave the heading of a store that is not used.
+    const auto is_empty = [&](std::string_view name) { return !root.has(name); };
+    if (!std::ranges::all_of(found, is_empty)) std::erase_if(found, is_empty);
     if (found.empty())
         return root.mistake("", "no store: expected one of the sections sqlite, etcd3 (or etcd), kubernetes");
     if (found.size() > 1)

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/dynamic_config_section.h"
+#include "cluster/patroni/patroni_spellings.h"
+#include "lib/base/text.h"
 
 namespace pgherd {
 namespace {
@@ -23,6 +25,11 @@ template <std::size_t N>
 std::string_view spelled(const Section& section, const std::array<std::string_view, N>& keys) {
     auto found = std::ranges::find_if(keys, [&](auto key) { return section.has(key); });
     return found == keys.end() ? keys.front() : *found;
+}
+
+// Patroni may have stored anything that is empty in place of a section.
+bool has_section(const Section& section, std::string_view key) {
+    return section.has(key) && !stands_for_no_section(*section.find(key));
 }
 
 // loop_wait + 2 * retry_timeout <= ttl, or a leader that cannot reach the store would lose its lease between
@@ -46,7 +53,7 @@ void read_synchronous_mode(const Section& section, SynchronousMode& mode) {
     auto text = scalar_text(*value);
     if (auto flag = scalar_bool(*value))
         mode = *flag ? SynchronousMode::on : SynchronousMode::off;
-    else if (text == "quorum")
+    else if (iequals(text.value_or(""), "quorum"))
         mode = SynchronousMode::quorum;
     else
         section.mistake("synchronous_mode",
@@ -77,6 +84,7 @@ bool is_for_this_cluster(const Section& slot, bool standby_cluster) {
 void read_slots(const Section& section, DynamicConfig& config) {
     constexpr std::array<std::string_view, 3> names{"slots", "permanent_replication_slots",
                                                     "permanent_slots"};
+    if (!has_section(section, spelled(section, names))) return;
     Section slots = section.section(spelled(section, names));
     for (const auto& [name, value] : slots.object()) {
         // `name:`, `name: 0` and the like mean a physical slot.
@@ -89,7 +97,7 @@ void read_slots(const Section& section, DynamicConfig& config) {
 
 void read_ignore_slots(const Section& section, DynamicConfig& config) {
     const Json* value = section.find("ignore_slots");
-    if (!value) return;
+    if (!value || *value == JsonObject()) return;
     if (!value->is_array())
         return section.mistake("ignore_slots", fmt::format("expected a list, got {}", describe(*value)));
     for (const Json& matcher : value->get_array()) {
@@ -104,6 +112,7 @@ void read_ignore_slots(const Section& section, DynamicConfig& config) {
 }
 
 void read_standby_cluster(const Section& section, DynamicConfig& config) {
+    if (!has_section(section, "standby_cluster")) return;
     Section standby = section.section("standby_cluster");
     StandbyClusterSpec spec;
     std::vector<std::string> hosts;
@@ -123,10 +132,10 @@ void read_standby_cluster(const Section& section, DynamicConfig& config) {
 void read_postgresql(const Section& postgresql, DynamicConfig& config) {
     postgresql.read("use_pg_rewind", config.use_pg_rewind);
     postgresql.read("use_slots", config.use_slots);
-    postgresql.read("parameters", config.parameters);
+    if (has_section(postgresql, "parameters")) postgresql.read("parameters", config.parameters);
     postgresql.read("pg_hba", config.pg_hba);
     postgresql.read("pg_ident", config.pg_ident);
-    postgresql.read("recovery_conf", config.recovery_conf);
+    if (has_section(postgresql, "recovery_conf")) postgresql.read("recovery_conf", config.recovery_conf);
 }
 
 }  // namespace

@@ -146,6 +146,7 @@ class Reader {
     }
 
     Status known_variables() {
+        PGHERD_CHECK(take("LOGLEVEL", "log.level", Kind::text));  // a former name
         for (const Variable& variable : kVariables)
             PGHERD_CHECK(take(upper(variable.path), variable.path, variable.kind));
         for (auto binary : kBinaries)
@@ -181,6 +182,8 @@ class Reader {
             auto parameter = to_lower(rest.substr(section.size() + 1));
             auto found = std::ranges::find(kStoreParameters, parameter, &Variable::path);
             if (found == std::end(kStoreParameters)) continue;
+            // Kubernetes sets PATRONI_ETCD_PORT to a URL if there is a Service called patroni-etcd.
+            if (parameter == "port" && value.contains("://")) continue;
             PGHERD_CHECK(
                 take(std::string(rest), fmt::format("{}.{}", to_lower(section), parameter), found->kind));
         }

@@ -22,12 +22,23 @@ std::string mistake_in(const testing::Case& test) {
             yaml += line + "\n";
         }
     }
-    const auto config = parse_agent_config(yaml, "patroni.yml", environment);
-    return config ? "no mistake" : config.error().message;
+    std::vector<Remark> remarks;
+    const auto config = parse_agent_config(yaml, "patroni.yml", environment, &remarks);
+    if (!config) return config.error().message;
+    std::string said;
+    for (const Remark& remark : remarks) said += (remark.serious ? "" : "warning: ") + remark.text + "\n";
+    return said.empty() ? "no mistake" : said;
 }
 
 TEST(AgentConfigMistakes, EachGetsOneClearMessage) {
     testing::check_cases(PGHERD_TESTDATA "/agent_config_mistakes.txt", mistake_in);
+}
+
+TEST(AgentConfigMistakes, ThoseThatPatroniLoadsAreNamedAndDoNotStopAnAgent) {
+    testing::check_cases(PGHERD_TESTDATA "/agent_config_remarks.txt", [](const testing::Case& test) {
+        const auto config = parse_agent_config(test.given.at(0), "patroni.yml", {});
+        return test.given.at(0).contains("\n$ ") || config ? mistake_in(test) : "it does not load";
+    });
 }
 
 }  // namespace

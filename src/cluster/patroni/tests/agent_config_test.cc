@@ -149,9 +149,8 @@ TEST(AgentConfig, TakesSettingsForPostgresFromTheDynamicConfiguration) {
     ASSERT_EQ(completed->standby_leader_methods.size(), 2U);
     EXPECT_EQ(completed->standby_leader_methods[0].command, "a");
     EXPECT_EQ(
-        with(R"({"postgresql":{"create_replica_methods":["gone"]}})").error().message,
-        "key \"postgresql.gone\": missing; \"create_replica_methods\" names it, so it needs a section with a "
-        "\"command\"");
+        with(R"({"postgresql":{"create_replica_methods":["bare"],"bare":{"retries":1}}})").error().message,
+        "key \"postgresql.bare.command\": missing; expected the command to run");
 }
 
 TEST(AgentConfig, HasDefaults) {
