@@ -4,21 +4,17 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/server/conf_file.h"
 #include "postgres/server/instance.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-// PostgreSQL writes each as `name = 'value'`.
 Parameters altered_parameters(std::string_view text) {
     Parameters found;
-    for (const std::string& line : split(text, '\n')) {
-        const auto equals = line.find(" = '");
-        if (equals == std::string::npos || line.starts_with('#') || !line.ends_with('\'')) continue;
-        const std::string value = line.substr(equals + 4);
-        found[line.substr(0, equals)] = value.substr(0, value.size() - 1);
-    }
+    for (const std::string& line : split(text, '\n'))
+        if (auto setting = parse_conf_line(line)) found[setting->name] = std::move(setting->value);
     return found;
 }
 

@@ -35,11 +35,11 @@ std::string create_or_alter(const std::string& user, const std::string& attribut
                             const std::string& encrypted) {
     const std::string password = encrypted.empty() ? "" : " PASSWORD " + quote_literal(encrypted);
     const std::string name = quote_identifier(user);
-    return fmt::format(
-        "DO $pgherd$ BEGIN IF EXISTS (SELECT FROM pg_roles WHERE rolname = {0}) THEN ALTER ROLE {1} WITH "
-        "{2}{3}; "
-        "ELSE CREATE ROLE {1} WITH {2}{3}; END IF; END $pgherd$",
-        quote_literal(user), name, attributes, password);
+    return "DO " +
+           quote_literal(fmt::format(
+               "BEGIN IF EXISTS (SELECT FROM pg_roles WHERE rolname = {0}) THEN ALTER ROLE {1} WITH {2}{3}; "
+               "ELSE CREATE ROLE {1} WITH {2}{3}; END IF; END",
+               quote_literal(user), name, attributes, password));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "lib/base/text.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/replay.h"
 #include "postgres/server/tablespaces.h"
 #include "postgres/sql/own_session.h"
 
@@ -249,7 +250,9 @@ Async<void> Instance::reach_for_rewind(const Upstream& source) {
 
 Result<std::vector<std::string>> Instance::rewind_command(const Upstream& source) const {
     PGHERD_TRY(const Binaries programs, binaries());
-    std::vector<std::string> argv{programs.path("pg_rewind"), "--target-pgdata=" + data_dir(),
+    // pg_rewind puts this path into restore_command for %p, unquoted. So it runs in the data directory, where
+    // the server runs that command, too.
+    std::vector<std::string> argv{programs.path("pg_rewind"), "--target-pgdata=.",
                                   "--source-server=" + conninfo_text(rewind_conninfo(source)), "--progress",
                                   "--no-sync"};
     if (settings().parameters.contains("restore_command")) argv.push_back("--restore-target-wal");
@@ -265,11 +268,13 @@ Result<std::vector<std::string>> Instance::rewind_command(const Upstream& source
 // cannot do it (`invalid`).
 Async<void> Instance::run_rewind(const Upstream& source, std::vector<std::string> argv,
                                  const Progress& progress) {
+    replay_->forget();  // a former server may have left the archive skipped
     Watchword writes("need to copy");
     const auto result = co_await run_child(
         identity_,
         {.argv = std::move(argv),
          .environment = filling_environment({"PGPASSFILE=" + password_file_path(config_), "LC_ALL=C"}),
+         .working_directory = data_dir(),
          .on_output =
              [&writes, report = reporter(progress)](std::string_view piece) {
                  writes.read(piece);

@@ -13,6 +13,8 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/call_on.h"
+#include "postgres/server/adoption.h"
+#include "postgres/server/conf_file.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/login_watch.h"
@@ -77,6 +79,7 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       replay_(std::make_unique<Replay>(*this)),
       logins_(std::make_unique<LoginWatch>(*this)),
       unarchived_(std::make_unique<UnarchivedWal>(*this)) {
+    adopting_ = inspect(data_dir()) == DataDirectory::valid && awaits_adoption(config_.postgres);
     callback_ = std::make_unique<Tasks>(loop.context());
     on_reload_ = std::make_unique<Tasks>(loop.context());
     if (const auto known = read_file(password_file_path(config_)))
@@ -165,9 +168,9 @@ Async<void> Instance::take_directory(std::string_view purpose) {
 
 Status Instance::remove_former_locks() const {
     std::vector<std::string> socket_dirs =
-        split(file_parameters(render_input())["unix_socket_directories"], ',');
+        directories_in(file_parameters(render_input())["unix_socket_directories"]);
     for (std::string& directory : socket_dirs) {
-        directory = socket_path(data_dir(), trim(directory));
+        directory = socket_path(data_dir(), directory);
         // One below /run is gone after a reboot. If it cannot be made, PostgreSQL will say so.
         if (directory.starts_with('/')) static_cast<void>(make_directory(identity_, directory, 0755));
     }
@@ -213,6 +216,10 @@ Result<Binaries> Instance::binaries() const {
 
 std::string Instance::socket_dir() const {
     if (!config_.postgres.socket_dir.empty()) return socket_path(data_dir(), config_.postgres.socket_dir);
+    const Parameters shared = settings().parameters;
+    if (const auto list = shared.find("unix_socket_directories");
+        list != shared.end() && !list->second.empty())
+        return socket_path(data_dir(), directories_in(list->second).front());
     return may_write(identity_, "/var/run/postgresql") ? "/var/run/postgresql" : "/tmp";
 }
 
@@ -236,14 +243,6 @@ RenderInput Instance::render_input() const {
     return input;
 }
 
-std::string Instance::local_host() const {
-    const std::vector<std::string>& hosts = config_.postgres.listen_hosts;
-    const std::string host = hosts.empty() ? "127.0.0.1" : hosts.front();
-    return host == "*" || host == "0.0.0.0" || host == "localhost" ? "127.0.0.1"
-           : host == "::"                                          ? "::1"
-                                                                   : host;
-}
-
 ConnectionParameters Instance::local_conninfo() const {
     const PostgresConfig& postgres = config_.postgres;
     ConnectionParameters parameters = postgres.superuser.options;
@@ -251,7 +250,7 @@ ConnectionParameters Instance::local_conninfo() const {
     const bool own_lines =
         settings().hba.empty() && (postgres.superuser.password.empty() || !users_decide_who_logs_in());
     const bool by_socket = postgres.use_unix_socket || restored_ || own_lines;
-    parameters["host"] = by_socket ? socket_dir() : local_host();
+    parameters["host"] = by_socket ? socket_dir() : local_host(config_.postgres);
     parameters["port"] = std::to_string(postgres.port);
     parameters["user"] = postgres.superuser.username;
     parameters["dbname"] = "postgres";

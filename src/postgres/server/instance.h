@@ -167,7 +167,6 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Result<Binaries> binaries() const;
     std::string socket_dir() const;
     RenderInput render_input() const;
-    std::string local_host() const;  // at which it listens for TCP connections
     // How the agent reaches this server as the superuser, without the password.
     ConnectionParameters local_conninfo() const;
     // It succeeds also when all connections are in use. Unless `extra` names a database, sessions of others
@@ -241,6 +240,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     // settings.cc
     Async<void> write_configuration();
     Status write_files();
+    Status restore_patronis_copies() const;
     Status write_access_files(const RenderInput& input);
     bool belongs_to_users(const std::string& parameter, const std::string& file,
                           const std::vector<std::string>& lines) const;
@@ -329,6 +329,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     bool restored_ = false;          // while a custom bootstrap recovers
     std::map<std::string, std::string> custom_recovery_;  // the user's settings for it
     std::optional<std::string> names_in_force_;  // synchronous_standby_names, confirmed by this server
+    bool adopting_ = false;  // somebody else has run this instance, and its accounts are not set up yet
     bool may_be_primary_ = false;
     bool told_to_end_ = false;  // an operation waits for its end, so that it is no event
     bool stopping_ = false;

@@ -95,8 +95,9 @@ asio::awaitable<void> Instance::LoginWatch::probe() {
 // Waits for as long as the postmaster is there, and tells meanwhile if it takes too long.
 Async<Logins> Instance::LoginWatch::knock() {
     const pid_t postmaster = postmaster_;
-    PGHERD_CO_TRY(const auto addresses, co_await resolve(server_.local_host(), server_.config_.postgres.port,
-                                                         after(kSleepersTime)));
+    PGHERD_CO_TRY(const auto addresses,
+                  co_await resolve(local_host(server_.config_.postgres), server_.config_.postgres.port,
+                                   after(kSleepersTime)));
     if (addresses.empty()) co_return fail("cannot probe PostgreSQL: it has no address");
     const auto& address = addresses.front();
     const int fd = ::socket(address.protocol().family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

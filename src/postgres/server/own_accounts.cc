@@ -123,8 +123,10 @@ Async<void> Instance::OwnAccounts::examine(Connection& session, Circumstances no
         if (role.preloads && account.administers)
             role.preloads = (co_await libraries_are_missing(deadline)).value_or(false);
         for (AccountFault& fault : role_faults(account, role))
-            findings.push_back(
-                {.fault = std::move(fault), .account = &account, .sets_password = !role.exists});
+            findings.push_back({.fault = std::move(fault),
+                                .account = &account,
+                                .sets_password = !role.exists,
+                                .wanted = server_.adopting_ && !role.exists});
         if (!role.exists) continue;
         const PasswordState password = password_state(account, roles, row, now.primary);
         if (password == PasswordState::new_elsewhere)
@@ -137,10 +139,12 @@ Async<void> Instance::OwnAccounts::examine(Connection& session, Circumstances no
                            ""},
                  .account = &account,
                  .sets_password = true,
-                 .wanted = password == PasswordState::new_here});
+                 .wanted = password == PasswordState::new_here ||
+                           (server_.adopting_ && roles.at(row, "rolpassword").empty())});
         if (account.administers) can_log_in = findings.empty() && behind.empty();
     }
     behind_ = std::move(behind);
+    if (findings.empty()) server_.adopting_ = false;
     PGHERD_CO_CHECK(co_await settle(session, std::move(findings), now.standing, deadline));
     if (!can_log_in) co_return Status{};
     PGHERD_CO_CHECK(co_await allow_peer(false));

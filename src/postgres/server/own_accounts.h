@@ -7,7 +7,8 @@
 // failover does not take a rotation back (passwords.h).
 //
 // An agent that is locked out has ways back in, which last only as long as they are needed: a line for peer
-// authentication in a pg_hba.conf that pgherd writes, the database template1, and another superuser's name.
+// authentication in a pg_hba.conf that pgherd writes or adopts, the database template1, and another
+// superuser's name.
 #pragma once
 
 #include <map>

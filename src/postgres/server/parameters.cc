@@ -23,10 +23,6 @@ namespace pgherd::postgres {
 
 namespace {
 
-std::string kept_path(const std::string& data_dir) {
-    return data_dir + "/pgherd.settings.json";
-}
-
 std::string in_words(const Parameters& refused) {
     std::vector<std::string> parts;
     for (const auto& [name, why] : refused) parts.push_back(fmt::format("{}: {}", name, why));
@@ -76,6 +72,10 @@ Parameters read_at_start(std::string_view description) {
         if (const auto fields = split(line, '\t'); fields.size() > 1 && fields[1] == "postmaster")
             found.emplace(to_lower(fields[0]), "");
     return found;
+}
+
+std::string kept_settings_path(const std::string& data_dir) {
+    return data_dir + "/pgherd.settings.json";
 }
 
 std::string kept_text(const UserSettings& settings) {
@@ -218,7 +218,7 @@ std::vector<std::string> Instance::Setback::differences() const {
 }
 
 Async<bool> Instance::go_back(bool everything, std::string why) {
-    const auto text = read_file(kept_path(data_dir()));
+    const auto text = read_file(kept_settings_path(data_dir()));
     if (!text) co_return false;
     PGHERD_CO_TRY(const UserSettings kept, read_kept(*text));
     Setback setback{.wanted = wanted_settings(), .instead = kept, .why = std::move(why)};
@@ -251,11 +251,11 @@ Async<bool> Instance::go_back(bool everything, std::string why) {
 
 // What was copied from another member are the settings of that one.
 Status Instance::forget_kept_settings() const {
-    return remove_file(kept_path(data_dir()));
+    return remove_file(kept_settings_path(data_dir()));
 }
 
 Status Instance::keep_settings() const {
-    return write_file(identity_, kept_path(data_dir()), kept_text(settings()));
+    return write_file(identity_, kept_settings_path(data_dir()), kept_text(settings()));
 }
 
 }  // namespace pgherd::postgres

@@ -18,6 +18,7 @@ Parameters complaints(std::string_view output, const Parameters& parameters);
 Parameters read_at_start(std::string_view description);
 
 // The settings with which PostgreSQL has run last, as a file keeps them.
+std::string kept_settings_path(const std::string& data_dir);
 std::string kept_text(const UserSettings& settings);
 Result<UserSettings> read_kept(std::string_view text);
 

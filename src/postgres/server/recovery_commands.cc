@@ -9,6 +9,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/server/conf_file.h"
 #include "postgres/server/server_processes.h"
 
 namespace pgherd::postgres {
@@ -61,7 +62,7 @@ std::string with_interruptible_commands(std::string_view auto_conf) {
     for (std::string& line : lines) {
         const auto open = line.find('\''), close = line.rfind('\'');
         if (open == close) continue;
-        const std::string name = to_lower(line.substr(0, line.find_first_of("= ")));
+        const std::string name = parse_conf_line(line).value_or(ConfLine{}).name;
         line.insert(open + 1, interruptible_prefix(name, line.substr(open + 1, close - open - 1)));
     }
     return join(lines, "\n");

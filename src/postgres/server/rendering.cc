@@ -11,6 +11,8 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/conf_file.h"
+#include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/slot_facts.h"
 #include "postgres/sql/connection.h"
@@ -117,7 +119,7 @@ std::vector<std::string> agents_users(const PostgresConfig& config) {
 }
 
 std::string pgpass_field(std::string_view value) {
-    std::string text;
+    std::string text = value == "*" ? "\\" : "";
     for (const char c : value) {
         if (c == ':' || c == '\\') text += '\\';
         text += c;
@@ -256,7 +258,9 @@ Parameters file_parameters(const RenderInput& input) {
 
 std::string conf_lines(const Parameters& parameters) {
     std::string text;
-    for (const auto& [name, value] : parameters) text += fmt::format("{} = {}\n", name, conf_literal(value));
+    // Names cannot be quoted. One with other characters would spoil the file, or add lines to it.
+    for (const auto& [name, value] : parameters)
+        if (is_parameter_name(name)) text += fmt::format("{} = {}\n", name, conf_literal(value));
     return text;
 }
 
@@ -309,7 +313,9 @@ std::vector<std::string> hba_lines(const RenderInput& input) {
 // By these the agent and the exporters log in as the user that they run as.
 std::string own_ident_lines(const RenderInput& input) {
     std::string text;
-    for (const std::string& user : {std::string("root"), input.user})
+    // Names from a directory service may have blanks.
+    const bool plain = input.user.find_first_of(" \t\",#") == std::string::npos;
+    for (const std::string& user : {std::string("root"), plain ? input.user : quote_identifier(input.user)})
         text += fmt::format("pgherd {0} {1}\npgherd {0} {2}\n", user,
                             quote_identifier(input.agent.postgres.superuser.username), kMonitorRole);
     return text;
@@ -334,6 +340,14 @@ std::string completed_ident_conf(const RenderInput& input, std::string users) {
     return users + own;
 }
 
+std::string local_host(const PostgresConfig& config) {
+    const std::vector<std::string>& hosts = config.listen_hosts;
+    const std::string host = hosts.empty() ? "127.0.0.1" : hosts.front();
+    return host == "*" || host == "0.0.0.0" || host == "localhost" ? "127.0.0.1"
+           : host == "::"                                          ? "::1"
+                                                                   : host;
+}
+
 std::string password_file_path(const AgentConfig& agent) {
     if (!agent.postgres.pgpass.empty()) return agent.postgres.pgpass;
     const auto parent = std::filesystem::path(agent.postgres.data_dir).parent_path();
@@ -343,9 +357,12 @@ std::string password_file_path(const AgentConfig& agent) {
 std::string password_file(const AgentConfig& agent) {
     std::string text;
     const PostgresConfig& postgres = agent.postgres;
-    for (const Credentials* user : {&postgres.replication, &postgres.rewind, &postgres.superuser})
-        if (!user->username.empty() && !user->password.empty())
-            text += fmt::format("*:*:*:{}:{}\n", pgpass_field(user->username), pgpass_field(user->password));
+    for (const Credentials* user : {&postgres.replication, &postgres.rewind, &postgres.superuser}) {
+        // The format has no escape for a line end. libpq drops a carriage return unless a colon follows it.
+        if (user->username.empty() || user->password.empty() || user->password.contains('\n')) continue;
+        text += fmt::format("*:*:*:{}:{}{}\n", pgpass_field(user->username), pgpass_field(user->password),
+                            user->password.ends_with('\r') ? ":" : "");
+    }
     return text;
 }
 
@@ -383,7 +400,7 @@ std::map<std::string, std::string> replication_conninfo(const AgentConfig& agent
 std::string purge_auto_conf(std::string_view text) {
     std::string kept;
     for (const auto& line : split(text, '\n')) {
-        const auto name = to_lower(trim(line.substr(0, line.find_first_of("= "))));
+        const std::string name = parse_conf_line(line).value_or(ConfLine{}).name;
         const bool decided = contains(kRecovery, name) || contains(kOwned, name) || controlled(name) ||
                              name == "hba_file" || name == "ident_file";
         if (!decided) kept += line + "\n";

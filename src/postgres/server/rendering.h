@@ -86,6 +86,8 @@ void add_options(std::map<std::string, std::string>& conninfo, const Credentials
                  const Upstream& upstream);
 std::map<std::string, std::string> replication_conninfo(const AgentConfig& agent, const Upstream& upstream);
 std::string password_file_path(const AgentConfig& agent);
+// Where the agent reaches its own server over TCP.
+std::string local_host(const PostgresConfig& config);
 
 // postgresql.auto.conf without the settings that would override what pgherd decides (ALTER SYSTEM,
 // pg_basebackup -R).

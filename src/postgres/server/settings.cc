@@ -10,6 +10,7 @@
 #include "lib/json/json.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/replay.h"
 
@@ -54,6 +55,7 @@ Status Instance::write_files() {
     const std::string conf = config_dir() + "/postgresql.conf";
     const std::string base = config_dir() + "/postgresql.base.conf";
     const auto absent = [](const Error& error) { return error.code == ErrorCode::not_found; };
+    PGHERD_CHECK(restore_patronis_copies());
     PGHERD_TRY(const bool has_base, is_there(base));
     if (!has_base) {
         // Before the first start this is the file of initdb or of a former owner. Ours includes it.
@@ -78,6 +80,16 @@ Status Instance::write_files() {
     // A failover must not wait for a busy disk. Before each start the file is written anew.
     PGHERD_CHECK(write_file(identity_, conf, postgresql_conf(input), 0600, Sync::later));
     return write_access_files(input);
+}
+
+// Patroni keeps copies of these files in the data directory, for a directory of settings that does not last.
+// They are out of date once pgherd has run the instance.
+Status Instance::restore_patronis_copies() const {
+    if (exists(config_dir() + "/postgresql.conf") || exists(kept_settings_path(data_dir()))) return {};
+    for (const std::string name : {"/postgresql.base.conf", "/pg_hba.conf", "/pg_ident.conf"})
+        if (const auto copy = read_file(data_dir() + name + ".backup"); copy && !exists(config_dir() + name))
+            PGHERD_CHECK(write_file(identity_, config_dir() + name, *copy));
+    return {};
 }
 
 // A file of users: the configuration names another one, or has no lines for the one that is there.

@@ -59,19 +59,20 @@ Async<bool> Instance::OwnAccounts::locked_out(Error refusal, ConnectionParameter
 }
 
 // Adds or removes the line by which the agent's system user logs in on the socket. That user can edit the
-// file anyway. False: the files belong to the users.
+// file anyway. False: the files belong to the users. An instance that is being adopted gets the line in their
+// file, too: its superuser may have no password yet.
 Async<bool> Instance::OwnAccounts::allow_peer(bool allowed) {
     const Parameters parameters = server_.settings().parameters;
     if (parameters.contains("hba_file") || parameters.contains("ident_file")) co_return false;
     const std::string path = server_.config_dir() + "/pg_hba.conf";
     auto text = read_file(path);
-    if (!text || !is_written_here(*text)) co_return false;
+    if (!text || (allowed && !is_written_here(*text) && !server_.adopting_)) co_return false;
     const std::string line = peer_hba_line(quote_identifier(server_.config_.postgres.superuser.username)) +
                              "  # as long as the agent's password is refused\n";
     const auto at = text->find(line);
     if (allowed == (at != std::string::npos)) co_return true;
     if (allowed)
-        text->insert(text->find('\n') + 1, line);
+        text->insert(is_written_here(*text) ? text->find('\n') + 1 : 0, line);
     else
         text->erase(at, line.size());
     PGHERD_CO_CHECK(write_file(server_.identity_, path, *text));
