@@ -2,15 +2,11 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "lib/ports/log.h"
 
 namespace pgherd::app {
-
-inline constexpr std::string_view kEtcdSection =
-    "pgherd reads the section etcd as etcd3, and does not see what Patroni writes with it (API v2)";
 
 // Warns of what the configuration at `path` says in vain.
 void log_remarks(const std::string& path, Log& log);

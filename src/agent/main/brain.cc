@@ -183,7 +183,7 @@ Status Brain::prepare() {
     if (etcd_)
         etcd_->start([this] { return agent_->state().leads(); },
                      [this](std::string warning) { agent_->warn_of_store(std::move(warning)); });
-    if (config_.document.contains("etcd")) log_.warning("etcd-section", std::string(kEtcdSection));
+    log_remarks(path_, log_);
     agent_->on_reload([this] { reload(); });
     HttpServerOptions options{.listen = config_.restapi.listen,
                               .tls = config_.restapi.tls,
@@ -337,6 +337,7 @@ void Brain::reload() {
         !tls)
         log_.error("reload-refused", "the old certificates stay: " + tls.error().message);
     log_.info("reload", "read " + config->source + " again");
+    log_remarks(path_, log_);
     take_kept_dynamic_config(*config);
     config_ = *config;
     peers_.use_credentials(config->ctl);

@@ -20,7 +20,8 @@ constexpr KnownSection kLogin{
     "oauth_client_secret oauth_scope"};
 
 constexpr std::string_view kEtcdKeys =
-    "hosts host port url protocol cacert cert key key_password username password compact srv srv_suffix "
+    "hosts host port url protocol cacert cert key key_password username password password_file compact srv "
+    "srv_suffix "
     "proxy "
     "use_proxies";
 constexpr std::string_view kRestLoginKeys = "username password password_file";
@@ -57,7 +58,7 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
     kLogin,
     {"postgresql.callbacks", kCallbackKeys},
     {"postgresql.bin_name", "postgres initdb pg_basebackup pg_controldata pg_rewind pg_ctl pg_isready"},
-    {"bootstrap", "dcs initdb method pg_hba post_bootstrap post_init users"},
+    {"bootstrap", "dcs dcs_file initdb method pg_hba post_bootstrap post_init users"},
     {"bootstrap.dcs",
      "ttl loop_wait retry_timeout pause failsafe_mode synchronous_mode synchronous_mode_strict "
      "synchronous_node_count maximum_lag_on_failover maximum_lag_on_syncnode check_timeline "
