@@ -10,6 +10,7 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/former_users.h"
 #include "lib/base/assert.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
@@ -86,6 +87,8 @@ void Requests::check_config(JsonObject document, Answer answer) {
 }
 
 void Requests::write_config(JsonObject document, Expectation expect, Answer answer) {
+    if (const Record* record = mirror_.record(std::string(kConfig)))
+        keep_restrictions(parse_json_object(record->value).value_or(JsonObject{}), document);
     std::string text = to_text(document);
     check_config(std::move(document),
                  [this, text, expect, answer = std::move(answer)](CommandAnswer checked) mutable {

@@ -4,6 +4,7 @@
 
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/former_users.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -52,8 +53,11 @@ Result<LiveConfig> load_config(Context& context) {
     return LiveConfig{loaded.view, record->modified, std::move(*document)};
 }
 
-Result<bool> change_config(Context& context, const LiveConfig& live, const JsonObject& wanted,
+Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject wanted,
                            const ChangeOptions& options) {
+    for (const std::string& user : keep_restrictions(live.document, wanted))
+        if (!options.quiet)
+            context.say("User \"{}\" keeps its `from`, which is noted under {}", user, kFormerUsers);
     if (wanted == live.document) {
         if (!options.quiet) context.say("Not changed");
         return false;

@@ -22,8 +22,8 @@ struct ChangeOptions {
 
 // Has a member check it, shows the difference, asks, and writes it if nobody else has changed the
 // configuration meanwhile. Gives whether it is written; equal ones are not. Errors say that nothing was
-// changed.
-Result<bool> change_config(Context& context, const LiveConfig& live, const JsonObject& wanted,
+// changed. Users who leave keep their `from` (cluster/spec/former_users.h).
+Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject wanted,
                            const ChangeOptions& options);
 
 }  // namespace pgherd::ctl

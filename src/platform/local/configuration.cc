@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/former_users.h"
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
@@ -119,6 +120,7 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
         PGHERD_CHECK(settle(directory, wanted, given, live));
         keep_backups(wanted, live);
         configuration.document = apply_document(wanted, before);
+        keep_restrictions(before, configuration.document);
     }
     // The configuration of a cluster from an earlier release stays as it is.
     if (!record || before.contains("members")) configuration.document["members"] = members;

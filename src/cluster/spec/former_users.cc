@@ -1,0 +1,68 @@
+#include "cluster/spec/former_users.h"
+
+#include "lib/json/fields.h"
+
+namespace pgherd {
+namespace {
+
+const JsonObject& listed_users(const JsonObject& config) {
+    return object_or_empty(object_or_empty(config, "pgherd"), "users");
+}
+
+const Json* restriction_of(const JsonObject& users, std::string_view name) {
+    const Json* from = object_or_empty(users, name).if_contains("from");
+    return from && !from->is_null() ? from : nullptr;
+}
+
+// A role that is to be dropped can log in until that has succeeded.
+bool decides_its_restriction(const JsonObject& users, std::string_view name) {
+    if (!users.contains(name)) return false;
+    const Json* absent = object_or_empty(users, name).if_contains("absent");
+    return restriction_of(users, name) || !absent || scalar_bool(*absent) != true;
+}
+
+}  // namespace
+
+std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject& wanted) {
+    const JsonObject& listed = listed_users(wanted);
+    const JsonObject& named = object_or_empty(wanted, kFormerUsers);
+    JsonObject former;
+    for (const auto& [name, user] : named)
+        if (restriction_of(named, name) && !decides_its_restriction(listed, name)) former[name] = user;
+    std::vector<std::string> kept;
+    const JsonObject known = present_and_former_users(before);
+    for (const auto& [name, user] : known) {
+        const Json* from = restriction_of(known, name);
+        const Json* word = named.if_contains(name);
+        const bool lifted = word && scalar_bool(*word) == false;
+        if (!from || lifted || former.contains(name) || decides_its_restriction(listed, name)) continue;
+        former[name] = JsonObject{{"from", *from}};
+        kept.emplace_back(name);
+    }
+    if (former.empty())
+        wanted.erase(kFormerUsers);
+    else
+        wanted[kFormerUsers] = std::move(former);
+    return kept;
+}
+
+JsonObject present_and_former_users(const JsonObject& config) {
+    JsonObject users = listed_users(config);
+    const JsonObject& former = object_or_empty(config, kFormerUsers);
+    for (const auto& [name, user] : former)
+        if (const Json* from = restriction_of(former, name); from && !decides_its_restriction(users, name))
+            users[name] = JsonObject{{"from", *from}};
+    return users;
+}
+
+void refuse_empty_from(const Section& users) {
+    for (const auto& [name, user] : users.object()) {
+        const Json* from = object_or_empty(users.object(), name).if_contains("from");
+        if (from && (from->is_null() || (from->is_array() && from->get_array().empty())))
+            users.section(name).mistake(
+                "from",
+                "expected at least one network, address or host name; leave the key out to allow all");
+    }
+}
+
+}  // namespace pgherd
