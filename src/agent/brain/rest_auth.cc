@@ -73,11 +73,44 @@ std::string_view refuse_credentials(const RestApiConfig& config, const HttpReque
     return {};
 }
 
+std::string_view header_of(const HttpRequest& request, const char* name) {
+    const auto found = request.headers.find(name);
+    return found == request.headers.end() ? std::string_view() : trim(found->second);
+}
+
 // A browser tells whose page has made a request. Somebody who may change something must not do so by looking
-// at a page of somebody else.
+// at a page of somebody else. Sec-Fetch-Site is sent only over TLS and to localhost, but Origin everywhere.
 bool comes_from_another_site(const HttpRequest& request) {
-    const auto site = request.headers.find("sec-fetch-site");
-    return site != request.headers.end() && site->second != "same-origin" && site->second != "none";
+    if (const std::string_view site = header_of(request, "sec-fetch-site"); !site.empty())
+        return site != "same-origin" && site != "none";
+    const std::string_view origin = header_of(request, "origin");
+    if (origin.empty()) return false;
+    const std::size_t scheme = origin.find("://");
+    if (scheme == std::string_view::npos) return true;  // "null", from a file or a sandbox
+    const std::string_view site = origin.substr(scheme + 3);
+    return !iequals(site, header_of(request, "host")) &&
+           !iequals(site, header_of(request, "x-forwarded-host"));
+}
+
+// Whoever owns a name can point it at this member, and its pages are then of the same origin for a browser
+// (DNS rebinding). With TLS the browser would notice that by the certificate.
+bool calls_a_foreign_name(const AgentConfig& config, const HttpRequest& request) {
+    if (request.encrypted || header_of(request, "host").empty()) return false;
+    const auto called = parse_endpoint(header_of(request, "host"), 80);
+    if (!called) return true;
+    const std::array<std::string_view, 5> own{"localhost", config.name.text(), config.restapi.listen.host,
+                                              config.restapi.connect_address.host,
+                                              config.postgres.connect_address.host};
+    return !parse_address(called->host) &&
+           std::ranges::none_of(own, [&](std::string_view name) { return iequals(name, called->host); });
+}
+
+// Scripts may call a member by any name. A page without TLS names its origin in every change, but its reads
+// look like those of a script.
+bool may_be_a_rebound_page(const AgentConfig& config, const HttpRequest& request) {
+    const bool reads = request.method == "GET" || request.method == "HEAD";
+    return (reads || header_of(request, "origin").starts_with("http://")) &&
+           calls_a_foreign_name(config, request);
 }
 
 // A proxy on this machine speaks for clients that may be anywhere.
@@ -125,6 +158,11 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
         auto why = refuse_credentials(config, request);
         return why.empty() ? std::nullopt : std::optional(refusal(401, why));
     }
+    if (may_be_a_rebound_page(state.config, request))
+        return refusal(
+            403, fmt::format("restapi.authentication is not configured, so call this member by an address "
+                             "or as {}, and not as {}",
+                             to_string(config.connect_address), header_of(request, "host")));
     bool guarded = has_allowlist || wants_certificate || caller == Caller::member;
     if (!guarded && (!request.from_this_machine || is_passed_on(request)))
         return refusal(403, fmt::format("restapi.authentication is not configured, so only this machine may "
@@ -134,8 +172,13 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
 }
 
 bool may_see_hashes(const AgentState& state, const HttpRequest& request) {
-    return (request.from_this_machine && !is_passed_on(request)) ||
-           !refuse_access(state, request, Caller::anyone);
+    const bool local = request.from_this_machine && !is_passed_on(request) &&
+                       !comes_from_another_site(request) && !calls_a_foreign_name(state.config, request);
+    return local || !refuse_access(state, request, Caller::anyone);
+}
+
+bool is_own_program(const AgentState& state, const HttpRequest& request) {
+    return header_of(request, "user-agent") == "pgherd" && !refuse_access(state, request, Caller::member);
 }
 
 }  // namespace pgherd::agent

@@ -4,7 +4,8 @@
 // an address on the allowlist, a client certificate, a user and password. If none is configured, only callers
 // on this machine may change something; Patroni lets everybody. A request that a proxy has passed on, as its
 // headers say, does not count as one from this machine. What a browser does for a page of another site is
-// refused. Names are not resolved: the allowlist has addresses, networks ("10.0.0.0/8") and "localhost".
+// refused, and without credentials also what it may do for a page under a foreign name for this member. Names
+// are not resolved: the allowlist has addresses, networks ("10.0.0.0/8") and "localhost".
 #pragma once
 
 #include <optional>
@@ -26,6 +27,10 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
 // The configuration holds hashes of passwords, with which anybody could try guesses at home. They are shown
 // to callers on this machine, and to those who may change them.
 bool may_see_hashes(const AgentState& state, const HttpRequest& request);
+
+// A steward, another member or `ctl`, for whom places are reserved. Where no credentials are configured, the
+// caller's word is all there is.
+bool is_own_program(const AgentState& state, const HttpRequest& request);
 
 // `network`: an address, a network in CIDR notation, or "localhost". IPv4 addresses within IPv6
 // ("::ffff:10.0.0.1") are IPv4.

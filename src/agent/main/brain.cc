@@ -51,6 +51,11 @@ using namespace std::chrono_literals;
 constexpr Duration kStorePatience = 10s;  // at the start of a member that does not run yet
 constexpr Duration kStoreAgain = 500ms;   // between two attempts to read it then
 
+// A reader of a stream keeps its connection, and so does a caller that waits for GET /why. All others come
+// and go, and must find room beside them.
+constexpr std::size_t kReadersOfAStream = EventStreamOptions{}.max_readers + EventStreamOptions{}.reserved;
+constexpr std::size_t kTlsConnections = 3 * kReadersOfAStream + Storyteller::kMostWaiting + 128;
+
 // What this configuration refers to, and may change while we run.
 std::vector<std::string> files_of(const AgentConfig& config) {
     const PostgresConfig& postgres = config.postgres;
@@ -188,7 +193,8 @@ Status Brain::prepare() {
     HttpServerOptions options{.listen = config_.restapi.listen,
                               .tls = config_.restapi.tls,
                               .plain_too = config_.restapi.accept_http,
-                              .verify_client = config_.restapi.verify_client};
+                              .verify_client = config_.restapi.verify_client,
+                              .max_tls_connections = kTlsConnections};
     PGHERD_TRY(server_, HttpServer::listen(loop_, std::move(options), rest_api()));
     signals_ = std::make_unique<Signals>(loop_, std::vector{SIGTERM, SIGINT, SIGHUP},
                                          [this](int number) { on_signal(number); });
@@ -237,9 +243,11 @@ ServerExchangeHandler Brain::rest_api() {
         if (own && own->answer == OwnAnswer::events) {
             EventStream& stream =
                 agent::may_see_hashes(agent_->state(), request) ? event_stream_ : public_event_stream_;
-            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}});
+            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}},
+                                agent::is_own_program(agent_->state(), request));
         }
-        if (own && own->answer == OwnAnswer::heartbeat) return heartbeat_.serve(std::move(exchange));
+        if (own && own->answer == OwnAnswer::heartbeat)
+            return heartbeat_.serve(std::move(exchange), {}, agent::is_own_program(agent_->state(), request));
         return serve_values(std::move(exchange), ask_agent_, HttpServerOptions().max_body);
     };
 }

@@ -4,6 +4,7 @@
 
 #include <boost/json/array.hpp>
 
+#include "agent/brain/rest_auth.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -24,6 +25,8 @@ void Storyteller::answer(const agent::AgentState& state, HttpRequest request, Re
         return reply({400, "since: expected a time such as 2026-01-31T04:00:00+01:00\n", "text/plain", {}});
     const bool fresh = told_ != Instant{} && loop_.clock().now() - told_ < kFresh;
     if (fresh && waiting_.empty()) return reply(told(request));
+    if (waiting_.size() >= kMostWaiting && !agent::is_own_program(state, request))
+        return reply({503, "too many callers wait for this answer\n", "text/plain", {{"Retry-After", "2"}}});
     waiting_.emplace_back(std::move(request), std::move(reply));
     if (waiting_.size() == 1) ask(state);
 }

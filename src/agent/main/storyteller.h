@@ -18,6 +18,8 @@ namespace pgherd::app {
 
 class Storyteller {
   public:
+    static constexpr std::size_t kMostWaiting = 32;  // callers, not counting pgherd's own programs
+
     using Reply = std::move_only_function<void(HttpResponse)>;
 
     // All of them outlive it.

@@ -26,7 +26,7 @@ MemberClient::MemberClient(EventLoop& loop, const CtlConfig& config, EventReader
 }
 
 void MemberClient::use_credentials(const CtlConfig& config) {
-    headers_.clear();
+    headers_ = {{"User-Agent", "pgherd"}};  // by which agents know whom to give their reserved places
     if (!config.username.empty()) headers_.push_back(basic_authorization(config.username, config.password));
     // New files of the same names are found by the client itself.
     std::vector<std::string> files{config.tls.ca_file, config.tls.cert_file, config.tls.key_file};

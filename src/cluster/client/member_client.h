@@ -38,7 +38,7 @@ class MemberClient {
   private:
     HttpHeaders headers_for(const std::string& body) const;
 
-    HttpHeaders headers_;                 // credentials, if there are any
+    HttpHeaders headers_;                 // who we are, with credentials if there are any
     std::vector<std::string> tls_files_;  // by their names
     HttpClient client_;
     EventReader events_;

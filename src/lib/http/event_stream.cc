@@ -9,9 +9,10 @@ namespace pgherd {
 
 namespace asio = boost::asio;
 
-asio::awaitable<void> EventStream::serve(std::shared_ptr<ServerExchange> exchange, HttpResponse head) {
+asio::awaitable<void> EventStream::serve(std::shared_ptr<ServerExchange> exchange, HttpResponse head,
+                                         bool privileged) {
     std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
-    if (readers_.size() >= options_.max_readers) {
+    if (readers_.size() >= options_.max_readers + (privileged ? options_.reserved : 0)) {
         co_await exchange->answer(
             {503, "too many readers of events\n", "text/plain", {{"Retry-After", "10"}}});
         co_return;

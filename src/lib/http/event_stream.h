@@ -19,6 +19,7 @@ class Wakeup;
 struct EventStreamOptions {
     std::size_t max_readers = 100;                  // more are told 503, so that health checks find room
     Duration heartbeat = std::chrono::seconds(45);  // common proxies wait for 50 or 60 seconds
+    std::size_t reserved = 32;                      // further places, for privileged readers alone
 };
 
 class EventStream {
@@ -31,7 +32,8 @@ class EventStream {
 
     // Answers a GET until the reader goes. Must not be called on after the EventStream has ended; the server
     // therefore ends first.
-    boost::asio::awaitable<void> serve(std::shared_ptr<ServerExchange> exchange, HttpResponse head = {});
+    boost::asio::awaitable<void> serve(std::shared_ptr<ServerExchange> exchange, HttpResponse head = {},
+                                       bool privileged = false);
     // There is something new.
     void notify();
 

@@ -21,8 +21,8 @@ namespace {
 constexpr Duration kSweep = std::chrono::seconds(1);  // at least, between two looks for overdue connections
 constexpr std::size_t kReservedDescriptors = 256;     // for the store, PostgreSQL, files
 constexpr std::uint64_t kAnySize = 0;
-constexpr std::initializer_list<ConnectionPhase> kExpendable{ConnectionPhase::idle, ConnectionPhase::idle_tls,
-                                                             ConnectionPhase::reading};
+constexpr std::initializer_list<ConnectionPhase> kExpendable{
+    ConnectionPhase::idle, ConnectionPhase::idle_tls, ConnectionPhase::reading, ConnectionPhase::writing};
 
 // The number of connections that leaves the rest of the process enough descriptors.
 std::size_t raise_descriptor_limit() {

@@ -100,10 +100,11 @@ asio::awaitable<bool> ServerConnection::open() {
     if (!setting_->tls) co_return true;
     if (co_await transport_.wait_readable()) co_return false;
     if (setting_->plain_too && !transport_.greets_with_tls()) co_return true;
-    enter(ConnectionPhase::reading);
     if (setting_->tls_connections >= setting_->max_tls_connections &&
-        !setting_->table.abort_oldest({ConnectionPhase::idle_tls, ConnectionPhase::reading}))
+        !setting_->table.abort_oldest(
+            {ConnectionPhase::idle_tls, ConnectionPhase::reading, ConnectionPhase::writing}))
         co_return false;
+    enter(ConnectionPhase::reading);
     ++setting_->tls_connections;
     counted_as_tls_ = true;
     const Status done = co_await transport_.accept_tls(setting_->tls);
