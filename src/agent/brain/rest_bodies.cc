@@ -9,6 +9,7 @@
 #include "agent/syncrep/receivers.h"
 #include "cluster/patroni/recollection.h"
 #include "cluster/patroni/records.h"
+#include "cluster/spec/platform_settings.h"
 #include "lib/base/hash.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
@@ -114,8 +115,9 @@ void add_agent(JsonObject& body, const AgentState& state) {
         body["pending_restart_reason"] = as_json(state.published.pending_restart_reason);
     }
     if (state.settings_due) body["settings_due"] = true;
-    if (!state.seen.pg.not_in_force.empty())
-        body["parameters_not_in_force"] = object_of(state.seen.pg.not_in_force);
+    auto not_in_force = state.seen.pg.not_in_force;
+    not_in_force.merge(overruled_by_platform(state.config, state.seen.config));
+    if (!not_in_force.empty()) body["parameters_not_in_force"] = object_of(not_in_force);
     if (state.scheduled_restart) body["scheduled_restart"] = as_json(*state.scheduled_restart);
     if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
     if (state.seen.pg.room) body["room"] = *state.seen.pg.room;

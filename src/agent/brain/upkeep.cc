@@ -10,6 +10,7 @@
 #include "agent/syncrep/syncrep.h"
 #include "cluster/patroni/agent_config.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/platform_settings.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -62,6 +63,7 @@ void Agent::complete_config() {
             "config-refused",
             "the section postgresql of the dynamic configuration is left out: " + completed.error().message);
     state_.config.postgres = completed ? std::move(*completed) : own_postgres_;
+    yield_to_users_certificate(state_.config, state_.seen.config);
 }
 
 void Agent::configure_postgres(bool before_standby_starts) {

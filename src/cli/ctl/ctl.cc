@@ -11,7 +11,7 @@ using namespace ctl;
 Status run(const CommandLine& line, Terminal& terminal) {
     PGHERD_TRY(auto location, locate(line.location(), current_environment()));
     PGHERD_TRY(auto remote, connect(location));
-    Context context{*remote, terminal, location.scope, location.login};
+    Context context{*remote, terminal, location.scope, location.login, location.agent};
     return line.chosen()(context);
 }
 

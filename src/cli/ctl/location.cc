@@ -125,6 +125,7 @@ Result<Location> from_config(const std::string& path, const Environment& environ
         PGHERD_TRY(const AgentConfig config, load_agent_config(path, environment));
         Location location = location_in(config, path);
         location.login = config.postgres.superuser;
+        location.agent = config;
         return location;
     }
     auto text = read_named_file(path, ErrorCode::not_found);
@@ -139,6 +140,7 @@ Result<Location> from_config(const std::string& path, const Environment& environ
     }
     Location location = location_in(*config, path);
     if (of_an_agent) location.login = config->postgres.superuser;
+    if (of_an_agent) location.agent = *config;
     return location;
 }
 

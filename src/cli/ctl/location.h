@@ -1,6 +1,7 @@
 // Which cluster is meant, and how to get at it.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "cluster/model/agent_config.h"
@@ -23,7 +24,8 @@ struct Location {
     std::string namespace_ = "service";
     StoreConfig store;
     CtlConfig rest;
-    Credentials login;  // for queries; without a username libpq's own defaults apply
+    Credentials login;                 // for queries; without a username libpq's own defaults apply
+    std::optional<AgentConfig> agent;  // if that is what said so
 
     std::string key_prefix() const { return "/" + namespace_ + "/" + scope + "/"; }
 };

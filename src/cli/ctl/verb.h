@@ -17,7 +17,8 @@ struct Context {
     Remote& remote;
     Terminal& terminal;
     std::string scope;
-    Credentials login;  // of PostgreSQL's superuser, where the cluster's files tell it
+    Credentials login;                 // of PostgreSQL's superuser, where the cluster's files tell it
+    std::optional<AgentConfig> agent;  // from which `login` is, if it is from one
 
     template <class... Arguments>
     void say(fmt::format_string<Arguments...> format, Arguments&&... arguments) {

@@ -1,6 +1,7 @@
 // query: SQL on one member.
 #include "cli/ctl/named_file.h"
 #include "cli/ctl/verb.h"
+#include "cluster/spec/platform_settings.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
 #include "postgres/sql/connection.h"
@@ -62,10 +63,12 @@ Json cell(const std::optional<std::string>& text, sql::Kind kind) {
     return Json(*text);
 }
 
-Status run_once(Context& context, const QueryOptions& options, const Credentials& login,
-                const std::string& sql) {
+Status run_once(Context& context, const QueryOptions& options, Credentials login, const std::string& sql) {
     PGHERD_TRY(auto loaded, context.remote.load());
     PGHERD_TRY(const Member* member, one_member(loaded.view, options.role, options.member));
+    if (auto agent = context.agent; agent && loaded.view.config && !login.options.empty() &&
+                                    yield_to_users_certificate(*agent, *loaded.view.config))
+        login.options = agent->postgres.superuser.options;
     EventLoop loop;
     PGHERD_TRY(auto answer,
                complete(loop, ask(address_of(*member, options.database, login), sql, member->name.text())));

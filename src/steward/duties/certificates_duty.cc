@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/platform_settings.h"
 #include "lib/base/files.h"
 #include "lib/eventloop/call_on.h"
 #include "lib/x509/certificate.h"
@@ -37,6 +38,30 @@ std::vector<std::string> names_of(const std::string& host) {
     return {host};
 }
 
+Status refuse_expired(const std::string& file, WallTime expiry) {
+    if (expiry > wall_now()) return {};
+    return fail(
+        fmt::format("the certificate {} has run out at {}, so clients that verify it are refused; replace it",
+                    file, day_and_time(expiry)));
+}
+
+Result<WallTime> end_of_valid(const std::string& file) {
+    PGHERD_TRY(const std::string text, read_file(file, "certificate"));
+    PGHERD_TRY(const auto certificates, read_certificates(text, file));
+    PGHERD_CHECK(refuse_expired(file, certificates.front().valid.until));
+    return certificates.front().valid.until;
+}
+
+// The one that PostgreSQL shows instead of the member's, because the dynamic configuration names it.
+TlsFiles users_certificate(const Settings& settings, const DynamicConfig& config) {
+    const auto& parameters = settings.agent.postgres.parameters;
+    const auto certificate = parameters.find("ssl_cert_file"), key = parameters.find("ssl_key_file");
+    if (!names_certificate(config) || certificate == parameters.end() || key == parameters.end() ||
+        certificate->second == settings.tls_cert_file)
+        return {};
+    return {.cert_file = certificate->second, .key_file = key->second};
+}
+
 }  // namespace
 
 CertificatesDuty::CertificatesDuty(const Tools& tools)
@@ -49,17 +74,25 @@ Async<Report> CertificatesDuty::attend(News& news) {
     if (settings.tls_cert_file.empty()) co_return Report{"this member has no certificate", {}};
     news_ = &news;
     const bool renews = !settings.ca_key_file.empty();
-    files_.watch({settings.tls_cert_file, settings.tls_key_file, settings.tls_ca_file,
-                  renews ? AuthorityFiles(settings.ca_key_file).certificates : ""});
+    const TlsFiles users = users_certificate(settings, news.latest()->config);
+    files_.watch({settings.tls_cert_file, settings.tls_key_file, settings.tls_ca_file, users.cert_file,
+                  users.key_file, renews ? AuthorityFiles(settings.ca_key_file).certificates : ""});
     WallTime again = WallTime::max();
     if (renews) {
         PGHERD_CO_TRY(again, co_await renew(news.latest()->care.tls));
     }
     PGHERD_CO_CHECK(read_expiry());
-    PGHERD_CO_TRY(const bool in_force, co_await bring_into_force());
+    PGHERD_CO_TRY(const bool in_force, co_await bring_into_force(users));
     Report report{.text = fmt::format("good until {}", until(*expiry_))};
     if (authority_expiry_)
         report.text += fmt::format(", their authority until {}", until(*authority_expiry_));
+    if (!users.cert_file.empty()) {
+        PGHERD_CO_TRY(const WallTime end, end_of_valid(users.cert_file));
+        report.text +=
+            fmt::format("; clients see {} (ssl_cert_file), good until {}", users.cert_file, until(end));
+        expiry_ = std::min(*expiry_, end);
+        again = std::min(again, end);
+    }
     if (again != WallTime::max()) report.again = std::max<Duration>(again - wall_now(), 0s);
     if (!in_force) report.again = std::min(report.again.value_or(kLookForServer), kLookForServer);
     co_return report;
@@ -98,17 +131,14 @@ Status CertificatesDuty::read_expiry() {
         });
         if (signer != authorities.end()) authority_expiry_ = signer->valid.until;
     }
-    if (*expiry_ > wall_now()) return {};
-    return fail(
-        fmt::format("the certificate {} has run out at {}, so clients that verify it are refused; "
-                    "replace it",
-                    settings.tls_cert_file, day_and_time(*expiry_)));
+    return refuse_expired(settings.tls_cert_file, *expiry_);
 }
 
 // A server that does not run reads the files when it starts. Gives false if that cannot be told yet.
-Async<bool> CertificatesDuty::bring_into_force() {
+Async<bool> CertificatesDuty::bring_into_force(TlsFiles users) {
     const Settings& settings = tools_.settings;
-    const std::string stamp = file_stamp(std::array{settings.tls_cert_file, settings.tls_key_file});
+    const std::string stamp = file_stamp(
+        std::array{settings.tls_cert_file, settings.tls_key_file, users.cert_file, users.key_file});
     if (stamp == in_force_) co_return true;
     if (std::filesystem::exists(settings.agent.postgres.data_dir + "/postmaster.pid")) {
         const Instant deadline = after(kServerPatience);

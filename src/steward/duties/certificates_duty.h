@@ -24,11 +24,11 @@ class CertificatesDuty : public Duty {
   private:
     Async<WallTime> renew(const TlsWish& wish);
     Status read_expiry();
-    Async<bool> bring_into_force();
+    Async<bool> bring_into_force(TlsFiles users);
 
     const Tools& tools_;
     News* news_ = nullptr;
-    std::optional<WallTime> expiry_;            // of the member's certificate
+    std::optional<WallTime> expiry_;  // of the member's certificate, or of the user's if that is sooner
     std::optional<WallTime> authority_expiry_;  // of the authority that has signed it
     std::string in_force_;                      // the stamp of the files that PostgreSQL has
     WatchedFiles files_;

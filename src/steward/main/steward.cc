@@ -7,6 +7,7 @@
 
 #include "cluster/client/member_client.h"
 #include "cluster/patroni/agent_config.h"
+#include "cluster/spec/platform_settings.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/signals.h"
@@ -61,11 +62,21 @@ class Steward {
   private:
     void heard(const ServerEvent& event) {
         if (!apply_event(situation_, event.type, event.data)) return;
+        if (event.type == "cluster" || event.type == "config") choose_certificate();
         auto now = std::make_shared<const Situation>(situation_);
         if (event.type == "positions") return news_.tell_quietly(std::move(now));
         news_.tell(std::move(now));
         if (std::exchange(begun_, true)) return;
         for (const auto& duty : duties_) tasks_.spawn(duty->run());
+    }
+
+    // As the agent does.
+    void choose_certificate() {
+        AgentConfig agent = configured_;
+        yield_to_users_certificate(agent, situation_.config);
+        // Duties in mid-work may refer to the settings, so these are replaced only when they differ.
+        if (agent.postgres.parameters != settings_.agent.postgres.parameters)
+            settings_.agent.postgres = std::move(agent.postgres);
     }
 
     // Duties that end together are reported together.
@@ -126,12 +137,15 @@ class Steward {
             return log_.error("reload-refused", "the old configuration stays: " + settings.error().message);
         if (files_.watch(files_of(settings->agent))) return reload();
         settings_ = std::move(*settings);
+        configured_ = settings_.agent;
+        choose_certificate();
         agent_.use_credentials(settings_.agent.ctl);
         agent_.follow({settings_.agent.restapi.url()});
         if (begun_) news_.tell(std::make_shared<const Situation>(situation_));
     }
 
     Settings settings_;
+    AgentConfig configured_ = settings_.agent;  // as its files have it
     std::string path_;
     EventLoop loop_;
     LogWriter log_;
