@@ -108,6 +108,16 @@ data:
           monitoring:
             enabled: true
 ---
+# The rest of these settings: the hashes of the passwords that the cluster spec names.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: pg-hashes
+stringData:
+  hashes.yml: |
+    bootstrap:
+      dcs: {}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -243,7 +253,10 @@ spec:
             - {name: shm, mountPath: /dev/shm}
       volumes:
         - {name: passwords, secret: {secretName: pg-passwords, defaultMode: 0440}}
-        - {name: settings, configMap: {name: pg-settings}}
+        - name: settings
+          projected:
+            defaultMode: 0440
+            sources: [{configMap: {name: pg-settings}}, {secret: {name: pg-hashes, optional: true}}]
         # A certificate of your own, with the keys tls.crt, tls.key and ca.crt, as cert-manager makes it.
         - {name: tls, secret: {secretName: pg-tls, optional: true, defaultMode: 0440}}
         # What backups need of an S3 server: files with its keys, of any name. The configuration says which is which.

@@ -1,4 +1,5 @@
 // `pgherd render cluster.yml`: the files with which something else than `up` runs the cluster.
+#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -7,9 +8,11 @@
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
 #include "lib/base/standard_output.h"
+#include "lib/base/text.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/x509/tending.h"
 #include "platform/kubernetes/render_kubernetes.h"
+#include "platform/systemd/etcd_access.h"
 #include "platform/systemd/render_machine.h"
 #include "postgres/scram/document_passwords.h"
 
@@ -38,7 +41,7 @@ struct RenderOptions {
     Habitat habitat = Habitat::none;
     KubernetesChoices kubernetes;
     std::vector<Machine> machines;
-    EtcdStore etcd;
+    EtcdChoices etcd;
     std::string into;
 };
 
@@ -47,12 +50,13 @@ Status read_machine(const std::string& text, std::vector<Machine>& machines) {
     if (equals == 0 || equals == std::string::npos || equals + 1 == text.size() ||
         text.find('/') != std::string::npos)
         return invalid(fmt::format("\"{}\" is not NAME=ADDRESS", text));
-    machines.push_back({MemberName(text.substr(0, equals)), text.substr(equals + 1)});
-    return {};
-}
-
-Status read_etcd(const std::string& text, std::vector<Endpoint>& endpoints) {
-    PGHERD_TRY(endpoints.emplace_back(), parse_endpoint(text, 2379));
+    const std::string name = text.substr(0, equals), address = text.substr(equals + 1);
+    if (!is_host(address)) return invalid(fmt::format("\"{}\" is no host name or address", address));
+    // The name is also that of a folder below --into.
+    if (name == "." || name == ".." || name == "passwords" || name == "authority" ||
+        std::ranges::count(machines, MemberName(name), &Machine::name) > 0)
+        return invalid(fmt::format("the name \"{}\" is taken", name));
+    machines.push_back({MemberName(name), address});
     return {};
 }
 
@@ -136,28 +140,56 @@ Status write_certificates(const ClusterDocument& document, const RenderOptions& 
     return {};
 }
 
-Status render_machines(const ClusterDocument& document, const RenderOptions& options) {
-    PGHERD_CHECK(check_machines(document, options));
+Result<std::vector<MemberFile>> read_etcd_files(const EtcdAccess& etcd) {
+    std::vector<MemberFile> files;
+    for (const EtcdFile& file : etcd.files) {
+        auto text = read_file(file.source);
+        if (!text) return invalid(fmt::format("{}: {}", file.option, text.error().message));
+        if (trim(*text).empty()) return invalid(fmt::format("{}: {} is empty", file.option, file.source));
+        files.push_back({file.path, std::move(*text), file.secret});
+    }
+    return files;
+}
+
+Status print_machines(const ClusterDocument& document, const RenderOptions& options, const EtcdAccess& etcd) {
+    StandardOutput output;
     for (const Machine& machine : options.machines)
-        for (const MemberFile& file : render_machine(document, machine, options.etcd))
-            if (options.into.empty())
-                fmt::print("# {}, {}\n{}\n", machine.name.text(), file.path, file.text);
-            else
-                PGHERD_CHECK(
-                    write_below(fs::path(options.into) / machine.name.text(), file.path, file.text, 0644));
-    if (options.into.empty()) return {};
+        for (const MemberFile& file : render_machine(document, machine, etcd.store))
+            output.print(fmt::format("# {}, {}{}\n{}\n", machine.name.text(), file.path,
+                                     file.secret ? ", readable by postgres alone" : "", file.text));
+    for (const EtcdFile& file : etcd.files)
+        fmt::print(stderr, "pgherd render: copy {} to {} on each machine\n", file.source, file.path);
+    return output.status();
+}
+
+Status render_machines(const RenderOptions& options) {
+    PGHERD_TRY(const EtcdAccess etcd, etcd_access(options.etcd));
+    PGHERD_TRY(const std::vector<MemberFile> of_etcd, read_etcd_files(etcd));
+    PGHERD_TRY(const ClusterDocument document, load_document(options));
+    PGHERD_CHECK(check_machines(document, options));
+    if (options.into.empty()) return print_machines(document, options, etcd);
+    for (const Machine& machine : options.machines) {
+        std::vector<MemberFile> files = render_machine(document, machine, etcd.store);
+        files.insert(files.end(), of_etcd.begin(), of_etcd.end());
+        for (const MemberFile& file : files)
+            PGHERD_CHECK(write_below(fs::path(options.into) / machine.name.text(), file.path, file.text,
+                                     file.secret ? 0600 : 0644));
+    }
     PGHERD_CHECK(write_secrets(options));
     return write_certificates(document, options);
 }
 
 Status render(const RenderOptions& options) {
-    if (options.habitat == Habitat::systemd && options.etcd.endpoints.empty())
-        return invalid("--etcd is missing: members on several machines meet in etcd");
+    if (options.habitat == Habitat::systemd) return render_machines(options);
     PGHERD_TRY(const ClusterDocument document, load_document(options));
-    if (options.habitat == Habitat::systemd) return render_machines(document, options);
     PGHERD_TRY(const std::string manifests, render_kubernetes(document, options.kubernetes));
     StandardOutput output;
     output.print(manifests);
+    if (document.postgres != 0 && !options.kubernetes.image.empty())
+        fmt::print(
+            stderr,
+            "pgherd render: the image {} decides the version, so make sure that it has PostgreSQL {}\n",
+            options.kubernetes.image, document.postgres);
     for (const FileOutsideOfPods& file : files_outside_of_pods(document))
         fmt::print(stderr,
                    "pgherd render: the pods have no {}. Put it into the Secret {}, and write {} into the "
@@ -177,15 +209,27 @@ int render_main(const std::vector<std::string>& args) {
     parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
         true;
     parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
-        options.kubernetes.image;
+        kUsualImage;
     parser
         .option("--storage", "SIZE", options.kubernetes.storage,
                 "kubernetes: the size of each member's volume")
         .otherwise = options.kubernetes.storage;
     const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
     parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat it for each");
-    const auto etcd = [&](const std::string& text) { return read_etcd(text, options.etcd.endpoints); };
-    parser.option("--etcd", "HOST:PORT", etcd, "systemd: an etcd server; may be repeated");
+    const auto etcd = [&](const std::string& text) {
+        options.etcd.servers.push_back(text);
+        return Status{};
+    };
+    parser.option("--etcd", "HOST:PORT", etcd,
+                  "systemd: etcd's servers or their URLs, with commas between; may be repeated");
+    parser.option("--etcd-cacert", "FILE", options.etcd.ca_file,
+                  "systemd: the CA certificate that verifies etcd");
+    parser.option("--etcd-cert", "FILE", options.etcd.cert_file,
+                  "systemd: the members' client certificate for etcd");
+    parser.option("--etcd-key", "FILE", options.etcd.key_file, "systemd: its private key");
+    parser.option("--etcd-user", "NAME", options.etcd.user, "systemd: the members' user in etcd");
+    parser.option("--etcd-password-file", "FILE", options.etcd.password_file,
+                  "systemd: has its password in the first line");
     parser.option("--into", "DIR", options.into,
                   "systemd: write a folder for each machine, with new passwords and certificates");
     if (const auto code = parser.read(args)) return *code;

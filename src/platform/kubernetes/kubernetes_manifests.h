@@ -111,6 +111,14 @@ metadata:
 data:
   cluster.yml: |
 $settings---
+# The rest of these settings: the hashes of the passwords that the cluster spec names.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: $name-hashes
+stringData:
+  hashes.yml: |
+$hashes---
 apiVersion: v1
 kind: Service
 metadata:
@@ -246,7 +254,10 @@ spec:
             - {name: shm, mountPath: /dev/shm}
       volumes:
         - {name: passwords, secret: {secretName: $name-passwords, defaultMode: 0440}}
-        - {name: settings, configMap: {name: $name-settings}}
+        - name: settings
+          projected:
+            defaultMode: 0440
+            sources: [{configMap: {name: $name-settings}}, {secret: {name: $name-hashes, optional: true}}]
         # A certificate of your own, with the keys tls.crt, tls.key and ca.crt, as cert-manager makes it.
         - {name: tls, secret: {secretName: $name-tls, optional: true, defaultMode: 0440}}
         # What backups need of an S3 server: files with its keys, of any name. The configuration says which is which.

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/hashes_apart.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "platform/kubernetes/kubernetes_manifests.h"
@@ -35,9 +36,24 @@ std::string indented(const std::string& text, std::size_t by) {
 }
 
 // What every agent reads after its own settings.
-std::string settings(const ClusterDocument& document) {
-    const JsonObject config{{"bootstrap", JsonObject{{"dcs", apply_document(document, {})}}}};
-    return indented(to_yaml(config), 4);
+std::string settings(const JsonObject& dynamic) {
+    return indented(to_yaml(JsonObject{{"bootstrap", JsonObject{{"dcs", dynamic}}}}), 4);
+}
+
+// These stand in the manifests without quotes.
+Status check_plain(std::string_view what, const std::string& text) {
+    if (!text.empty() && !text.ends_with(':') && text.find_first_of(" \t\r\n\"'#,") == std::string::npos)
+        return {};
+    return invalid(fmt::format("\"{}\" is no {}", text, what));
+}
+
+Status check_version(const ClusterDocument& document, const KubernetesChoices& choices) {
+    if (document.postgres == 0 || document.postgres == kPostgresOfUsualImage || !choices.image.empty())
+        return {};
+    return invalid(fmt::format(
+        "the document has `postgres: {0}`, but the image {1} has PostgreSQL {2}; name an image with "
+        "PostgreSQL {0} with --image (`./dev image --postgres {0} --name NAME` builds one)",
+        document.postgres, kUsualImage, kPostgresOfUsualImage));
 }
 
 }  // namespace
@@ -49,13 +65,20 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
             fmt::format("\"{}\" cannot be the name of a cluster on Kubernetes: expected at most {} small "
                         "letters, digits and \"-\", a letter first",
                         name, kLongestScope));
-    const std::array<std::pair<std::string_view, std::string>, 6> gaps{
+    PGHERD_CHECK(check_version(document, choices));
+    const std::string image = choices.image.empty() ? kUsualImage : choices.image;
+    PGHERD_CHECK(check_plain("name of an image", image));
+    PGHERD_CHECK(check_plain("size of a volume, such as 50Gi", choices.storage));
+    JsonObject dynamic = apply_document(document, {});
+    const JsonObject hashes = take_hashes(dynamic);
+    const std::array<std::pair<std::string_view, std::string>, 7> gaps{
         {{"$name", name},
          {"$backup_files", std::string(kBackupFiles)},
          {"$members", std::to_string(document.members)},
-         {"$image", choices.image},
+         {"$image", image},
          {"$storage", choices.storage},
-         {"$settings", settings(document)}}};
+         {"$hashes", settings(hashes)},
+         {"$settings", settings(dynamic)}}};
     std::string out;
     for (std::string_view rest = kKubernetesManifests; !rest.empty();) {
         const auto gap =

@@ -8,8 +8,11 @@
 
 namespace pgherd {
 
+inline constexpr const char* kUsualImage = "pgherd:dev";
+inline constexpr int kPostgresOfUsualImage = 15;
+
 struct KubernetesChoices {
-    std::string image = "pgherd:dev";
+    std::string image;            // empty = kUsualImage
     std::string storage = "2Gi";  // of each member
 };
 

@@ -30,6 +30,7 @@ struct Installation {
 struct MemberFile {
     std::string path;
     std::string text;
+    bool secret = false;  // only its owner may read it
 };
 
 // The agents' files in the order of the members, and then the layer. A member has the services `postgresql`

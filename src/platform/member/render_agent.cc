@@ -36,6 +36,7 @@ void put_store(JsonObject& document, const EtcdStore& store) {
     put(etcd, "key_password", store.tls.key_password);
     put(etcd, "username", store.username);
     put(etcd, "password", store.password);
+    put(etcd, "password_file", store.password_file);
     document["etcd3"] = std::move(etcd);
 }
 
@@ -139,7 +140,9 @@ boost::json::array initdb_options(const std::vector<std::string>& arguments) {
 }  // namespace
 
 std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& member) {
-    const TlsSettings tls = tls_settings(member.tls, member.certificate_has_host);
+    TlsSettings tls = tls_settings(member.tls, member.certificate_has_host);
+    if (member.postgres_has_certificate) tls.parameters = JsonObject{{"ssl", "on"}};
+    if (!cluster.verifies_servers) tls.login = JsonObject{{"sslmode", "require"}};
     JsonObject document{
         {"scope", cluster.scope}, {"namespace", cluster.namespace_}, {"name", member.name.text()}};
     std::visit([&](const auto& store) { put_store(document, store); }, cluster.store);
@@ -157,6 +160,7 @@ std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& memb
     document["postgresql"] = postgresql(cluster, member, tls);
     if (!member.steward_dir.empty()) document["steward"] = steward(member, tls);
     JsonObject bootstrap{{"dcs", cluster.dynamic_config}};
+    put(bootstrap, "dcs_file", cluster.dynamic_config_file);
     if (!cluster.initdb.empty()) bootstrap["initdb"] = initdb_options(cluster.initdb);
     put(bootstrap, "post_bootstrap", cluster.post_bootstrap);
     document["bootstrap"] = std::move(bootstrap);

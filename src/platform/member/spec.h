@@ -19,6 +19,7 @@ struct EtcdStore {
     TlsFiles tls;
     std::string username;
     std::string password;
+    std::string password_file;
 };
 
 // Kubernetes objects, found as a pod finds them. What is empty, the agent's variables say.
@@ -48,8 +49,10 @@ struct ClusterSpec {
     Password rest_password;
     std::string client_authentication;  // how clients log in over TCP; empty = scram-sha-256
     JsonObject dynamic_config;          // the cluster's first one
-    std::vector<std::string> initdb;    // arguments, in command line form: "--data-checksums"
-    std::string post_bootstrap;         // command that a new cluster's first member runs
+    std::string dynamic_config_file;    // holds the rest of that, which not everybody may read
+    bool verifies_servers = true;     // false: some member's PostgreSQL shows a certificate of an unknown CA
+    std::vector<std::string> initdb;  // arguments, in command line form: "--data-checksums"
+    std::string post_bootstrap;       // command that a new cluster's first member runs
     std::variant<SqliteStore, EtcdStore, KubernetesStore, StoreOfEnvironment> store;
 };
 
@@ -74,7 +77,8 @@ struct MemberSpec {
     std::uint16_t pooler_metrics_port = 0;  // 0 = the next one after metrics_port
     TlsFiles tls;  // its certificate, and the authorities of all members; no files = no TLS
     bool certificate_has_host =
-        true;                 // the certificate is good for `host`; otherwise only its authority is verified
+        true;  // the certificate is good for `host`; otherwise only its authority is verified
+    bool postgres_has_certificate = false;  // in its data directory's own settings, and shows that one
     std::string ca_key_file;  // of the cluster's certificate authority; empty = not on this machine
     bool clone_from = false;  // while it is a standby, new members copy from it rather than from the primary
 };

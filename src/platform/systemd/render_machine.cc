@@ -2,7 +2,13 @@
 // the steward asks for. Everything that changes lies in /var/lib/pgherd, what people edit in /etc/pgherd.
 #include "platform/systemd/render_machine.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
+
+#include "cluster/spec/hashes_apart.h"
+#include "lib/base/text.h"
+#include "lib/json/yaml.h"
 
 namespace pgherd {
 namespace {
@@ -32,6 +38,16 @@ Restart=on-failure
 [Install]
 WantedBy=multi-user.target
 )";
+
+// In a unit, "%" begins a specifier, and a backslash at the end of a line joins it with the next.
+std::string unit_text(std::string_view text) {
+    std::string written;
+    for (const char c : text) {
+        if (c == '%') written += '%';
+        written += c == '\\' || static_cast<unsigned char>(c) < ' ' ? '?' : c;
+    }
+    return written;
+}
 
 Password secret(const char* name) {
     return {.file = fmt::format("{}/{}", kMachineSecretsDir, name)};
@@ -67,18 +83,29 @@ MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) 
 
 }  // namespace
 
+bool is_host(std::string_view text) {
+    const std::string small = to_lower(text);
+    const bool ipv6 = std::ranges::count(small, ':') > 1;
+    return !small.empty() &&
+           small.find_first_not_of(ipv6 ? "0123456789abcdef:." : "0123456789abcdefghijklmnopqrstuvwxyz.-_") ==
+               std::string::npos;
+}
+
 std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
                                        const EtcdStore& etcd) {
-    const ClusterSpec cluster = cluster_spec(document, etcd);
+    ClusterSpec cluster = cluster_spec(document, etcd);
+    const JsonObject hashes = take_hashes(cluster.dynamic_config);
+    if (!hashes.empty()) cluster.dynamic_config_file = fmt::format("{}/hashes.yml", kMachineSecretsDir);
     const InstalledMember member{.spec = member_spec(document, machine),
                                  .agent_file = "/etc/pgherd/agent.yml",
                                  .working_dir = kMachineState};
     auto files =
         member_files(cluster, {.program = kProgram, .layers_dir = "/etc/pgherd/layers", .members = {member}});
-    files.push_back(
-        {"/etc/systemd/system/pgherd.service",
-         fmt::format(kUnit, fmt::arg("member", machine.name.text()), fmt::arg("cluster", cluster.scope),
-                     fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))});
+    if (!hashes.empty()) files.push_back({cluster.dynamic_config_file, to_yaml(hashes), true});
+    files.push_back({"/etc/systemd/system/pgherd.service",
+                     fmt::format(kUnit, fmt::arg("member", unit_text(machine.name.text())),
+                                 fmt::arg("cluster", unit_text(cluster.scope)),
+                                 fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))});
     return files;
 }
 

@@ -22,6 +22,9 @@ inline constexpr const char* kMachineSecrets[] = {"superuser-password", "replica
 // With `tls` in the document: server.crt, server.key and ca.crt of the machine.
 inline constexpr const char* kMachineTlsDir = "/etc/pgherd/tls";
 
+// Whether this has the form of a host name or an address.
+bool is_host(std::string_view text);
+
 // `etcd`: where members meet.
 std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
                                        const EtcdStore& etcd);

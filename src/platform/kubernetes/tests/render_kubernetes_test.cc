@@ -55,6 +55,24 @@ TEST(RenderKubernetes, FillsEveryGapAndLeavesGoodYaml) {
     }
 }
 
+TEST(RenderKubernetes, PutsHashesIntoASecretAlone) {
+    const std::string text =
+        rendered("{users: {shop: {password: SCRAM-SHA-256$x}}, monitoring: {password: $2y$x}}");
+    const std::size_t secret = text.find("kind: Secret\n"), end = text.find("\n---", secret);
+    for (const char* hash : {"SCRAM-SHA-256$x", "$2y$x"}) {
+        EXPECT_GT(text.find(hash), secret) << hash;
+        EXPECT_LT(text.rfind(hash), end) << hash;
+    }
+}
+
+TEST(RenderKubernetes, NamesNoImageOfAnotherVersionThanTheDocuments) {
+    const auto refused = render_kubernetes({.postgres = 16}, {});
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().message.contains("--image")) << refused.error().message;
+    EXPECT_TRUE(render_kubernetes({.postgres = 16}, {.image = "pgherd:16"}));
+    EXPECT_TRUE(render_kubernetes({.postgres = 15}, {}));
+}
+
 TEST(RenderKubernetes, RefusesANameThatNoServiceMayHave) {
     for (const char* name :
          {"Shop", "1st", "shop-", "my shop", "a23456789012345678901234567890123456789012345"})

@@ -1,0 +1,68 @@
+"""`pgherd render --for systemd` with an etcd that wants TLS and a login: the secrets work, and only their owner reads them."""
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+import pytest
+from test_render import Machine
+
+from herdtest import processes
+from herdtest.etcd import Etcd
+from herdtest.local import pgherd
+from herdtest.net import Net
+from herdtest.waiting import wait_for
+
+ETCD_PASSWORD, SHOP_PASSWORD = "of-etcd", "of-shop"
+
+
+def start_guarded(etcd, folder):
+    """One certificate is the CA, the server's and the client's. etcd's gateway refuses clients with a common name."""
+    certificate, key = folder / "etcd.crt", folder / "etcd.key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
+                    "-subj", "/O=test", "-addext", f"subjectAltName=IP:{etcd.host.address}", "-keyout", key, "-out", certificate],
+                   check=True, capture_output=True)
+    url = f"https://{etcd.host.address}:2479"
+    etcd.flags = ["--listen-client-urls", f"http://{etcd.endpoint},{url}", "--client-cert-auth", f"--cert-file={certificate}",
+                  f"--key-file={key}", f"--trusted-ca-file={certificate}"]
+    etcd.start()
+    etcd.ctl("user", "add", f"root:{ETCD_PASSWORD}")
+    etcd.ctl("auth", "enable")
+    (folder / "etcd-password").write_text(ETCD_PASSWORD + "\n")
+    return ["--etcd", url, "--etcd-cacert", "etcd.crt", "--etcd-cert", "etcd.crt", "--etcd-key", "etcd.key", "--etcd-user", "root",
+            "--etcd-password-file", "etcd-password"]
+
+
+@pytest.fixture(scope="module")
+def machine():
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="pgherd-render-"))
+    folder.chmod(0o755)
+    net = Net(["etcd", "db1"])
+    etcd, running = Etcd(net["etcd"], str(folder / "etcd")), None
+    try:
+        options = start_guarded(etcd, folder)
+        (folder / "password").write_text(SHOP_PASSWORD + "\n")
+        (folder / "shop.yml").write_text("{members: 1, pooler: off, monitoring: off, users: {shop: {password_file: password}}}")
+        pgherd("render", "shop.yml", "--for", "systemd", *options, "--machine", f"db1={net['db1'].address}", "--into", "machines",
+               cwd=folder)
+        running = Machine(net["db1"], str(folder))
+        yield running
+    finally:
+        if running:
+            print(running.log())
+            processes.end(running.process, 60)
+        etcd.stop()
+        net.close()
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def test_no_secret_is_in_a_file_that_others_can_read(machine):
+    files = [path for path in pathlib.Path(machine.root).rglob("*") if path.is_file()]
+    for secret in "SCRAM-SHA-256$", ETCD_PASSWORD, "PRIVATE KEY":
+        assert {path.stat().st_mode & 0o777 for path in files if secret in path.read_text()} == {0o600}, secret
+
+
+def test_the_member_logs_in_to_etcd_and_its_users_have_their_passwords(machine):
+    dsn = f"host={machine.host.address} user=shop dbname=postgres"
+    wait_for("the login", lambda: machine.run("psql", "-XAtw", dsn, "-c", "select 1", PGPASSWORD=SHOP_PASSWORD), 90)
+    assert "Leader" in machine.run("pgherd", "ctl", "-c", "/etc/pgherd/agent.yml", "list")
