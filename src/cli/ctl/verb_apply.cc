@@ -6,6 +6,7 @@
 #include "cli/ctl/config_change.h"
 #include "cli/ctl/named_file.h"
 #include "cluster/spec/cluster_document.h"
+#include "lib/json/fields.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::ctl {
@@ -33,6 +34,26 @@ void compare_members(Context& context, const ClusterDocument& document, const Cl
         members, document.members);
 }
 
+// The first member that tells its version speaks for all, since they have copies of the same data.
+Status compare_versions(Context& context, const ClusterDocument& document, const ClusterView& view) {
+    if (document.postgres == 0) return {};
+    for (const auto& [name, member] : view.members) {
+        const auto answer = context.remote.call(member, {"GET", "patroni", "", std::chrono::seconds(3)});
+        if (!answer) continue;
+        const auto major =
+            number_in(parse_json_object(answer->body).value_or(JsonObject{}), "server_version") / 10000;
+        if (major == document.postgres) return {};
+        if (major == 0) continue;
+        return invalid(fmt::format(
+            "nothing was changed: the document has `postgres: {}`, but the cluster runs PostgreSQL {}, "
+            "and pgherd does no major upgrade",
+            document.postgres, major));
+    }
+    context.terminal.complain(
+        "No member could tell its version of PostgreSQL, so `postgres` was not checked");
+    return {};
+}
+
 void tell_what_is_left(Context& context, const ClusterDocument& document) {
     for (const auto& [name, user] : document.care.users)
         if (!user.absent && user.password.empty())
@@ -48,6 +69,7 @@ Status apply(Context& context, const ApplyOptions& options) {
                         "name another cluster",
                         options.file, document.name, context.scope));
     PGHERD_TRY(const LiveConfig live, load_config(context));
+    PGHERD_CHECK(compare_versions(context, document, live.view));
     const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
     const Care before = read_care(live.document).value_or(Care{});
     PGHERD_CHECK(settle_passwords(document.care.users, before.users, folders));

@@ -450,6 +450,17 @@ TEST_F(Verbs, ApplyTellsWhatTheConfigurationCannotChange) {
     EXPECT_TRUE(printed(R"(User "shop" has no password yet)")) << terminal.printed;
 }
 
+TEST_F(Verbs, ApplyRefusesAnotherVersionOfPostgresThanTheClusters) {
+    const std::string before = record("config");
+    remote.answer = [](const Member&, const RestCall&) {
+        return answer(200, R"({"server_version":150008})");
+    };
+    EXPECT_EQ(run({"apply", DocumentFile("postgres: 16").path(), "--force"}), 2);
+    EXPECT_TRUE(terminal.complaints.contains("runs PostgreSQL 15")) << terminal.complaints;
+    EXPECT_EQ(record("config"), before);
+    EXPECT_EQ(run({"apply", DocumentFile("postgres: 15").path(), "--force"}), 0);
+}
+
 TEST_F(Verbs, ApplyRefusesAMistakeAndAnotherClustersDocument) {
     const std::string before = record("config");
     EXPECT_EQ(run({"apply", DocumentFile("memebrs: 3").path(), "--force"}), 2);
