@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/ha/rule.h"
+#include "lib/base/command_words.h"
 
 namespace pgherd::ha {
 
@@ -137,7 +138,7 @@ void stay_with_upstream(const Facts& f, Decision& d) {
             "This is a standby of {}, and the store does not know its cluster. Start the agent of the "
             "primary, or correct the scope, the namespace or the store in the file of this member. If no "
             "primary is left, ask for a failover (pgherd ctl failover --candidate {}).",
-            address, f.self().text());
+            address, join_command({f.self().text()}));
     d.needs_operator = f.doubt.upstream_asked;
     if (!f.doubt.upstream_asked || f.now - f.seen.upstream->at >= kAskFormerUpstreamAgain)
         act(d, AskUpstream{former_upstream()});

@@ -1,5 +1,6 @@
 // Nobody leads. The last rule takes the lock; every rule before it is a reason not to.
 #include "agent/ha/rule.h"
+#include "lib/base/command_words.h"
 
 namespace pgherd::ha {
 
@@ -149,7 +150,7 @@ constexpr Rule kRace[] = {
              "The data here is from before the restore of the cluster, so this member does not take the "
              "lock. It waits for a member with the restored data. If there is none any more, a failover to "
              "this member (pgherd ctl failover --candidate {}) undoes the restore.",
-             f.self().text());
+             join_command({f.self().text()}));
          d.needs_operator = true;
      }},
 

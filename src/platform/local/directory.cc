@@ -96,7 +96,7 @@ MemberSpec member_spec(const Directory& directory, const LocalMember& local,
     spec.name = MemberName(local.name);
     spec.postgres_port = local.port;
     spec.rest_port = local.rest_port;
-    spec.data_dir = (own / "data").string();
+    spec.data_dir = directory.data(local.name).string();
     spec.bin_dir = postgres_bin;
     spec.socket_dir = directory.sockets().string();
     spec.log_dir = own.string();
@@ -249,6 +249,8 @@ Status Directory::render(const Description& description, const std::string& post
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
     if (error) return fail(fmt::format("cannot find this program's own file: {}", error.message()));
     Installation installation{.program = program.string(), .layers_dir = layers().string()};
+    const std::set<std::string> with_certificates = members_with_certificates(*this, description);
+    cluster.verifies_servers = with_certificates.empty();
     for (const LocalMember& local : description.members) {
         PGHERD_CHECK(make_directory(member(local.name)));
         PGHERD_CHECK(make_directory(tls(local.name)));
@@ -256,6 +258,7 @@ Status Directory::render(const Description& description, const std::string& post
         installation.members.push_back({.spec = member_spec(*this, local, postgres_bin),
                                         .agent_file = agent_file(local.name).string(),
                                         .working_dir = member(local.name).string()});
+        installation.members.back().spec.postgres_has_certificate = with_certificates.contains(local.name);
     }
     for (const MemberFile& file : member_files(cluster, installation))
         PGHERD_CHECK(write_file_atomically(file.path, file.text));

@@ -79,6 +79,7 @@ class Directory {
     std::filesystem::path rest_password() const { return path_ / "rest.password"; }
     std::filesystem::path sockets() const { return path_ / "run"; }
     std::filesystem::path member(const std::string& name) const { return path_ / name; }
+    std::filesystem::path data(const std::string& name) const { return member(name) / "data"; }
     std::filesystem::path tls(const std::string& name) const { return member(name) / "tls"; }
     std::filesystem::path ca_file() const { return path_ / "tls" / "ca.crt"; }
     std::filesystem::path ca_key() const { return path_ / "tls" / "ca.key"; }

@@ -12,6 +12,7 @@
 
 #include "cluster/patroni/records.h"
 #include "cluster/store_sqlite/store_sqlite.h"
+#include "lib/base/command_words.h"
 #include "lib/version/version.h"
 #include "supervisor/logs/outputs.h"
 
@@ -70,7 +71,7 @@ int Herd::run() {
         return 1;
     }
     deadline_ = loop_.clock().call_at(started_ + timeout_, [this] {
-        if (!was_settled_) settle(why_not_healthy());
+        if (!was_settled_) settle(pooler_question_ ? "" : why_not_healthy());
     });
     auto store = open_sqlite_store(loop_, plan_.directory.store().string());
     if (store) {
@@ -121,7 +122,7 @@ void Herd::refresh() {
         event(was_settled_ ? "healthy again"
                            : fmt::format("healthy after {}", to_text(loop_.clock().now() - started_)));
     was_healthy_ = healthy;
-    if (healthy && !was_settled_) settle({});
+    if (healthy && !was_settled_) settle_healthy();
     if (hopeless() && !was_settled_ && !stopping_) settle(why_not_healthy());
     display_.show({fmt::format("pgherd: cluster \"{}\" in {}", plan_.description.scope,
                                plan_.directory.path().string()),
@@ -129,6 +130,19 @@ void Herd::refresh() {
                    members_,
                    {events_.begin(), events_.end()},
                    hints()});
+}
+
+// The hints are printed once, so what they say of the pooler has to be known by then.
+void Herd::settle_healthy() {
+    if (!plan_.pooler) return settle({});
+    if (pooler_question_) return;
+    pooler_question_.emplace(loop_, plan_.description.members.front().rest_port,
+                             [this](std::optional<bool> prepared_statements) {
+                                 if (stopping_) return;
+                                 pooler_is_old_ = prepared_statements == false;
+                                 settle({});
+                                 refresh();
+                             });
 }
 
 void Herd::settle(std::string why_not) {
@@ -214,11 +228,21 @@ std::vector<std::string> Herd::hints() const {
     std::vector<std::string> lines{"connect:  " + psql_line(plan_.directory, plan_.description, plan_.login)};
     if (plan_.pooler)
         lines.push_back("pooler:   " + pooler_line(plan_.directory, plan_.description, plan_.login));
-    lines.push_back(fmt::format(
-        "page:     http://127.0.0.1:{}/ui  (changes ask for the user {} and the password in {})",
-        plan_.description.members.front().rest_port, kRestUser, plan_.directory.rest_password().string()));
+    if (pooler_is_old_)
+        lines.emplace_back(
+            "          This PgBouncer keeps no prepared statements (that needs 1.21), so psycopg 3, asyncpg, "
+            "JDBC and "
+            "pgx should use the direct connection above.");
+    if (plan_.login.tls == ClientTls::unverified)
+        lines.emplace_back(
+            "tls:      PostgreSQL shows your own certificate; add sslmode=verify-full and sslrootcert with "
+            "its CA to verify it.");
+    lines.push_back(
+        fmt::format("page:     http://127.0.0.1:{}/ui  (changes ask for the user {} and the password in {})",
+                    plan_.description.members.front().rest_port, kRestUser,
+                    join_command({plan_.directory.rest_password().string()})));
     lines.push_back("inspect:  " + command("ctl list"));
-    lines.push_back(fmt::format("logs:     {}/*/*.log", plan_.directory.path().string()));
+    lines.push_back(fmt::format("logs:     {}/*/*.log", join_command({plan_.directory.path().string()})));
     lines.push_back((plan_.detached ? "stop:     " : "stop:     Ctrl-C, or ") + command("down"));
     return lines;
 }

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "lib/ports/store.h"
 #include "platform/local/display.h"
 #include "platform/local/plan.h"
+#include "platform/local/pooler_question.h"
 #include "supervisor/daemon/daemon.h"
 
 namespace pgherd::local {
@@ -37,6 +39,7 @@ class Herd {
     void seen(Result<SnapshotPtr> result);
     void handle_signal(int number);
     void refresh();
+    void settle_healthy();
     void settle(std::string why_not);
     std::string why_not_healthy();
     Status start_members();
@@ -58,6 +61,8 @@ class Herd {
     std::unique_ptr<supervisor::Daemon> members_run_;
     std::unique_ptr<Store> store_;
     std::unique_ptr<Watch> watch_;
+    std::optional<PoolerQuestion> pooler_question_;
+    bool pooler_is_old_ = false;
     ClusterView cluster_;
     std::vector<MemberView> members_;
     std::deque<std::string> events_;

@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "lib/base/command_words.h"
 #include "lib/base/process_info.h"
 #include "lib/base/time.h"
 
@@ -42,7 +43,7 @@ std::string why_locked(const std::filesystem::path& file) {
     const Holder holder = read_holder(file);
     if (!is_alive(holder)) return fmt::format("another `pgherd up` is just starting {}", directory);
     return fmt::format("{} is up already (pid {}); `pgherd down --dir {}` stops it", directory, holder.pid,
-                       directory);
+                       join_command({directory}));
 }
 
 }  // namespace

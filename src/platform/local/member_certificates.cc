@@ -1,9 +1,37 @@
 #include "platform/local/member_certificates.h"
 
+#include <algorithm>
+
 #include "cluster/spec/care.h"
+#include "lib/base/files.h"
+#include "lib/base/text.h"
 #include "lib/x509/tending.h"
 
 namespace pgherd::local {
+namespace {
+
+bool sets_certificate(const std::filesystem::path& file) {
+    return std::ranges::any_of(split(read_file(file).value_or(""), '\n'), [](const std::string& line) {
+        const std::string_view text = trim(line);
+        return iequals(text.substr(0, text.find_first_of("= \t")), "ssl_cert_file");
+    });
+}
+
+}  // namespace
+
+std::set<std::string> members_with_certificates(const Directory& directory, const Description& description) {
+    std::set<std::string> names;
+    for (const LocalMember& member : description.members) {
+        const std::filesystem::path data = directory.data(member.name);
+        std::error_code ignored;
+        if (sets_certificate(data / "postgresql.auto.conf") ||
+            sets_certificate(data / "postgresql.base.conf") ||
+            (std::filesystem::exists(data / "server.crt", ignored) &&
+             std::filesystem::exists(data / "server.key", ignored)))
+            names.insert(member.name);
+    }
+    return names;
+}
 
 Status prepare_certificates(const Directory& directory, const std::string& member) {
     const std::string folder = directory.tls(member).string();

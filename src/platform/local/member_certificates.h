@@ -2,6 +2,7 @@
 // stewards renew it while they run.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "platform/local/directory.h"
@@ -10,5 +11,9 @@ namespace pgherd::local {
 
 // Runs as the cluster's user.
 Status prepare_certificates(const Directory& directory, const std::string& member);
+
+// The members whose data directory has a certificate by a user's own means: `ssl_cert_file` in PostgreSQL's
+// files or by ALTER SYSTEM, or a file with the default name.
+std::set<std::string> members_with_certificates(const Directory& directory, const Description& description);
 
 }  // namespace pgherd::local

@@ -8,10 +8,15 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/spec/platform_settings.h"
+#include "lib/base/command_words.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "platform/local/configuration.h"
 #include "platform/local/leftovers.h"
+#include "platform/local/member_certificates.h"
+#include "platform/local/postgres_choice.h"
 #include "platform/local/tcp_ports.h"
 #include "postgres/scram/document_passwords.h"
 
@@ -29,21 +34,6 @@ constexpr std::uint16_t kMetricsPort = 9187;
 constexpr std::uint16_t kBackupPort = 8432;
 // struct sockaddr_un has 108 bytes; PostgreSQL adds "/.s.PGSQL.65535" and for its lock ".lock".
 constexpr std::size_t kLongestSocketDir = 107 - 20;
-
-bool has_postgres(const fs::path& bin) {
-    return ::access((bin / "postgres").c_str(), X_OK) == 0 && ::access((bin / "initdb").c_str(), X_OK) == 0;
-}
-
-std::string newest_debian() {
-    std::pair<std::int64_t, std::string> newest{0, ""};
-    std::error_code ignored;
-    for (fs::directory_iterator it("/usr/lib/postgresql", ignored), end; it != end; it.increment(ignored)) {
-        auto major = parse_int(it->path().filename().string());
-        if (major && has_postgres(it->path() / "bin"))
-            newest = std::max(newest, {*major, (it->path() / "bin").string()});
-    }
-    return newest.second;
-}
 
 // "pgherd" where a shell finds this very program, otherwise its path.
 std::string name_of_this_program() {
@@ -125,11 +115,12 @@ Status check_path(const Plan& plan) {
                                 "directories does not allow; choose another --dir",
                                 dir.string()));
     if (auto barrier = unreachable_part(plan.user, dir))
-        return fail(ErrorCode::denied, fmt::format("PostgreSQL runs as user {} here, who cannot enter {}; "
-                                                   "choose another directory, for instance "
-                                                   "--dir /var/lib/pgherd/{}",
-                                                   plan.user.name.empty() ? "(you)" : plan.user.name,
-                                                   barrier->string(), dir.filename().string()));
+        return fail(ErrorCode::denied,
+                    fmt::format("PostgreSQL runs as user {} here, who cannot enter {}; "
+                                "choose another directory, for instance "
+                                "--dir {}",
+                                plan.user.name.empty() ? "(you)" : plan.user.name, barrier->string(),
+                                join_command({"/var/lib/pgherd/" + dir.filename().string()})));
     if (plan.directory.sockets().string().size() > kLongestSocketDir)
         return fail(
             ErrorCode::invalid,
@@ -140,12 +131,13 @@ Status check_path(const Plan& plan) {
 }
 
 // Whoever calls `up` reads the document and its password files; the cluster's user may not be allowed to.
-Status read_document(const UpOptions& options, const ParametersRefused& refused, Plan& plan) {
+Status read_document(const UpOptions& options, const ParametersRefused& refused, const FormerPostgres& former,
+                     Plan& plan) {
     const std::string& path = options.document;
     if (path.empty()) return {};
     PGHERD_TRY(const std::string text, read_file(path));
     const auto by_postgres = [&](const ClusterDocument& document) {
-        const auto programs = find_postgres(options.postgres_bin, document.postgres);
+        const auto programs = choose_postgres(options.postgres_bin, document.postgres, former);
         return programs ? refused(document, *programs) : std::map<std::string, std::string>();
     };
     PGHERD_TRY(plan.document, read_cluster_document(text, path, by_postgres));
@@ -183,45 +175,20 @@ void wait_for_former_agents(const fs::path& directory) {
 
 }  // namespace
 
-Result<std::string> find_postgres(const std::string& wanted, int major) {
-    if (!wanted.empty()) {
-        if (has_postgres(wanted)) return fs::absolute(wanted).string();
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("--postgres-bin: there is no PostgreSQL server (postgres, initdb) in {}", wanted));
-    }
-    if (major != 0) {
-        const std::string bin = fmt::format("/usr/lib/postgresql/{}/bin", major);
-        if (has_postgres(bin)) return bin;
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("cannot find PostgreSQL {0}: there is no server in {1}; `apt install "
-                        "postgresql-{0}` installs one where the package exists, --postgres-bin names one",
-                        major, bin));
-    }
-    if (auto found = newest_debian(); !found.empty()) return found;
-    const char* path = std::getenv("PATH");
-    for (const std::string& bin : split(path ? path : "", ':'))
-        if (!bin.empty() && has_postgres(bin)) return bin;
-    return fail(
-        ErrorCode::not_found,
-        "cannot find PostgreSQL: no server below /usr/lib/postgresql or on PATH; `apt install postgresql-15` "
-        "installs one, --postgres-bin names one");
-}
-
 Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refused) {
     Plan plan;
-    PGHERD_CHECK(read_document(options, refused, plan));
-    PGHERD_TRY(plan.user, cluster_user());
-    PGHERD_TRY(plan.postgres_bin,
-               find_postgres(options.postgres_bin, plan.document ? plan.document->postgres : 0));
     fs::path dir = fs::absolute(options.dir.empty() ? default_dir() : options.dir).lexically_normal();
     plan.directory = Directory(dir.has_filename() ? dir : dir.parent_path());
+    const FormerPostgres former = former_postgres(plan.directory);
+    PGHERD_CHECK(read_document(options, refused, former, plan));
+    PGHERD_TRY(plan.user, cluster_user());
+    PGHERD_TRY(plan.postgres_bin,
+               choose_postgres(options.postgres_bin, plan.document ? plan.document->postgres : 0, former));
     PGHERD_CHECK(check_path(plan));
-    plan.program = name_of_this_program();
+    plan.program = join_command({name_of_this_program()});
     const char* variable = std::getenv("PGHERD_DIR");
     if (!options.dir.empty() || (variable && *variable))
-        plan.dir_option = " --dir " + plan.directory.path().string();
+        plan.dir_option = " --dir " + join_command({plan.directory.path().string()});
     plan.detached = options.detach;
     Description before;
     switch (plan.directory.kind()) {
@@ -262,6 +229,10 @@ Result<std::string> carry_out(Plan& plan) {
                          plan.description.members.size()));
     const Care care = read_care(configuration.document).value_or(Care{});
     plan.login = usual_login(care, configuration.passwords);
+    const DynamicConfig dynamic = parse_dynamic_config(configuration.document).value_or(DynamicConfig{});
+    if (names_certificate(dynamic) || !members_with_certificates(plan.directory, plan.description).empty())
+        plan.login.tls = ClientTls::unverified;
+    if (!care.tls.enabled) plan.login.tls = ClientTls::none;
     plan.pooler = care.pooler.enabled && has_pooler();
     PGHERD_CHECK(plan.directory.render(plan.description, plan.postgres_bin, configuration));
     return configuration.difference;

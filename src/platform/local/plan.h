@@ -39,8 +39,4 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
 // plan's user from then on. Gives what has changed in the configuration of a cluster that exists, for people.
 Result<std::string> carry_out(Plan& plan);
 
-// `wanted` when given; otherwise the `major` version below /usr/lib/postgresql. 0 = the newest there,
-// otherwise the one on PATH.
-Result<std::string> find_postgres(const std::string& wanted, int major = 0);
-
 }  // namespace pgherd::local

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/command_words.h"
 #include "lib/base/text.h"
 
 namespace pgherd::local {
@@ -38,7 +39,7 @@ MemberView describe(const LocalMember& local, const ClusterView& cluster) {
 
 // A value of a connection string.
 std::string quoted(const std::string& value) {
-    if (value.find_first_of(" '\\") == std::string::npos) return value;
+    if (value.find_first_of(" \t\n\v\f\r'\\") == std::string::npos) return value;
     std::string text = "'";
     for (const char c : value) text.append(c == '\'' || c == '\\' ? "\\" : "").push_back(c);
     return text + "'";
@@ -60,10 +61,15 @@ std::string connection_line(const Directory& directory, const Description& descr
         hosts.emplace_back("127.0.0.1");
         ports.push_back(std::to_string(member.*port));
     }
-    return fmt::format(
-        "psql \"host={} port={} user={} dbname={}{} passfile={} sslmode=verify-full sslrootcert={}\"",
-        join(hosts, ","), join(ports, ","), quoted(login.user), quoted(login.database), more,
-        quoted(directory.passfile().string()), quoted(directory.ca_file().string()));
+    std::string text =
+        fmt::format("host={} port={} user={} dbname={}{} passfile={}", join(hosts, ","), join(ports, ","),
+                    quoted(login.user), quoted(login.database), more, quoted(directory.passfile().string()));
+    if (login.tls == ClientTls::verified)
+        text += " sslmode=verify-full sslrootcert=" + quoted(directory.ca_file().string());
+    if (login.tls == ClientTls::unverified) text += " sslmode=require";
+    // Double quotes leave libpq's single ones readable, but a shell gives these characters a meaning in them.
+    return text.find_first_of("\"$`\\!") == std::string::npos ? fmt::format("psql \"{}\"", text)
+                                                              : join_command({"psql", text});
 }
 
 }  // namespace

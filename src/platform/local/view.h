@@ -21,9 +21,16 @@ struct MemberView {
     bool operator==(const MemberView&) const = default;
 };
 
+enum class ClientTls {
+    verified,
+    unverified,  // the certificate is a user's, whose CA is not known here
+    none,
+};
+
 struct Login {
     std::string user = "postgres";
     std::string database = "postgres";
+    ClientTls tls = ClientTls::verified;
     bool operator==(const Login&) const = default;
 };
 // A user of the document who owns, writes or reads a database, in this order, and has a password in the

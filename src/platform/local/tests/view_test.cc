@@ -140,5 +140,11 @@ TEST(LocalView, ThePasteableLineQuotesWhatNeedsIt) {
               "passfile='/srv/my herd/pgpass' sslmode=verify-full sslrootcert='/srv/my herd/tls/ca.crt'\"");
 }
 
+TEST(LocalView, TheCommandToConnectLeavesTheShellNothingToExpand) {
+    const Login login{.user = "a\tb", .database = "$(date)", .tls = ClientTls::none};
+    EXPECT_EQ(pooler_line(Directory("/h"), {"local", "service", {{"member-1", 5432, 8008, 6432}}}, login),
+              "psql 'host=127.0.0.1 port=6432 user='\"'\"'a\tb'\"'\"' dbname=$(date) passfile=/h/pgpass'");
+}
+
 }  // namespace
 }  // namespace pgherd::local

@@ -1,0 +1,39 @@
+#include "platform/local/pooler_question.h"
+
+#include <fmt/format.h>
+
+#include "lib/json/fields.h"
+
+namespace pgherd::local {
+namespace {
+
+constexpr Duration kPoolerPatience = std::chrono::seconds(3);
+constexpr Duration kAskAgain = std::chrono::milliseconds(50);
+
+std::optional<bool> prepared_statements_in(const std::string& report) {
+    const JsonObject duties = parse_json_object(report).value_or(JsonObject{});
+    const Json* told = object_or_empty(duties, "pooler").if_contains("prepared_statements");
+    return told && told->is_bool() ? std::optional(told->get_bool()) : std::nullopt;
+}
+
+}  // namespace
+
+PoolerQuestion::PoolerQuestion(EventLoop& loop, std::uint16_t rest_port, Answer answer)
+    : loop_(loop),
+      client_(loop),
+      url_(fmt::format("http://127.0.0.1:{}/steward", rest_port)),
+      deadline_(loop.clock().now() + kPoolerPatience),
+      answer_(std::move(answer)) {
+    ask();
+}
+
+void PoolerQuestion::ask() {
+    client_.request("GET", url_, {}, {}, deadline_, [this](const Result<HttpClientResponse>& response) {
+        const std::optional<bool> told = response ? prepared_statements_in(response->body) : std::nullopt;
+        const Instant next = loop_.clock().now() + kAskAgain;
+        if (told || next >= deadline_) return answer_(told);
+        again_ = loop_.clock().call_at(next, [this] { ask(); });
+    });
+}
+
+}  // namespace pgherd::local

@@ -1,0 +1,127 @@
+#include "platform/local/postgres_choice.h"
+
+#include <cstdlib>
+#include <utility>
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "lib/json/yaml.h"
+#include "postgres/server/binaries.h"
+#include "postgres/server/datadir.h"
+
+namespace pgherd::local {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+bool has_postgres(const fs::path& bin) {
+    return ::access((bin / "postgres").c_str(), X_OK) == 0 && ::access((bin / "initdb").c_str(), X_OK) == 0;
+}
+
+std::string newest_debian() {
+    std::pair<std::int64_t, std::string> newest{0, ""};
+    std::error_code ignored;
+    for (fs::directory_iterator it("/usr/lib/postgresql", ignored), end; it != end; it.increment(ignored)) {
+        auto major = parse_int(it->path().filename().string());
+        if (major && has_postgres(it->path() / "bin"))
+            newest = std::max(newest, {*major, (it->path() / "bin").string()});
+    }
+    return newest.second;
+}
+
+Result<std::string> newest_postgres() {
+    if (auto found = newest_debian(); !found.empty()) return found;
+    const char* path = std::getenv("PATH");
+    for (const std::string& bin : split(path ? path : "", ':'))
+        if (!bin.empty() && has_postgres(bin)) return bin;
+    return fail(
+        ErrorCode::not_found,
+        "cannot find PostgreSQL: no server below /usr/lib/postgresql or on PATH; `apt install postgresql-15` "
+        "installs one, --postgres-bin names one");
+}
+
+// An empty `bin` is wherever an agent would look.
+Result<postgres::Binaries> programs_in(const std::string& bin, std::optional<int> major) {
+    PostgresConfig config;
+    config.bin_dir = bin;
+    return postgres::find_binaries(config, major);
+}
+
+// Whether nobody but root can change what this path names.
+bool only_roots(fs::path path) {
+    for (; path.has_relative_path(); path = path.parent_path()) {
+        struct stat info{};
+        if (::lstat(path.c_str(), &info) != 0 || info.st_uid != 0) return false;
+        const bool open = (info.st_mode & S_IWOTH) || ((info.st_mode & S_IWGRP) && info.st_gid != 0);
+        if (open && !S_ISLNK(info.st_mode) && !(info.st_mode & S_ISVTX)) return false;
+    }
+    return true;
+}
+
+// Root runs these programs to learn their version, and the cluster's user may have written where they are.
+bool is_safe_to_run(const fs::path& bin) {
+    if (::geteuid() != 0) return true;
+    std::error_code error;
+    const fs::path asked = bin / "pg_controldata", real = fs::canonical(asked, error);
+    return !error && only_roots(asked) && only_roots(real);
+}
+
+Result<std::string> named_postgres(const std::string& option, int major, std::string_view whose) {
+    if (!has_postgres(option))
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("--postgres-bin: there is no PostgreSQL server (postgres, initdb) in {}", option));
+    const std::string bin = fs::absolute(option).string();
+    if (major == 0) return bin;
+    if (const auto programs = programs_in(bin, std::nullopt); programs && programs->major() != major)
+        return invalid(fmt::format("--postgres-bin: {} has PostgreSQL {}, but {} PostgreSQL {}", option,
+                                   programs->major(), whose, major));
+    return bin;
+}
+
+}  // namespace
+
+FormerPostgres former_postgres(const Directory& directory) {
+    const Description description = directory.description().value_or(Description{});
+    for (const LocalMember& member : description.members) {
+        const int major =
+            postgres::data_version(directory.data(member.name).string()).value_or(0).value_or(0);
+        if (major == 0) continue;
+        const std::string file = directory.agent_file(member.name).string();
+        const Json agent = parse_yaml(read_file(file).value_or(""), file).value_or(Json());
+        return {major, agent.is_object()
+                           ? text_in(object_or_empty(agent.get_object(), "postgresql"), "bin_dir")
+                           : ""};
+    }
+    return {};
+}
+
+Result<std::string> choose_postgres(const std::string& option, int major, const FormerPostgres& former) {
+    if (major != 0 && former.major != 0 && major != former.major)
+        return invalid(
+            fmt::format("the document has `postgres: {0}`, but the cluster's data is of PostgreSQL {1}, and "
+                        "pgherd does no "
+                        "major upgrade; write `postgres: {1}`, or make a new cluster with another --dir",
+                        major, former.major));
+    const char* whose = former.major != 0 ? "the cluster's data is of" : "the document asks for";
+    if (major == 0) major = former.major;
+    if (!option.empty()) return named_postgres(option, major, whose);
+    if (major == 0) return newest_postgres();
+    if (!former.bin.empty() && is_safe_to_run(former.bin) && programs_in(former.bin, major))
+        return former.bin;
+    if (const auto programs = programs_in("", major)) return programs->directory();
+    return fail(
+        ErrorCode::not_found,
+        fmt::format(
+            "{1} PostgreSQL {0}, which is neither in /usr/lib/postgresql/{0}/bin nor on PATH; `apt install "
+            "postgresql-{0}` installs it where the package exists, --postgres-bin names it",
+            major, whose));
+}
+
+}  // namespace pgherd::local
