@@ -76,8 +76,9 @@ pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platf
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
-pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/x509 cluster/model cluster/patroni
-  cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member)
+pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
+  cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
+  lib/http postgres/server)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client

@@ -11,6 +11,7 @@
 #include "cli/ctl/config_edit.h"
 #include "cli/ctl/named_file.h"
 #include "cli/ctl/verb.h"
+#include "lib/base/command_words.h"
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
 #include "lib/json/yaml.h"
@@ -94,7 +95,7 @@ Result<JsonObject> edit(Context& context, const std::string& before) {
     TemporaryFile file(before);
     PGHERD_CHECK(file.written());
     // EDITOR may hold arguments, so a shell reads it.
-    int status = std::system(fmt::format("{} {}", editor, file.path()).c_str());
+    int status = std::system(fmt::format("{} {}", editor, join_command({file.path()})).c_str());
     if (status != 0)
         return fail(
             fmt::format("the editor `{}` failed, nothing was changed; set EDITOR to another one", editor));

@@ -2,7 +2,10 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/agent_config_sections.h"
+#include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/dynamic_config_section.h"
+#include "lib/base/files.h"
+#include "lib/json/yaml.h"
 
 namespace pgherd {
 namespace {
@@ -27,12 +30,28 @@ void read_custom_method(const Section& bootstrap, BootstrapConfig& config) {
     method.read("recovery_conf", config.custom_recovery_conf);
 }
 
+// What not everybody may read of `dcs`.
+void read_dcs_file(const Section& bootstrap, BootstrapConfig& config) {
+    std::string file;
+    bootstrap.read("dcs_file", file);
+    if (file.empty()) return;
+    const auto text = read_file(file);
+    if (!text) return bootstrap.mistake("dcs_file", text.error().message);
+    const auto more = parse_yaml(*text, file);
+    if (!more) return bootstrap.mistake("dcs_file", more.error().message);
+    if (!more->is_object()) return bootstrap.mistake("dcs_file", file + " holds no mapping of settings");
+    merge_patch(config.dcs, more->get_object());
+    if (const auto whole = parse_dynamic_config(config.dcs); !whole)
+        bootstrap.mistake("dcs_file", whole.error().message);
+}
+
 }  // namespace
 
 void read_bootstrap(const Section& bootstrap, BootstrapConfig& config) {
     Section dcs = bootstrap.section("dcs");
     config.dcs = dcs.object();
     read_dynamic_config(dcs);  // reports mistakes now, and not after initdb
+    read_dcs_file(bootstrap, config);
     read_initdb(bootstrap, config);
     read_custom_method(bootstrap, config);
     bootstrap.read("pg_hba", config.pg_hba);

@@ -58,7 +58,8 @@ void read_etcd(const Section& etcd, StoreConfig& store) {
     etcd.read("key", store.tls.key_file);
     etcd.read("key_password", store.tls.key_password);
     etcd.read("username", store.username);
-    etcd.read("password", store.password);
+    std::string password_file;
+    read_password(etcd, store.password, password_file);
     etcd.read("compact", store.compact);
 }
 

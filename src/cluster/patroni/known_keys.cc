@@ -64,7 +64,7 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
      "synchronous_node_count maximum_lag_on_failover maximum_lag_on_syncnode check_timeline "
      "max_timelines_history primary_start_timeout primary_stop_timeout master_start_timeout "
      "master_stop_timeout postgresql standby_cluster slots permanent_slots permanent_replication_slots "
-     "ignore_slots member_slots_ttl pgherd",
+     "ignore_slots member_slots_ttl pgherd former_users",
      true},
     {"bootstrap.dcs.postgresql",
      "parameters pg_hba pg_ident recovery_conf use_pg_rewind use_slots bin_dir bin_name run_as "

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
+#include "cluster/spec/former_users.h"
 #include "cluster/spec/pgbouncer_charm.h"
 #include "lib/base/text.h"
 #include "lib/json/section.h"
@@ -73,7 +74,8 @@ Encryption encryption(const JsonObject& config) {
 Restrictions restrictions(const JsonObject& config, const std::vector<std::string>& except) {
     Restrictions all;
     Mistakes ignored;
-    const Section users = Section(config, "", ignored).section("pgherd").section("users");
+    const JsonObject everybody = present_and_former_users(config);
+    const Section users(everybody, "", ignored);
     for (const auto& [name, json] : users.object()) {
         const Section user = users.section(std::string_view(name));
         if (!user.has("from") || !has_plain_name(name) || std::ranges::find(except, name) != except.end())

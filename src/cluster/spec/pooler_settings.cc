@@ -4,6 +4,8 @@
 #include <array>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 
@@ -48,10 +50,17 @@ std::string pooler_setting_mistake(std::string_view name, std::string_view value
     return "";
 }
 
-std::string_view pooler_setting_meant(std::string_view name) {
+void check_pooler_settings(const PoolerWish& pooler, const Section& settings) {
     static const std::vector<std::string> words = split(kPgbouncerSettings, ' ');
     static const std::vector<std::string_view> known(words.begin(), words.end());
-    return std::ranges::find(known, name) == known.end() ? nearest_word(name, known) : "";
+    for (const auto& [name, value] : pooler.settings) {
+        const std::string_view meant =
+            std::ranges::find(known, name) == known.end() ? nearest_word(name, known) : "";
+        if (!meant.empty())
+            settings.mistake(name, fmt::format("PgBouncer has no such setting; did you mean \"{}\"?", meant));
+        else if (const std::string mistake = pooler_setting_mistake(name, value); !mistake.empty())
+            settings.mistake(name, mistake);
+    }
 }
 
 }  // namespace pgherd

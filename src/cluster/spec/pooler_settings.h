@@ -5,13 +5,16 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/spec/care.h"
+#include "lib/json/section.h"
+
 namespace pgherd {
 
 // Why no PgBouncer gets this setting. Empty if nothing speaks against it.
 std::string pooler_setting_mistake(std::string_view name, std::string_view value);
 
-// The setting of PgBouncer that `name` is a misspelling of. Empty if it is spelt right, or if it resembles
+// For newly written settings. It also refuses a misspelling of a known name, but not a name that resembles
 // none: a later version may have it.
-std::string_view pooler_setting_meant(std::string_view name);
+void check_pooler_settings(const PoolerWish& pooler, const Section& settings);
 
 }  // namespace pgherd

@@ -7,7 +7,9 @@
 #include "cluster/spec/cron.h"
 #include "cluster/spec/doubts.h"
 #include "cluster/spec/form.h"
+#include "cluster/spec/former_users.h"
 #include "cluster/spec/new_input.h"
+#include "cluster/spec/pooler_settings.h"
 #include "cluster/spec/quantities.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
@@ -261,6 +263,7 @@ void check_care(const Care& care, const Section& section) {
 // For documents and for configurations that are about to be written, but not for stored ones.
 void check_new(const Care& care, const Section& section) {
     check_new_values(care, section);
+    check_pooler_settings(care.pooler, section.section("pooler").section("settings"));
 }
 
 // The mistakes of a configuration that is about to be written, one in each line.
@@ -310,6 +313,7 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
     check_parameters(document, top.section("parameters"));
     check_care(document.care, top);
     check_new(document.care, top);
+    refuse_empty_from(top.section("users"));
     if (refused && !document.parameters.empty())
         for (const auto& [name, why] : refused(document)) top.section("parameters").mistake(name, why);
     PGHERD_CHECK(mistakes.all());

@@ -18,6 +18,7 @@
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 #include "lib/json/section.h"
+#include "lib/process/start_process.h"
 #include "platform/local/member_certificates.h"
 #include "platform/member/files.h"
 #include "steward/policy/render_pgbouncer.h"
@@ -120,7 +121,7 @@ Status make_directory(const fs::path& path) {
 }
 
 bool has_pooler() {
-    return ::access(kPgbouncer, X_OK) == 0;
+    return ::access(kPgbouncer, X_OK) == 0 || find_executable("pgbouncer", current_environment()["PATH"]);
 }
 
 std::string tail_of(const fs::path& file, std::size_t lines) {

@@ -7,7 +7,7 @@
 namespace pgherd::local {
 namespace {
 
-constexpr Duration kPoolerPatience = std::chrono::seconds(3);
+constexpr Duration kPoolerPatience = std::chrono::seconds(10);
 constexpr Duration kAskAgain = std::chrono::milliseconds(50);
 
 std::optional<bool> prepared_statements_in(const std::string& report) {

@@ -318,9 +318,10 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Troubles troubles_;
 
     InstanceConfig wanted_;
-    Parameters checked_;  // users' parameters that the program of PostgreSQL has read last
-    Parameters refused_;  // those of them that it refused, and why
-    Parameters altered_;  // by ALTER SYSTEM …
+    Parameters checked_;            // users' parameters that the program of PostgreSQL has read last
+    Parameters refused_;            // those of them that it refused, and why
+    bool access_left_out_ = false;  // pg_hba.conf is the users' own, and lacks the lines of access.h
+    Parameters altered_;            // by ALTER SYSTEM …
     std::optional<WallTime> altered_loaded_;  // … when the server read its files at this time
     unsigned checks_ = 0;
     std::optional<Setback> setback_;

@@ -199,6 +199,9 @@ Async<void> Instance::leave_out_refused() {
 std::map<std::string, std::string> Instance::not_in_force() const {
     auto result = refused_;
     result.merge(overruled_parameters(checked_));
+    if (access_left_out_)
+        result["pg_hba"] =
+            "the users' `from` and tls.required need lines in it, but it is a file of your own";
     if (setback())
         for (const auto& name : setback_->differences()) result[name] = setback_->why;
     return result;

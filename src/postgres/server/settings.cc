@@ -109,7 +109,9 @@ Status Instance::write_access_files(const RenderInput& input) {
     const std::string hba = config_dir() + "/pg_hba.conf";
     const std::string ident = config_dir() + "/pg_ident.conf";
     if (restored_) PGHERD_CHECK(put_aside(hba));
-    if (restored_ || !users_decide_who_logs_in()) PGHERD_CHECK(write_file(identity_, hba, hba_conf(input)));
+    const bool ours = restored_ || !users_decide_who_logs_in();
+    access_left_out_ = !ours && !input.settings.access.empty();
+    if (ours) PGHERD_CHECK(write_file(identity_, hba, hba_conf(input)));
     if (!belongs_to_users("ident_file", "/pg_ident.conf", input.settings.ident))
         return write_file(identity_, ident, ident_conf(input));
     if (input.settings.parameters.contains("ident_file")) return {};

@@ -127,7 +127,9 @@ std::vector<std::string> PoolerFiles::certificates(const Situation& now) const {
     const Settings& settings = tools_.settings;
     const auto& parameters = settings.agent.postgres.parameters;
     const auto certificate = parameters.find("ssl_cert_file"), key = parameters.find("ssl_key_file");
-    const bool named = certificate != parameters.end() && key != parameters.end();
+    const bool named = certificate != parameters.end() && key != parameters.end() &&
+                       ::access(certificate->second.c_str(), R_OK) == 0 &&
+                       ::access(key->second.c_str(), R_OK) == 0;
     const std::string& shown = named ? certificate->second : settings.tls_cert_file;
     if (!now.care.tls.enabled || ::access(shown.c_str(), R_OK) != 0) return {};
     return {shown, named ? key->second : settings.tls_key_file, settings.tls_ca_file};

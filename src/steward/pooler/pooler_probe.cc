@@ -8,6 +8,7 @@ using namespace std::chrono_literals;
 constexpr Duration kBetweenVisits = 25s;
 constexpr Duration kVisitTime = 5s;
 constexpr Duration kVisitAgain = 1s;
+constexpr Duration kFirstVisitAgain = 200ms;  // `pgherd up` waits for the first success
 // One failure proves nothing: the server may just be changing, or a standby may not have the login yet.
 constexpr Duration kLastingFailure = 8s;
 
@@ -50,7 +51,8 @@ asio::awaitable<void> PoolerProbe::run(Visit visit, std::uint64_t number) {
             trouble_ = served.error().message;
             changed_();
         }
-        co_await pause_for(served ? kBetweenVisits : kVisitAgain);
+        const bool is_starting = !has_passed_ && trouble_.empty();
+        co_await pause_for(served ? kBetweenVisits : is_starting ? kFirstVisitAgain : kVisitAgain);
     }
 }
 

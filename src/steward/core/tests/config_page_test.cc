@@ -123,6 +123,7 @@ Defaults store_defaults() {
         {"etcd3.key_password", shown(etcd.tls.key_password)},
         {"etcd3.username", shown(etcd.username)},
         {"etcd3.password", shown(etcd.password)},
+        {"etcd3.password_file", kNoDefault},
         {"etcd3.compact", shown(etcd.compact)},
         {"kubernetes.namespace", shown(kube.namespace_)},
         {"kubernetes.labels", shown(kube.labels)},
@@ -205,6 +206,7 @@ Defaults bootstrap_defaults() {
     const BootstrapConfig first = parsed("").agent.bootstrap,
                           custom = parsed("bootstrap.METHOD").agent.bootstrap;
     return {
+        {"bootstrap.dcs_file", kNoDefault},
         {"bootstrap.initdb", shown(first.initdb)},
         {"bootstrap.method", shown(first.method)},
         {"bootstrap.pg_hba", shown(first.pg_hba)},
