@@ -12,7 +12,7 @@ from herdtest.etcd import Etcd
 from herdtest.net import Net
 from herdtest.waiting import wait_for
 
-MACHINES = ("db1", "db2")
+MACHINES = ("db1", "db2", "db3")
 # What systemd does for the unit: its directories, its user, its environment.
 START = """
 set -e
@@ -74,7 +74,7 @@ def machines():
         os.mkdir(backups)
         shutil.chown(backups, "postgres")
         with open(os.path.join(folder, "shop.yml"), "w") as file:
-            json.dump({"name": "shop", "members": 2, "parameters": {"work_mem": "16MB"}, "databases": {"shop": {"owner": "shop"}},
+            json.dump({"name": "shop", "members": 3, "parameters": {"work_mem": "16MB"}, "databases": {"shop": {"owner": "shop"}},
                        "users": {"shop": {}}, "backup": {"full": "", "incremental": "", "repositories": {"shared": {"path": backups}}}}, file)
         command = [paths.PGHERD, "render", "shop.yml", "--for", "systemd", "--etcd", etcd.endpoint, "--into", "machines"]
         for name in MACHINES:
@@ -94,9 +94,9 @@ def machines():
 def test_the_machines_make_one_cluster(machines):
     def healthy():
         rows = json.loads(machines[0].run("pgherd", "ctl", "-c", "/etc/pgherd/agent.yml", "list", "--format", "json"))
-        return sorted(row["State"] for row in rows) == ["running", "streaming"]
+        return sorted(row["State"] for row in rows) == ["running", "streaming", "streaming"]
     try:
-        wait_for("a primary and a standby", healthy, 90)
+        wait_for("a primary and two standbys", healthy, 90)
     except AssertionError:
         print("\n".join(machine.log() for machine in machines))
         raise
@@ -116,6 +116,14 @@ def test_a_user_of_the_document_logs_in_through_the_pooler_with_the_password_tha
         password = file.read().strip()
     dsn = f"host={machines[1].host.address} port=6432 user=shop dbname=shop sslmode=verify-full sslrootcert=/etc/pgherd/tls/ca.crt"
     wait_for("the login", lambda: machines[0].run("psql", "-XAtw", dsn, "-c", "select current_user", PGPASSWORD=password).strip() == "shop", 30)
+
+
+def test_readers_are_served_by_standbys_that_have_the_same_port_and_verified_names(machines):
+    with open(os.path.join(os.path.dirname(machines[0].root), "passwords", "shop")) as file:
+        password = file.read().strip()
+    for machine in machines:
+        dsn = f"host={machine.host.address} port=6433 user=shop dbname=shop connect_timeout=5"
+        wait_for(dsn, lambda dsn=dsn: machines[0].run("psql", "-XAtw", dsn, "-c", "select pg_is_in_recovery()", PGPASSWORD=password) == "t\n", 30)
 
 
 def test_a_backup_reads_the_files_of_the_other_machine(machines):
