@@ -36,7 +36,8 @@ def full_of_clients(herd, ends):
 
 
 def refused_by_postgres(herd, _):
-    herd.configure(postgresql__pg_hba=["local all all scram-sha-256", "host all +pgherd_pooler all reject", "host all all all scram-sha-256"])
+    herd.configure(postgresql__pg_hba=["local all all scram-sha-256", "host all +pgherd_pooler all reject",
+                                       "host all all all scram-sha-256"])
     wait_for("the line", lambda: herd.sql("select count(*) from pg_hba_file_rules where auth_method = 'reject'") == "1")
     herd.sql("select pg_reload_conf()", "select pg_terminate_backend(pid) from pg_stat_activity where usename ~ '^pgherd_pooler'")
 

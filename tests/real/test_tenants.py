@@ -73,7 +73,7 @@ def test_the_function_of_an_earlier_release_goes_when_its_last_pooler_has():
             herd.configure(postgresql__parameters__work_mem="5MB")
             wait_for("a look", lambda: "member-2" in herd.duty("pooler_login")["text"])
         for database in ("postgres", "shop", "template1"):
-            wait_for(database, lambda database=database: herd.sql("select to_regnamespace('pgherd')", database=database) == "", 120, every=1)
+            wait_for(database, lambda database=database: herd.sql("select to_regnamespace('pgherd')", database=database) == "", 120)
         herd.wait_served("shop", "shop")
 
 
