@@ -263,7 +263,8 @@ void check_care(const Care& care, const Section& section) {
 // For documents and for configurations that are about to be written, but not for stored ones.
 void check_new(const Care& care, const Section& section) {
     check_new_values(care, section);
-    check_pooler_settings(care.pooler, section.section("pooler").section("settings"));
+    if (!care.pooler.settings.empty())
+        check_pooler_settings(care.pooler, section.section("pooler").section("settings"));
 }
 
 // The mistakes of a configuration that is about to be written, one in each line.

@@ -78,12 +78,6 @@ HttpClientOptions probe_options() {
     return options;
 }
 
-Endpoint from_this_machine(Endpoint listen) {
-    if (listen.host.empty() || listen.host == "*" || listen.host == "0.0.0.0") listen.host = "127.0.0.1";
-    if (listen.host == "::") listen.host = "::1";
-    return listen;
-}
-
 }  // namespace
 
 void MetricsDuty::Tries::note(const Status& outcome, Instant began) {

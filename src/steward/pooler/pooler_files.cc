@@ -170,10 +170,7 @@ PoolerProbe::Visit PoolerFiles::visit_of(const Endpoint& listen) const {
     const bool own_rules =
         std::ranges::any_of(std::array{"listen_addr", "auth_type", "auth_hba_file", "client_tls_sslmode"},
                             [&](const char* name) { return program_.accepted().contains(name); });
-    const std::string address = listen.host == "0.0.0.0" || listen.host == "*" ? "127.0.0.1"
-                                : listen.host == "::"                          ? "::1"
-                                                                               : listen.host;
-    return {.client = {{"host", own_rules ? tools_.settings.directory : address},
+    return {.client = {{"host", own_rules ? tools_.settings.directory : from_this_machine(listen).host},
                        {"port", std::to_string(listen.port)},
                        {"user", login().role},
                        {"password", login().password},

@@ -16,6 +16,10 @@ TEST(PoolerSettings, MayBeThoseOfALaterVersion) {
     EXPECT_EQ(mistake_in_settings("server_lifetime: 600, of_a_later_version: 1"), "");
 }
 
+TEST(PoolerSettings, AreNotLookedForInTheShortForm) {
+    EXPECT_TRUE(read_cluster_document("pooler: off", "cluster.yml"));
+}
+
 TEST(PoolerSettings, AreRefusedIfNoPgbouncerCouldWorkWithThem) {
     EXPECT_TRUE(mistake_in_settings("server_livetime: 600").contains("did you mean \"server_lifetime\""));
     EXPECT_TRUE(mistake_in_settings(R"(server_lifetime: "600\nlog_stats = 7")").contains("one line"));
