@@ -164,10 +164,14 @@ Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database
     co_return co_await run(**session, care::pgbouncer_charm_functions(database));
 }
 
-// `session` is one of `database`.
+// `session` is one of `database`. Only the last statement waits for the disk, which then has the others too.
 Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string& database,
                                     const care::AccountPlan& plan) {
     for (const care::Statement& statement : plan.statements) {
+        const bool last = &statement == &plan.statements.back();
+        if (last || &statement == &plan.statements.front())
+            PGHERD_CO_CHECK(co_await session.query(
+                last ? "RESET synchronous_commit" : "SET synchronous_commit = off", after(kStatementTime)));
         if (statement.database == database) {
             PGHERD_CO_CHECK(co_await run(session, statement));
             continue;
