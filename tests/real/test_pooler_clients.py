@@ -1,6 +1,7 @@
 """The pooler changes no statement's meaning, lets in only whom PostgreSQL would, and needs nothing in the users' databases."""
 import contextlib
 import pathlib
+import re
 import socket
 import struct
 import subprocess
@@ -136,9 +137,10 @@ def test_the_status_says_whether_statements_can_be_prepared(herd, pgbouncer):
 
 
 def test_a_setting_that_pgbouncer_refuses_is_left_out_and_reported(herd):
-    herd.configure(pgherd__pooler__settings={"of_a_later_version": "1", "server_lifetime": "soon", "query_timeout": "600"})
+    herd.configure(pgherd__pooler__settings={"of_a_later_version": "1", "server_lifetime": "soon", "query_timeout": "600",
+                                             "client_tls_key_file": "/missing"})
     text = wait_for("the report", lambda: (duty := herd.duty("pooler"))["state"] == "failing" and duty["text"])
-    assert "of_a_later_version" in text and "server_lifetime" in text and "query_timeout" not in text
+    assert re.findall(r"settings\.(\w+)", text) == ["client_tls_key_file", "of_a_later_version", "server_lifetime"]
     assert "query_timeout = 600" in pathlib.Path(herd.directory, "member-1/steward/pgbouncer.ini").read_text()
     herd.stop()
     herd.start()

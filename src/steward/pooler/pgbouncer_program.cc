@@ -27,20 +27,18 @@ std::string first_error(const std::string& output) {
 
 }  // namespace
 
-Async<void> PgBouncerProgram::examine(Values settings) {
-    std::string stamp = file_stamp(std::array{tools_.settings.pgbouncer});
+Async<void> PgBouncerProgram::examine(Values settings, std::vector<std::string> certificates) {
+    std::string stamp = file_stamp(std::array{tools_.settings.pgbouncer}) + join(certificates, " ");
     if (stamp == stamp_ && settings == examined_) co_return Status{};
     PGHERD_CO_TRY(const std::string printed, co_await output_with("--version"));
     PGHERD_CO_TRY(care::PgbouncerVersion version, care::pgbouncer_version(printed));
-    Values accepted;
+    PGHERD_CO_TRY(const Values refused, co_await refused_among(settings, std::move(certificates)));
+    Values accepted = settings;
     std::vector<std::string> refusals;
-    for (const auto& [name, value] : settings) {
-        PGHERD_CO_TRY(const std::string refusal, co_await refusal_of(name, value));
-        if (refusal.empty())
-            accepted.emplace(name, value);
-        else
-            refusals.push_back(fmt::format("PgBouncer {} runs without pooler.settings.{}: {}", version.number,
-                                           name, refusal));
+    for (const auto& [name, why] : refused) {
+        accepted.erase(name);
+        refusals.push_back(
+            fmt::format("PgBouncer {} runs without pooler.settings.{}: {}", version.number, name, why));
     }
     stamp_ = std::move(stamp);
     examined_ = std::move(settings);
@@ -60,14 +58,40 @@ Async<std::string> PgBouncerProgram::output_with(std::string argument) const {
     co_return std::move(result.output);
 }
 
-Async<std::string> PgBouncerProgram::refusal_of(std::string name, std::string value) const {
-    if (std::string mistake = pooler_setting_mistake(name, value); !mistake.empty()) co_return mistake;
+// Some settings work only together, such as a certificate and its key. So all are tried at once first, and
+// one by one only if that fails.
+Async<PgBouncerProgram::Values> PgBouncerProgram::refused_among(Values settings,
+                                                                std::vector<std::string> certificates) const {
+    Values refused;
+    for (const auto& [name, value] : settings)
+        if (std::string mistake = pooler_setting_mistake(name, value); !mistake.empty())
+            refused[name] = std::move(mistake);
+    std::erase_if(settings, [&](const auto& setting) { return refused.contains(setting.first); });
+    if (settings.empty()) co_return refused;
+    Values base;
+    if (!certificates.empty())
+        base = {{"client_tls_sslmode", "prefer"},
+                {"client_tls_cert_file", certificates.at(0)},
+                {"client_tls_key_file", certificates.at(1)}};
+    PGHERD_CO_TRY(const std::string of_all, co_await refusal_of(settings, base));
+    if (of_all.empty()) co_return refused;
+    for (const auto& [name, value] : settings) {
+        const Values one{{name, value}};
+        PGHERD_CO_TRY(std::string refusal, co_await refusal_of(one, base));
+        if (refusal.empty())
+            base[name] = value;
+        else
+            refused[name] = std::move(refusal);
+    }
+    co_return refused;
+}
+
+Async<std::string> PgBouncerProgram::refusal_of(Values settings, Values base) const {
+    settings.merge(base);
+    settings["listen_addr"] = settings["unix_socket_dir"] = "";
+    std::string text = "[pgbouncer]\n";
+    for (const auto& [name, value] : settings) text += fmt::format("{} = {}\n", name, value);
     const postgres::TemporaryFile file(tools_.settings.directory + "/pgbouncer-trial.ini");
-    // Later lines win. The modes of TLS need certificates, which this trial has not.
-    const std::string text = fmt::format(
-        "[pgbouncer]\n{} = {}\nlisten_addr =\nunix_socket_dir =\nclient_tls_sslmode = "
-        "disable\nserver_tls_sslmode = disable\n",
-        name, value);
     PGHERD_CO_CHECK(write_file_atomically(file.path(), text, 0600, std::nullopt, Sync::later));
     PGHERD_CO_TRY(const std::string output, co_await output_with(file.path()));
     co_return output.contains(kNowhere) ? "" : first_error(output);

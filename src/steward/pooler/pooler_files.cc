@@ -88,13 +88,16 @@ Async<void> PoolerFiles::update(SituationPtr now, bool refused) {
         PGHERD_CO_CHECK(postgres::make_directory({}, tools_.settings.directory));
         read_users();
     }
-    PGHERD_CO_CHECK(co_await program_.examine(now->care.pooler.settings));
+    PGHERD_CO_CHECK(co_await program_.examine(now->care.pooler.settings, certificates(*now)));
     PGHERD_CO_CHECK(co_await find_login(refused));
     const std::optional<Endpoint> leader = leader_of(*now);
     passwords_.follow(leader ? session_on(*now, *leader, "passwords for") : sql::ConnectionParameters(),
                       !version().looks_up_centrally);
     certificate_files_.watch(certificates(*now));
-    PGHERD_CO_CHECK(write_if_changed(hba_file(), hba_.text(now->config.document)));
+    const std::string rules = hba_.text(now->config.document);
+    // An earlier steward's file stays until this one knows the addresses of its host names.
+    if (!hba_.awaits_first_addresses() || !postgres::exists(hba_file()))
+        PGHERD_CO_CHECK(write_if_changed(hba_file(), rules));
     co_return write_users();
 }
 

@@ -3,6 +3,7 @@
 // PgBouncer knows no host names, so they are resolved here. A name without an address lets nobody in.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -24,6 +25,7 @@ class PoolerHba {
 
     // Waits for no name server. `config`: the cluster's whole record.
     std::string text(const JsonObject& config);
+    bool awaits_first_addresses() const { return resolving_ && addresses_.empty(); }
     bool restricts_somebody() const { return restricts_somebody_; }
 
   private:
