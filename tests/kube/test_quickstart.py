@@ -216,7 +216,7 @@ def test_a_foreign_data_directory_is_refused_and_left_alone(pg):
     # As if the volume of another cluster had been attached: the directory is replaced while PostgreSQL is stopped.
     pg.kubectl("exec", victim, "--", "sh", "-c", """set -e
         pebble stop postgresql
-        cd /var/lib/postgresql && mv data own && initdb --auth=reject --no-sync --pgdata=data > /dev/null && touch data/foreign
+        cd /var/lib/postgresql && mv data own && initdb --auth=trust --no-sync --pgdata=data > /dev/null && touch data/foreign
         pebble start postgresql || true""")
     log = lambda: pg.kubectl("logs", "--tail=40", victim)  # noqa: E731
     wait_for("a refusal that says why", lambda: "rule=system-id-mismatch" in log(), 60, hint=log)
