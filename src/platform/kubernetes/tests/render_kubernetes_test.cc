@@ -56,10 +56,13 @@ TEST(RenderKubernetes, FillsEveryGapAndLeavesGoodYaml) {
 }
 
 TEST(RenderKubernetes, PutsHashesIntoASecretAlone) {
+    const std::string key = std::string(43, 'A') + "=";
+    const std::string scram = "SCRAM-SHA-256$4096:c2FsdA==$" + key + ":" + key;
+    const std::string bcrypt = "$2y$10$" + std::string(53, 'a');
     const std::string text =
-        rendered("{users: {shop: {password: SCRAM-SHA-256$x}}, monitoring: {password: $2y$x}}");
+        rendered("{users: {shop: {password: '" + scram + "'}}, monitoring: {password: '" + bcrypt + "'}}");
     const std::size_t secret = text.find("kind: Secret\n"), end = text.find("\n---", secret);
-    for (const char* hash : {"SCRAM-SHA-256$x", "$2y$x"}) {
+    for (const std::string& hash : {scram, bcrypt}) {
         EXPECT_GT(text.find(hash), secret) << hash;
         EXPECT_LT(text.rfind(hash), end) << hash;
     }
