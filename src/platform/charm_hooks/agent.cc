@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/memory_file.h"
 #include "lib/json/fields.h"
 #include "platform/charm_hooks/hook_tools.h"
 

@@ -4,11 +4,11 @@
 #include <cstring>
 
 #include <fmt/format.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/files.h"
+#include "lib/base/memory_file.h"
 #include "lib/base/text.h"
 #include "lib/process/start_process.h"
 
@@ -23,13 +23,6 @@ std::string read_whole(const Descriptor& file) {
 }
 
 }  // namespace
-
-Result<Descriptor> memory_file(std::string_view content) {
-    Descriptor file(::memfd_create("hook-tool", MFD_CLOEXEC));
-    if (!file || !write_all(file.get(), content) || ::lseek(file.get(), 0, SEEK_SET) != 0)
-        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
-    return file;
-}
 
 Result<std::string> HookTools::run(std::vector<std::string> command, std::string_view input) {
     const std::string name = command.front();

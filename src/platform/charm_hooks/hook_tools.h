@@ -14,9 +14,6 @@
 
 namespace pgherd::juju {
 
-// A file without a name, which only this process has.
-Result<Descriptor> memory_file(std::string_view content);
-
 class HookTools {
   public:
     explicit HookTools(const Environment& environment) : environment_(environment) {}

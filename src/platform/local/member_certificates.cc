@@ -6,14 +6,15 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/x509/tending.h"
+#include "postgres/server/conf_file.h"
 
 namespace pgherd::local {
 namespace {
 
 bool sets_certificate(const std::filesystem::path& file) {
     return std::ranges::any_of(split(read_file(file).value_or(""), '\n'), [](const std::string& line) {
-        const std::string_view text = trim(line);
-        return iequals(text.substr(0, text.find_first_of("= \t")), "ssl_cert_file");
+        const auto setting = postgres::parse_conf_line(line);
+        return setting && setting->name == "ssl_cert_file";
     });
 }
 

@@ -7,10 +7,10 @@
 
 #include <fmt/format.h>
 #include <netinet/in.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 
 #include "lib/base/files.h"
+#include "lib/base/memory_file.h"
 #include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "lib/http/ask.h"
@@ -39,13 +39,6 @@ constexpr auto kLibpqVariables =
                                                         {"sslrootcert", "PGSSLROOTCERT"},
                                                         {"sslcert", "PGSSLCERT"},
                                                         {"sslkey", "PGSSLKEY"}});
-
-Result<Descriptor> memory_file(std::string_view text) {
-    Descriptor file(::memfd_create("exporter", MFD_CLOEXEC));
-    if (!file || !write_all(file.get(), text))
-        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
-    return file;
-}
 
 // Another program may take it first. The child then ends, and gets another one.
 Result<std::uint16_t> free_port() {
