@@ -49,7 +49,7 @@ DynamicConfig first_dynamic_config(const AgentConfig& config) {
     return parse_dynamic_config(config.bootstrap.dcs).value_or(DynamicConfig{});
 }
 
-// Says why not.
+// Prints the obstacles if there are any.
 bool may_take_instance(const AgentConfig& config) {
     const auto obstacles = postgres::obstacles_to_adoption(config, first_dynamic_config(config));
     if (!obstacles.empty())

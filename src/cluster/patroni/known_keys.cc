@@ -12,18 +12,14 @@ constexpr KnownSection kLogin{
     "sslnegotiation sslcertmode sslcompression sslsni sslkeylogfile ssl_min_protocol_version "
     "ssl_max_protocol_version requiressl gssencmode gsslib gssdelegation krbsrvname channel_binding "
     "require_auth requirepeer host hostaddr port dbname user passfile service connect_timeout "
-    "client_encoding "
-    "options application_name fallback_application_name keepalives keepalives_idle keepalives_interval "
-    "keepalives_count tcp_user_timeout replication target_session_attrs load_balance_hosts "
-    "min_protocol_version max_protocol_version scram_client_key scram_server_key oauth_issuer "
-    "oauth_client_id "
-    "oauth_client_secret oauth_scope"};
+    "client_encoding options application_name fallback_application_name keepalives keepalives_idle "
+    "keepalives_interval keepalives_count tcp_user_timeout replication target_session_attrs "
+    "load_balance_hosts min_protocol_version max_protocol_version scram_client_key scram_server_key "
+    "oauth_issuer oauth_client_id oauth_client_secret oauth_scope"};
 
 constexpr std::string_view kEtcdKeys =
     "hosts host port url protocol cacert cert key key_password username password password_file compact srv "
-    "srv_suffix "
-    "proxy "
-    "use_proxies";
+    "srv_suffix proxy use_proxies";
 constexpr std::string_view kRestLoginKeys = "username password password_file";
 constexpr std::string_view kCallbackKeys = "on_start on_stop on_restart on_reload on_role_change";
 constexpr std::string_view kSlotKeys = "type database plugin cluster_type failover";
@@ -48,12 +44,11 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
     {"ctl.authentication", kRestLoginKeys},
     {"postgresql",
      "listen connect_address proxy_address data_dir config_dir bin_dir bin_name pgpass run_as "
-     "use_unix_socket "
-     "use_unix_socket_repl authentication parameters custom_conf pg_hba pg_ident recovery_conf "
-     "pg_ctl_timeout "
-     "callbacks before_stop pre_promote create_replica_methods create_replica_method basebackup rewind "
-     "use_pg_rewind use_slots remove_data_directory_on_rewind_failure "
-     "remove_data_directory_on_diverged_timelines database name scope"},
+     "use_unix_socket use_unix_socket_repl authentication parameters custom_conf pg_hba pg_ident "
+     "recovery_conf pg_ctl_timeout callbacks before_stop pre_promote create_replica_methods "
+     "create_replica_method basebackup rewind use_pg_rewind use_slots "
+     "remove_data_directory_on_rewind_failure remove_data_directory_on_diverged_timelines database name "
+     "scope"},
     {"postgresql.authentication", "superuser replication rewind"},
     kLogin,
     {"postgresql.callbacks", kCallbackKeys},
@@ -68,10 +63,8 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
      true},
     {"bootstrap.dcs.postgresql",
      "parameters pg_hba pg_ident recovery_conf use_pg_rewind use_slots bin_dir bin_name run_as "
-     "use_unix_socket "
-     "use_unix_socket_repl custom_conf pg_ctl_timeout callbacks before_stop pre_promote "
-     "create_replica_methods "
-     "create_replica_method basebackup rewind remove_data_directory_on_rewind_failure "
+     "use_unix_socket use_unix_socket_repl custom_conf pg_ctl_timeout callbacks before_stop pre_promote "
+     "create_replica_methods create_replica_method basebackup rewind remove_data_directory_on_rewind_failure "
      "remove_data_directory_on_diverged_timelines"},
     {"bootstrap.dcs.postgresql.callbacks", kCallbackKeys},
     {"bootstrap.dcs.slots.*", kSlotKeys},
@@ -93,8 +86,7 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
     {"steward",
      "directory supervisor_socket outer_supervisor_socket service_prefix pooler standby_pooler pgbouncer "
      "metrics pooler_metrics tls_cert_file tls_key_file tls_ca_file ca_key_file backup_directory "
-     "backup_server "
-     "backup_cert_file backup_key_file backup_ca_file"},
+     "backup_server backup_cert_file backup_key_file backup_ca_file"},
 });
 
 }  // namespace

@@ -164,7 +164,8 @@ Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database
     co_return co_await run(**session, care::pgbouncer_charm_functions(database));
 }
 
-// `session` is one of `database`. Only the last statement waits for the disk, which then has the others too.
+// `session` is one of `database`. Only the last commit waits for its WAL to be flushed, and that flushes the
+// earlier ones too.
 Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string& database,
                                     const care::AccountPlan& plan) {
     for (const care::Statement& statement : plan.statements) {

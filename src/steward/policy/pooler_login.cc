@@ -79,8 +79,7 @@ std::string lookup_query() {
 std::string password_query(Lookup lookup) {
     if (lookup == Lookup::function) return "SELECT name, password FROM pgherd.login($1)";
     return "SELECT rolname AS name, CASE WHEN rolvaliduntil < now() THEN NULL ELSE rolpassword END AS "
-           "password"
-           " FROM pg_catalog.pg_authid WHERE rolname = $1 AND rolcanlogin";
+           "password FROM pg_catalog.pg_authid WHERE rolname = $1 AND rolcanlogin";
 }
 
 std::string passwords_query(Lookup lookup) {
@@ -88,8 +87,7 @@ std::string passwords_query(Lookup lookup) {
         return "SELECT name, password FROM pg_roles, pgherd.login(rolname) WHERE password IS NOT NULL ORDER "
                "BY name";
     return "SELECT rolname AS name, rolpassword AS password FROM pg_authid WHERE rolcanlogin AND rolpassword "
-           "IS NOT NULL"
-           " AND coalesce(rolvaliduntil >= now(), true) ORDER BY name";
+           "IS NOT NULL AND coalesce(rolvaliduntil >= now(), true) ORDER BY name";
 }
 
 std::string passwords_digest_query(Lookup lookup) {
@@ -102,12 +100,9 @@ std::string passwords_digest_query(Lookup lookup) {
 std::string databases_with_function_query(const std::string& group) {
     return fmt::format(
         "SELECT datname FROM pg_database d, to_regrole({}) pooler WHERE datallowconn AND CASE WHEN datname = "
-        "'postgres'"
-        " THEN to_regprocedure('pgherd.login(text)') IS NOT NULL"
-        " ELSE EXISTS (SELECT FROM aclexplode(datacl) WHERE grantee = pooler) OR d.oid IN (SELECT dbid FROM "
-        "pg_shdepend"
-        " WHERE refclassid = 'pg_authid'::regclass AND refobjid = pooler AND classid = 'pg_proc'::regclass) "
-        "END",
+        "'postgres' THEN to_regprocedure('pgherd.login(text)') IS NOT NULL ELSE EXISTS (SELECT FROM "
+        "aclexplode(datacl) WHERE grantee = pooler) OR d.oid IN (SELECT dbid FROM pg_shdepend WHERE "
+        "refclassid = 'pg_authid'::regclass AND refobjid = pooler AND classid = 'pg_proc'::regclass) END",
         quote_literal(group));
 }
 

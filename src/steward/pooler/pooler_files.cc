@@ -168,7 +168,7 @@ sql::ConnectionParameters PoolerFiles::session_on(const Situation& now, const En
     return parameters;
 }
 
-// Where users have their own idea of who gets in at the port, the visit goes to the socket.
+// The probe uses the Unix socket if pooler.settings may keep it out at the port.
 PoolerProbe::Visit PoolerFiles::visit_of(const Endpoint& listen) const {
     const bool own_rules =
         std::ranges::any_of(std::array{"listen_addr", "auth_type", "auth_hba_file", "client_tls_sslmode"},

@@ -80,8 +80,8 @@ class PoolerLoginDuty : public Duty {
         co_return Status{};
     }
 
-    // Gives the members whose poolers still use them. They stay a while longer, in case that such a pooler is
-    // just logging in. A database that refuses holds up no other.
+    // Removes the function pgherd.login from all databases, or gives the members whose poolers still use it.
+    // The function stays a while longer, because such a pooler may just be logging in.
     Async<std::string> remove_functions(sql::Connection& session) {
         PGHERD_CO_TRY(
             const sql::Table databases,

@@ -70,7 +70,8 @@ class StandbyPoolerDuty : public Duty {
         return standbys;
     }
 
-    // Weaker checks of the servers' certificates would be the other way out.
+    // An older PgBouncer cannot verify host names if it has a list of hosts. It gets one host, so that it
+    // still verifies.
     bool takes_only_one_host(const Situation& now) const {
         return !files_->version().verifies_host_lists &&
                files_->login_options(now, {})["sslmode"] == "verify-full";
