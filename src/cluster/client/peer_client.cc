@@ -22,7 +22,8 @@ void HttpPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatu
             return done(std::unexpected(with_context(std::move(status).error(), "cannot understand " + url)));
         done(std::move(status));
     };
-    client_.call("GET", api_url, "patroni", {}, deadline, std::move(answered));
+    const std::string question = api_url.substr(std::min(api_url.find('?'), api_url.size()));
+    client_.call("GET", api_url, "patroni" + question, {}, deadline, std::move(answered));
 }
 
 void HttpPeers::failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,

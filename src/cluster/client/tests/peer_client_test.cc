@@ -60,5 +60,21 @@ TEST(HttpPeers, AskAndPassOnTheFailsafeMessage) {
     EXPECT_EQ(authorization, "Basic dTpw");
 }
 
+TEST(HttpPeers, PassOnTheQueryOfAQuestion) {
+    std::optional<bool> by_candidate;
+    const auto answer = [&](const HttpRequest& request, std::move_only_function<void(HttpResponse)> respond) {
+        by_candidate = request.path == "/patroni" && request.parameter("candidate");
+        respond({503, "{}", "application/json", {}});
+    };
+    EventLoop loop;
+    const auto server = HttpServer::listen(loop, {.listen = {"127.0.0.1", 0}}, HttpHandler(answer));
+    ASSERT_TRUE(server) << server.error().message;
+    HttpPeers peers(loop, {});
+    peers.ask(fmt::format("http://127.0.0.1:{}/patroni?candidate=yes", (*server)->port()),
+              loop.clock().now() + kLimit, [](const auto&) {});
+    ASSERT_TRUE(loop.run_until([&] { return by_candidate.has_value(); }, kLimit));
+    EXPECT_EQ(by_candidate, true);
+}
+
 }  // namespace
 }  // namespace pgherd
