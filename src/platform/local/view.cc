@@ -54,6 +54,10 @@ std::string cut(std::string line, std::size_t width) {
     return line;
 }
 
+// Without them a client waits for minutes when its server's host vanishes.
+constexpr std::string_view kClientTimeouts =
+    "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=2000";
+
 std::string connection_line(const Directory& directory, const Description& description,
                             std::uint16_t LocalMember::* port, const Login& login, std::string_view more) {
     std::vector<std::string> hosts, ports;
@@ -144,7 +148,7 @@ Login usual_login(const Care& care, const Passwords& passwords) {
 
 std::string psql_line(const Directory& directory, const Description& description, const Login& login) {
     return connection_line(directory, description, &LocalMember::port, login,
-                           " target_session_attrs=read-write");
+                           fmt::format(" target_session_attrs=read-write {}", kClientTimeouts));
 }
 
 std::string pooler_line(const Directory& directory, const Description& description, const Login& login) {

@@ -137,6 +137,7 @@ TEST(LocalView, BytesAreForPeople) {
 TEST(LocalView, ThePasteableLineQuotesWhatNeedsIt) {
     EXPECT_EQ(psql_line(Directory("/srv/my herd"), {"local", "service", {{"member-1", 5432, 8008}}}),
               "psql \"host=127.0.0.1 port=5432 user=postgres dbname=postgres target_session_attrs=read-write "
+              "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=2000 "
               "passfile='/srv/my herd/pgpass' sslmode=verify-full sslrootcert='/srv/my herd/tls/ca.crt'\"");
 }
 
