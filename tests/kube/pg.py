@@ -54,6 +54,12 @@ class Pg:
         """The address of the Service for "primary" or "replicas"."""
         return self.kube.api.get(f"/api/v1/namespaces/{self.namespace}/services/{self.name}-{role}")["spec"]["clusterIP"]
 
+    def endpoints(self, role):
+        """The pods to which this Service leads."""
+        path = f"/apis/discovery.k8s.io/v1/namespaces/{self.namespace}/endpointslices?labelSelector=kubernetes.io/service-name%3D"
+        return {endpoint["targetRef"]["name"] for part in self.kube.api.get(f"{path}{self.name}-{role}")["items"]
+                for endpoint in part["endpoints"] or [] if endpoint["conditions"]["ready"]}
+
     def secret(self, key):
         secret = self.kube.api.get(f"/api/v1/namespaces/{self.namespace}/secrets/{self.name}-passwords")
         return base64.b64decode(secret["data"][key]).decode()
@@ -135,10 +141,10 @@ class Pg:
         password = self.password().replace("\\", "\\\\").replace("'", "\\'")
         return f"host={self.service(role)} user=postgres password='{password}' dbname=postgres"
 
-    def writer(self):
-        """`pgherd writes` through the Service of the primary, from outside of every node; it has begun to write."""
+    def writer(self, place="", **options):
+        """`pgherd writes` from outside of every node, through the Service of the primary or another place; it has begun to write."""
         self.writers += 1
-        writer = Writer(self.kube, self.dsn(), self.folder, self.writers).start()
+        writer = Writer(self.kube, f"{self.dsn()} {place}", self.folder, self.writers, **options).start()
 
         def has_written():
             with open(writer.log_file) as log:

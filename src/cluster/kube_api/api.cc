@@ -95,7 +95,8 @@ HttpHeaders Api::headers(const Request& request) const {
     HttpHeaders headers{{"Accept", "application/json"}, {"User-Agent", "pgherd"}};
     if (!access_.token.empty()) headers.emplace_back("Authorization", "Bearer " + access_.token);
     if (request.method == "PATCH")
-        headers.emplace_back("Content-Type", "application/merge-patch+json");
+        headers.emplace_back("Content-Type", request.merges_lists ? "application/strategic-merge-patch+json"
+                                                                  : "application/merge-patch+json");
     else if (!request.body.empty())
         headers.emplace_back("Content-Type", "application/json");
     return headers;

@@ -31,6 +31,7 @@ struct Request {
     std::string path;  // with the query
     std::string body = {};
     Repeat repeat = Repeat::harmless;
+    bool merges_lists = false;  // a PATCH changes single entries of lists, and does not replace the lists
 
     bool writes() const { return method != "GET"; }
 };

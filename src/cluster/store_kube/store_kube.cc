@@ -61,6 +61,7 @@ class KubeStore final : public Store {
     std::string leader() const;  // as far as is known; empty: nobody
     bool holds_lock(const std::string& member) const;
     asio::awaitable<void> lead_no_clients_to(std::string member);
+    asio::awaitable<void> mark_unready(std::string member);
 
     EventLoop& loop_;
     KubernetesConfig config_;
@@ -192,6 +193,23 @@ asio::awaitable<void> KubeStore::lead_no_clients_to(std::string member) {
         co_return draft;
     };
     static_cast<void>(co_await writer_.change(Kind::pod, member, judge, loop_.clock().now() + kRelabelLimit));
+    co_await mark_unready(std::move(member));
+}
+
+// The poolers' Service has every pod that is ready, and Kubernetes takes most of a minute to give up a lost
+// node. This does at once what it would do then. A kubelet that lives puts it right.
+asio::awaitable<void> KubeStore::mark_unready(std::string member) {
+    const JsonObject condition{{"type", "Ready"},
+                               {"status", "False"},
+                               {"reason", "LeaderReplaced"},
+                               {"message", "No member heard this leader any more"}};
+    const JsonObject patch{{"status", JsonObject{{"conditions", boost::json::array{condition}}}}};
+    static_cast<void>(co_await api_.call(
+        {.method = "PATCH",
+         .path = fmt::format("/api/v1/namespaces/{}/pods/{}/status", api_.name_space(), member),
+         .body = to_text(patch),
+         .merges_lists = true},
+        loop_.clock().now() + kRelabelLimit));
 }
 
 // The change of the lock also leads clients to the new leader.

@@ -35,6 +35,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
+  # A new leader takes the pod of a lost one out of the Services.
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
   # A changed StatefulSet: the primary's pod sees it and replaces the others before itself.
   - apiGroups: [apps]
     resources: [statefulsets]
