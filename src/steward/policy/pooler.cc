@@ -35,6 +35,9 @@ constexpr std::array kRules{
     Rule{"primary-is-silent",
          [](const PoolerFacts& f) { return f.session == Session::broken && may_be_open(f); },
          PoolerOrder::pause},
+    Rule{"former-primary-has-sessions",
+         [](const PoolerFacts& f) { return f.on_former_primary && f.state == State::pausing; },
+         PoolerOrder::abandon},
     Rule{"lead-to-next-primary",
          [](const PoolerFacts& f) {
              return f.session == Session::standby && f.state == State::paused && !f.leads_there;

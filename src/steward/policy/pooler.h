@@ -34,6 +34,7 @@ struct PoolerFacts {
 
     bool has_primary = false;            // a member takes writes
     bool leads_there = false;            // PgBouncer's configuration in force is the one for this primary
+    bool on_former_primary = false;      // it names another server, and nobody ends its sessions there yet
     bool handing_over = false;           // the primary is about to stop in order
     bool announced = false;              // its agent knows that we are ready for that
     Session session = Session::untried;  // on this primary
@@ -45,6 +46,7 @@ enum class PoolerOrder {
     wait,      // for news
     pause,     // hold new transactions
     announce,  // tell the primary's agent that no transaction is under way here
+    abandon,   // end the sessions on the former primary, whose host may never answer again
     lead,      // to the primary, by a new configuration
     resume,    // let transactions begin
     readmit,   // the same, but nobody new is heard before PgBouncer has logged in for those who wait

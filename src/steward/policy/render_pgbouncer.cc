@@ -155,6 +155,14 @@ std::string pgbouncer_servers(std::string_view ini) {
         ini.substr(begin, std::min(ini.find(" auth_user=", begin), ini.find("\n\n", begin)) - begin));
 }
 
+std::string pgbouncer_setting(std::string_view ini, std::string_view name) {
+    const std::string start = fmt::format("\n{} = ", name);
+    const std::size_t found = ini.find(start);
+    if (found == std::string_view::npos) return "0";
+    ini.remove_prefix(found + start.size());
+    return std::string(ini.substr(0, ini.find('\n')));
+}
+
 // With the method md5 PgBouncer uses SCRAM for every user whose hash is of that kind.
 std::string render_pgbouncer_hba(const Restrictions& users) {
     std::string text = "local all all md5\n";

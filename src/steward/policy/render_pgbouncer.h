@@ -45,6 +45,8 @@ struct PgbouncerSpec {
 std::string render_pgbouncer_ini(const PgbouncerSpec& spec);
 // The part of such a text that says where clients are led.
 std::string pgbouncer_servers(std::string_view ini);
+// The value of a setting in such a text; "0" if it has none.
+std::string pgbouncer_setting(std::string_view ini, std::string_view name);
 // `users` have only networks as places.
 std::string render_pgbouncer_hba(const Restrictions& users);
 // Names that the file cannot hold are left out.

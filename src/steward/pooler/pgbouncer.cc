@@ -64,7 +64,8 @@ PgBouncer::PgBouncer(const Tools& tools, Identity identity, std::function<void()
       identity_(std::move(identity)),
       changed_(std::move(changed)),
       services_(tools.loop, tools.settings.supervisor_socket),
-      pausing_(tools.loop.context()) {}
+      pausing_(tools.loop.context()),
+      abandoning_(tools.loop.context()) {}
 
 std::string PgBouncer::file() const {
     return tools_.settings.directory + "/" + identity_.name + ".ini";
@@ -79,6 +80,7 @@ std::string PgBouncer::stamp() const {
 Async<void> PgBouncer::run(Setup setup) {
     files_ = std::move(setup.files);
     if (std::exchange(version_, setup.version) != setup.version) console_.reset();
+    if (std::exchange(must_reconnect_, false)) console_.reset();
     if (!console_ || !co_await tell("SHOW VERSION")) {
         const auto running = co_await sql::Connection::open(console_address(), after(kCommand));
         PGHERD_CO_CHECK(find_configuration(setup.ini, running.has_value()));
@@ -88,7 +90,9 @@ Async<void> PgBouncer::run(Setup setup) {
         PGHERD_CO_TRY(const bool started, co_await services_.run(identity_.service, service));
         PGHERD_CO_TRY(console_, co_await open_console(after(kFirstAnswer)));
         state_ = State::unknown;
-        if (started) PGHERD_CO_CHECK(write_quickly(file() + kInForce, read));
+        // An earlier steward may have died while it ended sessions.
+        PGHERD_CO_CHECK(started ? write_quickly(file() + kInForce, read)
+                                : co_await restore_limits(*console_));
     }
     if (read_file(file() + kInForce).value_or("") == stamp()) co_return Status{};
     co_return co_await reload();
@@ -182,6 +186,7 @@ Async<void> PgBouncer::tell(std::string command) {
 void PgBouncer::pause(bool in_order) {
     surprised_ = surprised_ || (!in_order && state_ == State::open);
     state_ = State::pausing;
+    resumed_since_.reset();
     pausing_.spawn(hold(++pauses_));
 }
 
@@ -242,6 +247,7 @@ Async<void> PgBouncer::resume(bool first_those_who_wait, const std::string& logi
     const Instant arrived = after(kArrival);
     while (state_ == State::pausing && boottime_now() < arrived) co_await pause_for(kMoment);
     const Instant deadline = after(kCommand);
+    resumed_since_ = boottime_now();
     while (true) {
         if (second) pausing_.spawn(suspend(std::move(second)));
         const Status resumed = co_await tell("RESUME");

@@ -7,6 +7,7 @@
 #include <csignal>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,7 +35,10 @@ class PgBouncer {
     };
     // `changed` is called when all transactions have ended after pause().
     PgBouncer(const Tools& tools, Identity identity, std::function<void()> changed);
-    ~PgBouncer() { pausing_.close(); }
+    ~PgBouncer() {
+        pausing_.close();
+        abandoning_.close();
+    }
 
     // Afterwards it runs with what its files say, and its console answers. It gets `setup.ini` only if it
     // does not run yet.
@@ -51,6 +55,10 @@ class PgBouncer {
     // `first_those_who_wait`: until it has logged in for them it hears nobody else, if that does not take
     // long. `login`: with which it looks up passwords, if it does.
     Async<void> resume(bool first_those_who_wait, const std::string& login);
+    // Called while it is pausing. Clients whose transactions are under way get an error; it takes up to a
+    // third of a second, and goes on after resume(). See stranded_sessions.cc.
+    void abandon_sessions();
+    bool abandons() const { return abandoned_at_ == pauses_; }
     State state() const { return state_; }
     // Its process pauses at this signal, too. Whoever has it sent says so afterwards.
     static constexpr int kPauseSignal = SIGUSR1;
@@ -76,6 +84,11 @@ class PgBouncer {
     asio::awaitable<void> hold(std::uint64_t number);
     Async<void> await_end_of_transactions(std::uint64_t number);
 
+    // stranded_sessions.cc
+    asio::awaitable<void> abandon();
+    Async<void> time_sessions_out(sql::Connection& console);
+    Async<void> restore_limits(sql::Connection& console) const;
+
     const Tools& tools_;
     Identity identity_;
     std::function<void()> changed_;
@@ -88,7 +101,11 @@ class PgBouncer {
     std::uint64_t pauses_ = 0;
     bool signalled_ = false;  // and it may not have read that yet
     bool surprised_ = false;
+    std::optional<std::uint64_t> abandoned_at_;  // this number of pauses
+    bool must_reconnect_ = false;
+    std::optional<Instant> resumed_since_;
     Tasks pausing_;
+    Tasks abandoning_;
 };
 
 }  // namespace pgherd::steward

@@ -96,8 +96,11 @@ class PoolerDuty : public Duty {
     bool handing_over() const { return hands_over_ && boottime_now() < hand_over_ends_; }
 
     care::PoolerFacts facts(const Situation& now, const std::optional<Endpoint>& primary) const {
+        const std::string ini = setup(now, primary).ini;
         return {.has_primary = primary.has_value(),
-                .leads_there = pooler_.configuration() == setup(now, primary).ini,
+                .leads_there = pooler_.configuration() == ini,
+                .on_former_primary = pgbouncer_servers(pooler_.configuration()) != pgbouncer_servers(ini) &&
+                                     !pooler_.abandons(),
                 .handing_over = handing_over(),
                 .announced = announced_,
                 .session = session_.state(),
@@ -118,6 +121,7 @@ class PoolerDuty : public Duty {
                     pooler_.pause(handing_over());
                     break;
                 case PoolerOrder::announce: announce(now); break;
+                case PoolerOrder::abandon: pooler_.abandon_sessions(); break;
                 case PoolerOrder::lead:
                     PGHERD_CO_CHECK(co_await pooler_.configure(setup(now, primary).ini));
                     break;

@@ -24,11 +24,10 @@ PoolerFacts facts_of(const std::string& text) {
     static const std::map<std::string, State> states{
         {"open", State::open}, {"pausing", State::pausing}, {"paused", State::paused}};
     PoolerFacts facts;
-    const std::map<std::string, bool*> flags{{"primary", &facts.has_primary},
-                                             {"there", &facts.leads_there},
-                                             {"handing-over", &facts.handing_over},
-                                             {"announced", &facts.announced},
-                                             {"surprised", &facts.surprised}};
+    const std::map<std::string, bool*> flags{
+        {"primary", &facts.has_primary},      {"there", &facts.leads_there},
+        {"former", &facts.on_former_primary}, {"handing-over", &facts.handing_over},
+        {"announced", &facts.announced},      {"surprised", &facts.surprised}};
     std::istringstream words(text);
     for (std::string word; words >> word;) {
         if (const auto session = sessions.find(word); session != sessions.end())
@@ -48,6 +47,7 @@ std::string_view to_text(PoolerOrder order) {
         case PoolerOrder::wait: return "wait";
         case PoolerOrder::pause: return "pause";
         case PoolerOrder::announce: return "announce";
+        case PoolerOrder::abandon: return "abandon";
         case PoolerOrder::lead: return "lead";
         case PoolerOrder::resume: return "resume";
         case PoolerOrder::readmit: return "readmit";

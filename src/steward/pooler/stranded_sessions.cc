@@ -1,0 +1,102 @@
+// Ends PgBouncer's sessions on a former primary whose host answers no more.
+//
+// Their clients would wait for TCP's timeouts. PgBouncer has no command that ends them and spares the other
+// clients. But three times a second it ends the transactions and the waits that are older than query_timeout.
+// So that limit is kept just above the age of every client that waits, or has begun on the new primary.
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "steward/policy/render_pgbouncer.h"
+#include "steward/pooler/pgbouncer.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kConsoleAnswer = 2s;
+constexpr Duration kAdjustEvery = 10ms;
+constexpr Duration kSpare = 100ms;        // by so much the steward may be late with the next adjustment
+constexpr Duration kLongestAbandon = 3s;  // who is left then waits for tcp_user_timeout
+constexpr std::array kPoolLimits{"default_pool_size", "max_db_connections"};
+
+// The ports here of the connections to servers that a client has, or that are being reset after one.
+Async<std::set<std::string>> sessions_in_use(sql::Connection& console) {
+    PGHERD_CO_TRY(const sql::Table servers, co_await console.query("SHOW SERVERS", after(kConsoleAnswer)));
+    std::set<std::string> found;
+    for (std::size_t row = 0; row < servers.rows.size(); ++row)
+        if (const std::string state = servers.at(row, "state"); state == "active" || state == "tested")
+            found.insert(servers.at(row, "addr") + " " + servers.at(row, "local_port"));
+    co_return found;
+}
+
+Async<Duration> longest_wait(sql::Connection& console) {
+    PGHERD_CO_TRY(const sql::Table pools, co_await console.query("SHOW POOLS", after(kConsoleAnswer)));
+    Duration longest{};
+    for (std::size_t row = 0; row < pools.rows.size(); ++row) {
+        const auto number = [&](std::string_view column) {
+            return parse_int(pools.at(row, column)).value_or(0);
+        };
+        longest = std::max<Duration>(longest, std::chrono::seconds(number("maxwait")) +
+                                                  std::chrono::microseconds(number("maxwait_us")));
+    }
+    co_return longest;
+}
+
+Async<void> set_limit(sql::Connection& console, std::string_view name, std::string value) {
+    PGHERD_CO_CHECK(co_await console.query(fmt::format("SET {} = {}", name, quote_literal(value)),
+                                           after(kConsoleAnswer)));
+    co_return Status{};
+}
+
+}  // namespace
+
+void PgBouncer::abandon_sessions() {
+    abandoned_at_ = pauses_;
+    abandoning_.close();
+    abandoning_.spawn(abandon());
+}
+
+asio::awaitable<void> PgBouncer::abandon() {
+    const auto console = co_await open_console(after(kConsoleAnswer));
+    if (!console) co_return;
+    const Status ended = co_await time_sessions_out(**console);
+    if (ended && co_await restore_limits(**console)) co_return;
+    // run() restores them when it opens the console again.
+    must_reconnect_ = true;
+    changed_();
+}
+
+Async<void> PgBouncer::time_sessions_out(sql::Connection& console) {
+    std::set<std::string> stranded;
+    for (const Instant end = after(kLongestAbandon); boottime_now() < end; co_await pause_for(kAdjustEvery)) {
+        PGHERD_CO_TRY(const std::set<std::string> in_use, co_await sessions_in_use(console));
+        if (!resumed_since_) stranded = in_use;
+        std::erase_if(stranded, [&](const std::string& session) { return !in_use.contains(session); });
+        if (stranded.empty()) break;
+        // They fill the pools, in which those who wait need room on the new primary.
+        for (const char* limit : kPoolLimits)
+            if (const auto size = parse_uint(pgbouncer_setting(configuration_, limit)).value_or(0);
+                size > 0 && resumed_since_)
+                PGHERD_CO_CHECK(co_await set_limit(console, limit, std::to_string(size + stranded.size())));
+        PGHERD_CO_TRY(const Duration waited, co_await longest_wait(console));
+        const Duration served = resumed_since_ ? boottime_now() - *resumed_since_ : Duration{};
+        const std::chrono::duration<double> limit = std::max(waited, served) + kSpare;
+        PGHERD_CO_CHECK(co_await set_limit(console, "query_timeout", fmt::format("{:.3f}", limit.count())));
+    }
+    co_return Status{};
+}
+
+Async<void> PgBouncer::restore_limits(sql::Connection& console) const {
+    PGHERD_CO_CHECK(
+        co_await set_limit(console, "query_timeout", pgbouncer_setting(configuration_, "query_timeout")));
+    for (const char* limit : kPoolLimits)
+        PGHERD_CO_CHECK(co_await set_limit(console, limit, pgbouncer_setting(configuration_, limit)));
+    co_return Status{};
+}
+
+}  // namespace pgherd::steward
