@@ -11,8 +11,15 @@ namespace {
 
 constexpr Duration kAskWitnessesAgain = std::chrono::milliseconds(100);  // while a primary's lease runs out
 constexpr Duration kAskFormerUpstreamAgain = std::chrono::seconds(3);
-// A member that an administrator has given up may come back with timelines that nobody else recalls.
 constexpr std::uint32_t kUnheardOfTimelines = 16;
+
+// A member may come back with timelines that nobody else recalls: one that an administrator has given up, or,
+// without synchronous standbys, one that was away when the others last read the store and has led since.
+std::uint32_t timelines_to_pass_over(const Facts& f) {
+    const bool given_up = f.forced && !f.doubt.missing.empty();
+    const bool anybody_may_lead = !f.synchronous && !f.standby_cluster;
+    return !f.primary && (given_up || anybody_may_lead) ? kUnheardOfTimelines : 0;
+}
 
 // Without data of this cluster a member has nothing to say, and the rules for the data directory go on.
 bool takes_part(const Facts& f) {
@@ -115,8 +122,7 @@ constexpr Rule kDoubt[] = {
      "When the store has lost its records", false, takes_part,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
-         act(d, PutStoreRight{f.doubt.leader_recalls,
-                              f.forced && !f.primary && !f.doubt.missing.empty() ? kUnheardOfTimelines : 0});
+         act(d, PutStoreRight{f.doubt.leader_recalls, timelines_to_pass_over(f)});
      }},
 };
 
