@@ -36,6 +36,11 @@ constexpr Verb kVerbs[] = {
     {"ended", 1, Effect::none, [](Director& d, const Names& n) { d.check_ended(n[0]); }},
     {"kill-postmaster", 1, Effect::disturbs,
      [](Director& d, const Names& n) { d.member(n[0]).server().kill_postmaster(); }},
+    {"crash-process", 1, Effect::disturbs,
+     [](Director& d, const Names& n) { d.member(n[0]).server().crash_process(); }},
+    {"bulk-write", 1, Effect::none,
+     [](Director& d, const Names& n) { d.member(n[0]).server().write_in_bulk(); }},
+    {"nothing-lost", 0, Effect::none, [](Director& d, const Names&) { d.check_nothing_lost(); }},
     {"kill-brain", 1, Effect::disturbs, [](Director& d, const Names& n) { d.member(n[0]).kill_brain(); }},
     {"kill-guard", 1, Effect::disturbs, [](Director& d, const Names& n) { d.member(n[0]).kill_guard(); }},
     {"stop-brain", 1, Effect::disturbs, [](Director& d, const Names& n) { d.member(n[0]).stop_brain(); }},
@@ -241,6 +246,11 @@ void Director::check_does_not_lead(const std::string& name) {
     const Server& server = member(name).server();
     if (server.as_primary() || cluster_.judge.leader() == server.member())
         cluster_.judge.violation("who has an older state does not take over", server.name() + " leads");
+}
+
+void Director::check_nothing_lost() {
+    if (cluster_.judge.lost_count() > 0)
+        cluster_.judge.violation("a switchover or a restart in place loses nothing", "a commit is lost");
 }
 
 void Director::check_follows(const std::string& standby, const std::string& source) {

@@ -66,6 +66,7 @@ class Director {
     void check_writes(const std::string& member);
     void demote_cluster(const std::string& at);
     void check_does_not_lead(const std::string& name);
+    void check_nothing_lost();  // also where replication is asynchronous
     void check_follows(const std::string& standby, const std::string& source);
     void stall_watch(const std::string& name);
     void let_write(const std::string& name, bool may);

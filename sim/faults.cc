@@ -63,6 +63,8 @@ const std::vector<Faults::Kind>& Faults::later_kinds() {
         {"reader holds replay", &Faults::reader_holds_replay},
         {"replay hangs", &Faults::replay_hangs},
         {"postmaster hangs", &Faults::postmaster_hangs},
+        {"bulk write", &Faults::bulk_write},
+        {"crash under load", &Faults::crash_under_load},
     };
     return kAll;
 }
@@ -253,6 +255,20 @@ void Faults::reader_holds_replay(int) {
     const int i = anybody();
     member(i).server().hold_replay(ReplayObstacle::readers);
     for_a_while(seconds(60), {}, [this, i] { member(i).server().end_readers(); });
+}
+
+void Faults::bulk_write(int i) {
+    for_a_while(seconds(1), {i}, [] {});
+    member(i).server().write_in_bulk();
+}
+
+void Faults::crash_under_load(int i) {
+    for_a_while(seconds(2), {i}, [] {});
+    Server& server = member(i).server();
+    server.write_in_bulk();
+    const auto crash = dice_.chance(0.5) ? &Server::crash_process : &Server::kill_postmaster;
+    cluster_.world.clock.after(dice_.between(Duration{}, milliseconds(90)),
+                               [&server, crash] { (server.*crash)(); });
 }
 
 // The next two do not heal: the agent has to end them.

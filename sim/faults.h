@@ -89,6 +89,8 @@ class Faults {
     void reader_holds_replay(int i);
     void replay_hangs(int i);
     void postmaster_hangs(int i);
+    void bulk_write(int i);
+    void crash_under_load(int i);
     bool may_lose_disk(int i);
     void spoil_disk(int i, void (Server::*how)());
 

@@ -45,6 +45,7 @@ void SimPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatus
     request.method = "GET";
     request.path = "/patroni";
     if (api_url.ends_with("?candidate=yes")) request.query = {{"candidate", "yes"}};
+    if (api_url.ends_with("?fresh=yes")) request.query = {{"fresh", "yes"}};
     send(api_url, std::move(request), deadline,
          [done = std::move(done)](Result<HttpResponse> response) mutable {
              if (!response) return done(std::unexpected(response.error()));

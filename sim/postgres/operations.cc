@@ -71,12 +71,17 @@ Server* Server::reachable(const Upstream& upstream) const {
 
 // --- coming up
 
+bool Server::has_much_to_recover() const {
+    return bytes_between(disk_.checkpoint.lsn, disk_.wal.end()) >= kBulk;
+}
+
 Duration Server::recovery_time() {
     const bool clean =
         disk_.control == ControlState::shut_down || disk_.control == ControlState::shut_down_in_recovery;
     if (clean) return world_.dice.between(milliseconds(60), milliseconds(250));
-    return world_.dice.chance(0.03) ? world_.dice.between(seconds(2), seconds(12))
-                                    : world_.dice.between(milliseconds(100), milliseconds(1200));
+    return has_much_to_recover() || world_.dice.chance(0.03)
+               ? world_.dice.between(seconds(2), seconds(12))
+               : world_.dice.between(milliseconds(100), milliseconds(1200));
 }
 
 void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
@@ -106,6 +111,7 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
 void Server::come_up(bool as_primary, Duration timeout) {
     process_ = Process::starting;
     as_primary_ = as_primary;
+    process_crashed_ = process_crashed_ && as_primary;
     recovery_ = true;
     crashed_ = false;
     started_ = world_.clock.wall();
@@ -128,7 +134,9 @@ void Server::come_up(bool as_primary, Duration timeout) {
 }
 
 void Server::came_up() {
+    if (ending_) return;
     process_ = Process::running;
+    process_crashed_ = recovers_by_itself_ = false;
     if (as_primary_) {
         // A bootstrap is the brain's work, so it ends with the brain.
         if (disk_.directory == DataDirectory::incomplete && busy_) {
@@ -211,6 +219,7 @@ void Server::open_new_timeline(Timeline next) {
 void Server::stop(StopMode mode, const std::optional<MemberName>& successor, Instant deadline,
                   Done<void> done) {
     if (!begin(mode == StopMode::immediate ? "stop immediate" : "stop", done)) return;
+    hands_over_ = successor.has_value();
     shut_down(mode, successor, deadline);
 }
 
@@ -275,11 +284,23 @@ void Server::shut_down_primary() {
 // The last step of a clean stop: every standby that is still connected has confirmed the shutdown checkpoint.
 void Server::senders_done() {
     if (!waiting_for_senders_ || disk_.flushed != disk_.wal.size()) return;
+    if (hands_over_) {
+        disk_.control = ControlState::shut_down;
+        armed_until_.reset();
+        guard_timer_.reset();
+        as_primary_ = false;
+        end_writes();
+    }
     for (const auto& stream : sending_)
         if (stream->confirmed < disk_.flushed) return;
     waiting_for_senders_ = false;
     disk_.control = ControlState::shut_down;
-    later(milliseconds(2), [this] { gone(true); });
+    // It may still archive.
+    later(hands_over_ ? world_.dice.about(milliseconds(100)) : milliseconds(2), [this] { gone(true); });
+}
+
+void Server::end_writes() {
+    if (!std::exchange(writes_ended_, true) && events_ && guard_alive_) events_(PostgresEvent::writes_ended);
 }
 
 // Every process gets SIGKILL (or SIGQUIT); the last one is gone `within`.
@@ -291,10 +312,16 @@ void Server::end_all(Duration within, bool told, std::optional<PostgresEvent> ev
         close_sessions();
         close_all_streams();
         wait_for_the_disk_.clear();
-        once_it_writes([this, told, event] {
-            gone(told);
-            if (event && events_ && guard_alive_) events_(*event);
-        });
+        const auto end = [this, told, event] {
+            once_it_writes([this, told, event] {
+                gone(told);
+                if (event && events_ && guard_alive_) events_(*event);
+            });
+        };
+        if (!as_primary_ || !has_much_to_recover()) return end();
+        // It takes a while to free the memory.
+        end_writes();
+        later(world_.dice.about(milliseconds(200)), end);
     });
 }
 
@@ -304,6 +331,7 @@ void Server::gone(bool told) {
     const bool starting_over = told && restart_as_primary_.has_value() && busy_;
     process_ = Process::stopped;
     ending_ = flush_planned_ = replay_planned_ = receive_flush_planned_ = waiting_for_senders_ = false;
+    recovers_by_itself_ = writes_ended_ = hands_over_ = false;
     checkpoint_under_way_.reset();
     replay_obstacle_.reset();
     hangs_since_.reset();

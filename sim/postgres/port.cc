@@ -19,7 +19,7 @@ void PostgresPort::observe(Instant deadline, Done<PostgresState> done) {
     const auto delay = silent ? deadline - world_.clock.now() : world_.dice.about(milliseconds(1));
     // Like the real port, this one does not read pg_control again while the server runs.
     Done<PostgresState> tell = [this, done = std::move(done)](Result<PostgresState> state) mutable {
-        if (state->postmaster == Postmaster::stopped || !control_) control_ = state->control;
+        if (state->writes_no_more() || state->process_crashed || !control_) control_ = state->control;
         state->control = control_;
         done(std::move(state));
     };
@@ -57,11 +57,14 @@ void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, 
             answer(fail(ErrorCode::timeout, "the server does not answer"));
         });
     }
-    world_.clock.after(world_.network.delay() * 3, [server, answer = std::move(answer)]() mutable {
-        if (!server->primary() && !server->standby())
-            return answer(fail(ErrorCode::unavailable, "connection refused"));
-        answer(server->history());
-    });
+    world_.clock.after(world_.network.delay() * 3,
+                       [server, &own = server_, answer = std::move(answer)]() mutable {
+                           if (!server->primary() && !server->standby())
+                               return answer(fail(ErrorCode::unavailable, "connection refused"));
+                           UpstreamHistory history = server->history();
+                           history.continues_own_wal = own.wal_is_continued_by(history);
+                           answer(std::move(history));
+                       });
 }
 
 void PostgresPort::hurry_replay(Done<void> done) {

@@ -46,7 +46,7 @@ class PostgresPort final : public Postgres {
         server_.restart_restored(gate_->through(std::move(done)));
     }
     void reload(Done<void> done) override { server_.reload(gate_->through(std::move(done))); }
-    void checkpoint(Done<void> done) override { server_.checkpoint(gate_->through(std::move(done))); }
+    void checkpoint(bool, Done<void> done) override { server_.checkpoint(gate_->through(std::move(done))); }
     void set_synchronous_standby_names(std::string names, Done<Lsn> done) override;
     void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override;
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override;

@@ -37,8 +37,8 @@ bool Server::commit(int client, std::uint64_t value) {
     return true;
 }
 
-void Server::append(std::uint64_t value, bool checkpoint, Timeline timeline) {
-    const Lsn end{disk_.wal.end().value + 64 + 8 * world_.dice.below(32)};
+void Server::append(std::uint64_t value, bool checkpoint, Timeline timeline, std::uint64_t more_bytes) {
+    const Lsn end{disk_.wal.end().value + 64 + 8 * world_.dice.below(32) + more_bytes};
     disk_.wal.append({++world_.last_record_id, end, timeline, value, checkpoint});
 }
 
@@ -141,6 +141,15 @@ void Server::kill_postmaster() {
     end_all(world_.dice.between(milliseconds(1), milliseconds(30)), false, PostgresEvent::postmaster_died);
 }
 
+void Server::crash_process() {
+    if (!primary() || ending_ || busy_ || hang_ != Hang::no || postmaster_hangs()) return;
+    note("a process crashed");
+    gone(false);
+    come_up(true, Duration::zero());
+    process_crashed_ = recovers_by_itself_ = true;
+    if (events_) events_(PostgresEvent::process_crashed);
+}
+
 void Server::brain_died() {
     events_ = nullptr;
     busy_ = false;
@@ -223,6 +232,12 @@ UpstreamHistory Server::history() const {
     return out;
 }
 
+bool Server::wal_is_continued_by(const UpstreamHistory& other) const {
+    return process_ == Process::stopped && disk_.directory == DataDirectory::valid &&
+           disk_.control == ControlState::in_production && disk_.system_id == other.system_id &&
+           std::ranges::count(other.switchpoints, std::pair(disk_.wal.timeline(), disk_.wal.end())) > 0;
+}
+
 std::string Server::describe() const {
     constexpr std::array kNames{"stopped", "starting", "running", "stopping"};
     return fmt::format("{} {}, timeline {} at {}{}{}{}", kNames[static_cast<std::size_t>(process_)],
@@ -241,7 +256,8 @@ PostgresState Server::observe(bool guard_only) const {
         control.system_id = disk_.system_id;
         control.state = disk_.control;
         control.timeline = disk_.checkpoint.timeline;
-        control.checkpoint = disk_.checkpoint.lsn;
+        control.checkpoint = control.redo = disk_.checkpoint.lsn;
+        control.to_recover = bytes_between(control.redo, disk_.wal.end_at(disk_.flushed));
         control.min_recovery_end = disk_.min_recovery.lsn;
         control.min_recovery_timeline = disk_.min_recovery.timeline;
         control.checksums = true;
@@ -250,7 +266,14 @@ PostgresState Server::observe(bool guard_only) const {
     constexpr std::array kProcess{Postmaster::stopped, Postmaster::starting, Postmaster::running,
                                   Postmaster::stopping};
     out.postmaster = kProcess[static_cast<std::size_t>(process_)];
+    if (recovers_by_itself_ && process_ == Process::starting) {
+        out.postmaster = Postmaster::running;
+        out.logins = Logins::refused;
+    }
     out.crashed = crashed_;
+    out.process_crashed = process_crashed_;
+    out.writes_ended = writes_ended_;
+    out.all_commits_wait = true;
     out.ours = process_ != Process::stopped;
     out.standby_configured = disk_.standby_signal;
     out.unregistered = disk_.unregistered;
@@ -274,6 +297,7 @@ PostgresState Server::observe(bool guard_only) const {
     out.replayed = recovery_ ? wal.end_at(replayed_) : Lsn{};
     out.position = recovery_ ? std::max(out.received, out.replayed) : wal.end_at(disk_.flushed);
     out.reads_own_wal = recovery_ && reads_own_wal_;
+    if (!recovery_) out.checkpoint = disk_.checkpoint;
     out.flush_awaited = !recovery_ && hang_ == Hang::stuck && disk_.flushed < wal.size();
     if (recovery_ && streaming()) {
         ReceiverState receiver;

@@ -156,11 +156,13 @@ class Server {
     void disarm(Done<void> done);
     void on_event(Postgres::Events events) { events_ = std::move(events); }
     UpstreamHistory history() const;
+    bool wal_is_continued_by(const UpstreamHistory& other) const;
 
     // --- what befalls it
     // Data of an earlier moment lies beside its own, and begins this timeline.
     void put_restored(Timeline timeline);
     void kill_postmaster();  // SIGKILL; the guard ends the backends a moment later
+    void crash_process();    // of the primary, whose postmaster then recovers by itself
     void brain_died();       // operations that are its children end with it
     void guard_died();       // everything here dies
     void guard_started() { guard_alive_ = true; }
@@ -191,6 +193,7 @@ class Server {
     void network_changed();
 
     // --- what users do to it (users.cc). All of this ends with its processes.
+    void write_in_bulk();  // so much WAL that a crash recovery takes long
     // Replay stands still. A promotion ends readers, but not what is `unknown`.
     void hold_replay(ReplayObstacle why);
     void end_readers();
@@ -235,6 +238,8 @@ class Server {
     void close_sessions();
     Server* reachable(const Upstream& upstream) const;
     Duration recovery_time();
+    bool has_much_to_recover() const;
+    void end_writes();
     void fence(bool asked);
     void use_sync_names(const std::string& names);
 
@@ -247,7 +252,7 @@ class Server {
     Status rewind_to(const Upstream& source);
 
     // writing (server.cc)
-    void append(std::uint64_t value, bool checkpoint, Timeline timeline);
+    void append(std::uint64_t value, bool checkpoint, Timeline timeline, std::uint64_t more_bytes = 0);
     void flush_soon();
     void flush();
     void write_checkpoint();
@@ -280,7 +285,11 @@ class Server {
     bool sessions_ = false;
     bool as_primary_ = false;  // it is a primary, or is on the way to become one
     bool crashed_ = false;
-    bool ending_ = false;  // end_all is under way
+    bool process_crashed_ = false;
+    bool recovers_by_itself_ = false;
+    bool writes_ended_ = false;
+    bool hands_over_ = false;  // with the stop that is under way
+    bool ending_ = false;      // end_all is under way
     bool flush_planned_ = false;
     std::size_t replayed_ = 0;
     bool replay_planned_ = false;

@@ -4,6 +4,13 @@
 
 namespace pgherd::sim {
 
+void Server::write_in_bulk() {
+    if (!writable()) return;
+    note("a bulk write");
+    append(0, false, disk_.wal.timeline(), kBulk);
+    flush_soon();
+}
+
 void Server::hold_replay(ReplayObstacle why) {
     if (!standby() || as_primary_ || reads_own_wal_ || needs_a_restart()) return;
     note("replay stands still");

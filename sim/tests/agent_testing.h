@@ -38,7 +38,7 @@ class SilentPostgres final : public Postgres {
     void quarantine(Done<void>) override {}
     void restart(Duration, Done<void>) override {}
     void reload(Done<void>) override {}
-    void checkpoint(Done<void>) override {}
+    void checkpoint(bool, Done<void>) override {}
     void set_synchronous_standby_names(std::string, Done<Lsn>) override {}
     void sync_slots(std::map<std::string, Lsn>, Done<void>) override {}
     void upstream_history(const Upstream&, Instant, Done<UpstreamHistory>) override {}

@@ -62,7 +62,7 @@ class QuestionsTest : public ::testing::Test {
     }
     bool reachable(PeerIdentity answering) {
         peers_.answering = std::move(answering);
-        questions_.ask_peers(view_, {kAsked}, 1s, true);
+        questions_.ask_peers(view_, {kAsked}, 1s, agent::Asker::candidate);
         clock_.run_for(1s);
         EXPECT_TRUE(questions_.peers().complete);
         return questions_.peers().answers.at(kAsked).reachable;

@@ -15,6 +15,14 @@ def postmaster_killed(cluster, member):
 
 
 @contextlib.contextmanager
+def backend_killed(cluster, member):
+    """As by the OOM killer. The postmaster then ends all other sessions, and begins a crash recovery by itself."""
+    with contextlib.suppress(ValueError):  # the session cannot answer
+        member.sql("copy (select) to program 'kill -9 $PPID'")
+    yield
+
+
+@contextlib.contextmanager
 def brain_killed(cluster, member):
     processes.send(member.brain, signal.SIGKILL)
     yield

@@ -94,9 +94,9 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                     postgres.quarantine(std::move(done));
                 });
             },
-            [&](const ha::Checkpoint&) {
-                instance_.run(Operation::checkpoint, rule, [](Postgres& postgres, Done<void> done) {
-                    postgres.checkpoint(std::move(done));
+            [&](const ha::Checkpoint& wanted) {
+                instance_.run(Operation::checkpoint, rule, [wanted](Postgres& postgres, Done<void> done) {
+                    postgres.checkpoint(wanted.before_stop, std::move(done));
                 });
             },
             [&](const ha::ArchiveRemainingWal&) {
@@ -151,11 +151,13 @@ void Agent::write_sync_record(const SyncRecord& record) {
 void Agent::ask_peers(const std::vector<MemberName>& members, Duration limit) {
     const auto& view = state_.seen.cluster;
     if (!view) return;
-    if (state_.seen.doubt) return questions_.ask_peers(*view, members, limit, false, trust_.best().members);
+    if (state_.seen.doubt)
+        return questions_.ask_peers(*view, members, limit, Asker::other, trust_.best().members);
     bool as_candidate =
         !instance_.state().primary() && (view->unlocked() || view->led_by(state_.config.name));
     if (as_candidate && view->unlocked()) instance_.observe();
-    questions_.ask_peers(*view, members, limit, as_candidate);
+    const Asker otherwise = instance_.state().primary() ? Asker::primary : Asker::other;
+    questions_.ask_peers(*view, members, limit, as_candidate ? Asker::candidate : otherwise);
 }
 
 void Agent::ask_failsafe(const std::vector<MemberName>& members) {

@@ -192,7 +192,8 @@ void Agent::observe_leader() {
     const bool another_leads =
         seen.cluster && !seen.cluster->unlocked() && !seen.cluster->led_by(state_.config.name);
     const Member* leader = another_leads ? seen.cluster->leader_member() : nullptr;
-    leader_watch_.attend(leader && seen.replaces_silent_leaders ? leader->api_url : std::string());
+    leader_watch_.attend(leader ? leader->api_url : std::string());
+    seen.leader_heard = leader_watch_.heard_at();
     seen.pulse = leader_watch_.pulse(seen.pg.streaming());
     lease_.note_former_leader();
     if (seen.cluster && seen.cluster->sync.leader == state_.config.name) lease_.forget_former_leader();

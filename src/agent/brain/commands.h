@@ -63,6 +63,8 @@ class Commands {
     virtual void order(JsonObject order, Answer answer) = 0;
     // A candidate has asked for this member's state, and relies on the answer for a while.
     virtual void asked_by_candidate(Then answer) = 0;
+    // Calls `answer` when the state of a standby is from after this call.
+    virtual void look_anew(Then answer) = 0;
 };
 
 }  // namespace pgherd::agent

@@ -86,6 +86,8 @@ void Instance::on_event(PostgresEvent event) {
         case PostgresEvent::guard_fenced:
             log_.error("guard-fenced", "the guard has ended the primary, because its lease had run out");
             break;
+        case PostgresEvent::process_crashed:
+        case PostgresEvent::writes_ended:
         case PostgresEvent::logins_changed: return observe();
     }
     state_.postmaster = Postmaster::stopped;

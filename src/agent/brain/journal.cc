@@ -54,6 +54,13 @@ std::string planned(const ha::Observation& seen) {
     return seen.cluster->failover ? "request" : "itself";
 }
 
+// PostgreSQL may go on committing beside an agent that hangs.
+WallTime last_sign_of_leader(const ha::Observation& seen) {
+    const WallTime heard =
+        seen.wall - std::chrono::floor<std::chrono::microseconds>(seen.now - seen.leader_heard);
+    return std::clamp(seen.pg.replayed_timestamp.value_or(heard), heard, std::max(heard, seen.wall));
+}
+
 JsonObject answers_of(const ha::PeerRound& peers) {
     JsonObject all;
     for (const auto& [name, answer] : peers.answers) {
@@ -112,6 +119,8 @@ void Journal::show(const AgentState& state) {
         last_rule_.clear();
     }
     Seen now = see(state);
+    if (now.leader == seen_.leader)
+        last_sign_ = seen.pulse == ha::Pulse::heard ? std::nullopt : std::optional(last_sign_of_leader(seen));
     if (now == seen_) return;
     const Seen before = std::exchange(seen_, now);
     if (now.store != before.store) note(state, story::kStore, {{"answers", now.store}});
@@ -122,10 +131,12 @@ void Journal::show(const AgentState& state) {
              {{"operation", to_string(seen.finished->operation)},
               {"rule", seen.finished->rule},
               {"error", seen.finished->error}});
-    if (now.leader != before.leader)
-        note(state, story::kLeader,
-             {{"leader", now.leader},
-              {"revision", now.leader.is_null() ? 0 : seen.cluster->leader->modified.value()}});
+    if (now.leader != before.leader) {
+        JsonObject fields{{"leader", now.leader},
+                          {"revision", now.leader.is_null() ? 0 : seen.cluster->leader->modified.value()}};
+        if (const auto sign = std::exchange(last_sign_, std::nullopt)) fields["last_sign"] = to_iso(*sign);
+        note(state, story::kLeader, std::move(fields));
+    }
     if (now.planned != before.planned && !now.planned.empty())
         note(state, story::kPlanned, {{"leader", now.leader}, {"why", now.planned}});
     if (now.streams != before.streams) note(state, story::kStreams, {{"from", now.streams}});
@@ -154,6 +165,7 @@ void Journal::decided(const ha::Decision& decision, const AgentState& state) {
     rules_[last_rule_] = seen.now;
     JsonObject fields{{"rule", decision.rule}, {"text", decision.text}};
     if (decision.needs_operator) fields["needs_operator"] = true;
+    if (seen.pg.process_crashed) fields["process_crashed"] = true;
     if (seen.wal_stands_still) fields["wal_stands_still"] = true;
     const bool race = seen.cluster && seen.cluster->unlocked() && seen.peers.complete;
     if (race) {

@@ -51,6 +51,7 @@ class Journal {
     std::size_t bytes_ = 0;
     Instant shown_;  // 0: never
     Seen seen_;
+    std::optional<WallTime> last_sign_;                  // of a leader that is not heard
     std::map<std::string, Instant, std::less<>> rules_;  // when each was noted since something else changed
     std::string last_rule_;                              // the last of them
 };

@@ -30,6 +30,8 @@ class LeaderWatch {
         return streams && refused_ && pulse_ == ha::Pulse::silent ? ha::Pulse::missed : pulse_;
     }
 
+    Instant heard_at() const { return heard_at_; }
+
   private:
     void connect();
     void heard();

@@ -142,6 +142,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.pause = seen.config.pause;
     member.failsafe_votes = seen.config.failsafe_mode;
     member.handing_over = member.role == Role::primary && state.leads() && will_stop(state, memory);
+    member.crashed_lately = memory.crashed_at.has_value();
     member.leaves_former_leaders = true;
     member.qualifies_names = !config.tags.plain_application_name;
     member.era = seen.cluster ? seen.cluster->era.number : 0;

@@ -9,6 +9,7 @@ namespace pgherd::agent {
 namespace {
 
 constexpr std::string_view kAsCandidate = "?candidate=yes";
+constexpr std::string_view kAsPrimary = "?fresh=yes";
 
 // An answer from another member, which has got the address meanwhile, is no answer.
 template <class Answer>
@@ -38,7 +39,7 @@ PeerIdentity Questions::whom(const MemberName& name, const ClusterView& view) co
 }
 
 void Questions::ask_peers(const ClusterView& view, const std::vector<MemberName>& members, Duration limit,
-                          bool as_candidate, const std::map<MemberName, std::string>& recalled) {
+                          Asker asker, const std::map<MemberName, std::string>& recalled) {
     if (asking()) return;
     round_ = {.asked = clock_.now(), .complete = false, .answers = {}};
     std::uint64_t number = ++round_number_;
@@ -51,7 +52,7 @@ void Questions::ask_peers(const ClusterView& view, const std::vector<MemberName>
             continue;
         round_.answers[name] = {};
         ++outstanding_;
-        if (as_candidate) url += kAsCandidate;
+        if (asker != Asker::other) url += asker == Asker::candidate ? kAsCandidate : kAsPrimary;
         peers_.ask(url, clock_.now() + limit,
                    scope_.bind([this, number, era = view.era.number,
                                 asked = whom(name, view)](Result<PeerStatus> result) {
@@ -182,6 +183,7 @@ void Questions::ask_upstream(const MemberName& member, const Upstream& upstream,
                 answer.position = result->position;
                 answer.in_recovery = result->in_recovery;
                 answer.switchpoints = std::move(result->switchpoints);
+                answer.continues_own_wal = result->continues_own_wal;
             } else {
                 answer.silent = silent(result.error());
                 answer.error = result.error().message;

@@ -23,16 +23,20 @@
 
 namespace pgherd::agent {
 
+// Standbys answer a candidate and a primary from a new look at their PostgreSQL: under load the last one is
+// megabytes behind. A candidate wants to lead, so for a while they also stand by what they have answered.
+enum class Asker : std::uint8_t { candidate, primary, other };
+
 class Questions {
   public:
     Questions(std::string cluster, Peers& peers, Postgres& postgres, Clock& clock, Log& log,
               std::function<void()> changed);
 
     // Asks `members` for their state. The round is complete when each has answered or `limit` has passed.
-    // `as_candidate`: this member wants to lead, and for a while the others stand by what they answer.
+
     // `recalled`: addresses of members that the store does not name.
     void ask_peers(const ClusterView& view, const std::vector<MemberName>& members, Duration limit,
-                   bool as_candidate, const std::map<MemberName, std::string>& recalled = {});
+                   Asker asker, const std::map<MemberName, std::string>& recalled = {});
     // Gets what each member recalls, and gives PeerAnswer::newer_config.
     std::function<bool(const Recollection&)> hear;
     // The answers so far have revisions of a store that has gone back.

@@ -329,6 +329,10 @@ void Requests::order(JsonObject order, Answer answer) {
 void Requests::asked_by_candidate(Then answer) {
     if (!state_.bound_in_failsafe() && !state_.unsure_in_failsafe())
         voted_until_ = clock_.now() + ha::kVoteIsKept;
+    look_anew(std::move(answer));
+}
+
+void Requests::look_anew(Then answer) {
     if (!state_.seen.pg.standby()) return answer();
     instance_.observe_anew([this, answer = std::move(answer)]() mutable {
         state_.seen.pg = instance_.state();

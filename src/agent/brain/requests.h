@@ -69,6 +69,7 @@ class Requests : public Commands {
     void claim_timeline(Answer answer) override;
     void order(JsonObject order, Answer answer) override;
     void asked_by_candidate(Then answer) override;
+    void look_anew(Then answer) override;
 
     std::set<MemberName> poolers_that_hold() const;
     std::optional<MemberName> failsafe_leader() const { return failsafe_leader_; }

@@ -132,6 +132,7 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     bool head = request.method == "HEAD" || request.method == "OPTIONS";
     if (head || request.method == "GET") {
         const bool by_candidate = request.path == "/patroni" && request.parameter("candidate");
+        const bool fresh = request.path == "/patroni" && request.parameter("fresh");
         Then respond = [this, head, extra, request = std::move(request), reply = std::move(reply)]() mutable {
             HttpResponse response = read(state_, request);
             if (head)
@@ -140,7 +141,8 @@ void RestApi::handle(HttpRequest request, Reply reply) {
                 response.headers.insert(response.headers.end(), extra.begin(), extra.end());
             reply(std::move(response));
         };
-        return by_candidate ? commands_.asked_by_candidate(std::move(respond)) : respond();
+        if (by_candidate) return commands_.asked_by_candidate(std::move(respond));
+        return fresh ? commands_.look_anew(std::move(respond)) : respond();
     }
     Reply answer = [extra, reply = std::move(reply)](HttpResponse response) mutable {
         response.headers.insert(response.headers.end(), extra.begin(), extra.end());

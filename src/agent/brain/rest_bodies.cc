@@ -119,6 +119,7 @@ void add_agent(JsonObject& body, const AgentState& state) {
     not_in_force.merge(overruled_by_platform(state.config, state.seen.config));
     if (!not_in_force.empty()) body["parameters_not_in_force"] = object_of(not_in_force);
     if (state.scheduled_restart) body["scheduled_restart"] = as_json(*state.scheduled_restart);
+    if (state.published.crashed_lately) body["crashed_lately"] = true;
     if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
     if (state.seen.pg.room) body["room"] = *state.seen.pg.room;
     body["patroni"] = JsonObject{{"version", text(kPatroniVersion)},

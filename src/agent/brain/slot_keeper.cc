@@ -165,8 +165,7 @@ bool SlotKeeper::publish_logical_slots(bool only_new) {
 
 bool SlotKeeper::hand_on() {
     const PostgresState& pg = instance_.state();
-    if (pg.postmaster != Postmaster::stopped || !pg.control || pg.control->state != ControlState::shut_down)
-        return true;
+    if (!pg.writes_no_more() || !pg.control || pg.control->state != ControlState::shut_down) return true;
     if (!handing_on_since_) handing_on_since_ = clock_.now();
     return clock_.now() - *handing_on_since_ >= kHandingOn || publish_logical_slots(false);
 }

@@ -33,7 +33,8 @@ void TakeoverClock::watch_leader(const AgentState& state) {
     const ha::Observation& seen = state.seen;
     const bool hears = seen.pg.streaming() && seen.pulse != ha::Pulse::silent;
     marks_ = {.silent = marks_.silent, .noticed = marks_.noticed};
-    mark_while(seen.pg.standby() && !hears, marks_.silent, seen.now);
+    mark_while(seen.pg.standby() && !hears, marks_.silent,
+               seen.pulse == ha::Pulse::silent ? seen.leader_heard : seen.now);
     mark_while(takes_over(state.decision), marks_.noticed, seen.now);
 }
 

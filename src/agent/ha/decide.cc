@@ -39,7 +39,8 @@ void check_action(const Facts& f, const Action& action) {
         PGHERD_ASSERT(f.entitled || f.paused, "a primary starts again only with the right to lead");
     if (is_any<GiveUpLease>(action)) PGHERD_ASSERT(f.down, "a running PostgreSQL keeps its lease");
     if (is_any<ReleaseLock>(action))
-        PGHERD_ASSERT(!f.seen.pg.primary() && !f.busy, "a running primary keeps its lock");
+        PGHERD_ASSERT(!f.seen.pg.primary() && (!f.busy || f.seen.pg.writes_ended),
+                      "a running primary keeps its lock");
     if (is_any<Bootstrap, Clone, StartPrimary, StartStandby, Rewind, Quarantine, Reinitialize>(action))
         PGHERD_ASSERT(f.seen.pg.data != DataDirectory::foreign && f.seen.pg.data != DataDirectory::unreadable,
                       "a directory that is not known to be ours is not touched");
@@ -102,6 +103,8 @@ bool is_operation(const Action& action) {
 std::span<const Table> tables() {
     static const Table all[] = {
         {"The right to be a primary", [](const Facts& f) { return f.store_read; }, kAuthorityRules},
+        {"A primary that has crashed or hands over", [](const Facts& f) { return f.lock_held; },
+         kSuccessionRules},
         {"The agent is told to end", [](const Facts& f) { return f.ends; }, kEndingRules},
         {"An operation is under way", [](const Facts& f) { return f.busy; }, kInFlightRules},
         {"A user wants a restart or a new copy of the data", any, kUserRules},

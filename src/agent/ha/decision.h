@@ -84,7 +84,9 @@ struct Rewind {
     MemberName source;
 };
 struct Quarantine {};  // move the data directory aside
-struct Checkpoint {};
+struct Checkpoint {
+    bool before_stop = false;
+};
 struct ArchiveRemainingWal {};
 struct HurryReplay {};  // end what holds it up
 struct Restart {

@@ -201,6 +201,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_old_news(f);
     derive_timeline(f);
     derive_ending(f);
+    derive_succession(f);
     return f;
 }
 

@@ -31,6 +31,9 @@ inline constexpr Duration kBetterPlaced = std::chrono::seconds(3);  // what a be
 // Bytes that a standby has received and not replayed. A promotion replays this much in a second or so.
 inline constexpr std::uint64_t kReplayBacklog = 64 << 20;
 
+// A switchover gives its candidate some time to have less than this left.
+inline constexpr std::uint64_t kShortBacklog = 4 << 20;
+
 // What a disk needs to have left, in bytes. Below the first a member counts as full: PostgreSQL writes WAL in
 // pieces of 16 MB, and needs one or two of them to stop in order. It counts so until it has the second, and a
 // full primary hands over only to a member that has the third, so that neither begins anew at once.
@@ -91,6 +94,18 @@ struct TakeoverFacts {
     bool has_left = false;            // this standby gets no WAL from that leader any more …
     bool recruited = false;           // … and so many voters that it can acknowledge nothing
     std::optional<MemberName> ahead;  // one of these voters has more WAL
+};
+
+// Whether the next primary serves sooner than this one would (facts_succession.cc).
+struct SuccessionFacts {
+    bool ask_due =
+        false;  // this primary has crashed, and a failover would lose no commit: ask the standbys …
+    std::optional<Instant> start_waits_until;  // … and wait for their answers
+    std::optional<MemberName> sooner;          // a standby that is ready, and far ahead of the recovery
+    bool hands_over = false;                   // this primary has written its shutdown checkpoint …
+    bool successor_has_all = false;            // … and a candidate has replayed it
+    // The first checkpoint of this new primary is large and nobody needs it yet, so PostgreSQL may spread it.
+    bool checkpoint_can_wait = false;
 };
 
 // The standby here hangs, or its replay does, and only a restart can end that.
@@ -187,7 +202,7 @@ struct Facts {
     bool ends = false;  // the agent is told to end, and the members that stay can do without this one
     // Before this primary stops in order, it gives poolers a moment to hold their clients.
     bool wait_for_poolers = false;
-    bool checkpoint_first = false;  // before the poolers are asked
+    bool checkpoint_first = false;  // before the poolers are asked, and PostgreSQL is stopped
 
     // --- by the latest answers of the others, for an unplanned end of this primary
     bool failover_known = false;  // the answers are recent
@@ -211,6 +226,7 @@ struct Facts {
     DoubtFacts doubt;
     RaceFacts race;
     StuckFacts stuck;
+    SuccessionFacts succession;
     TakeoverFacts takeover;
     RequestFacts request;
     RejoinFacts rejoin;
@@ -243,6 +259,7 @@ void derive_synchronous(Facts& facts);
 void derive_old_news(Facts& facts);
 void derive_timeline(Facts& facts);
 void derive_restore(Facts& facts);
+void derive_succession(Facts& facts);
 // More bytes on an older timeline are not more history. If one of the timelines is not known, only the
 // positions count.
 bool is_ahead(const WalPosition& peer, const WalPosition& mine);

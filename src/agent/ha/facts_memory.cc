@@ -82,7 +82,7 @@ void note_finished(Facts& f) {
             return count_other(*finished, m);
         case Operation::checkpoint:
             if (finished->ok) m.checkpoint_due = false;
-            m.checkpoint_made = true;
+            m.checkpoint_made = finished->at;
             return count_other(*finished, m);
         case Operation::follow: return count_other(*finished, m);
         case Operation::bootstrap: return count_bootstrap(*finished, m);
@@ -119,14 +119,16 @@ void note_role(Facts& f) {
     bool serves = f.seen.pg.in_recovery.has_value() && !f.seen.wal_stands_still &&
                   f.seen.pg.logins != Logins::unanswered;
     if ((f.primary && serves) || f.another_leads) m.unfit = false;
-    bool mute = f.seen.pg.running() && !serves;
+    const bool recovers_by_itself =
+        f.seen.pg.running() && f.seen.pg.process_crashed && f.seen.pg.logins != Logins::unanswered;
+    bool mute = f.seen.pg.running() && !serves && !recovers_by_itself;
     if (!m.led || !mute)
         m.mute_since.reset();
     else if (!m.mute_since)
         m.mute_since = f.now;
     f.unanswered =
         m.mute_since && f.now >= *m.mute_since + std::max<Duration>(kUnanswered, f.seen.config.ttl);
-    bool recovers = m.led && !f.primary && !f.standby && !mute && !m.handing_over_to;
+    bool recovers = m.led && (!f.primary || recovers_by_itself) && !f.standby && !mute && !m.handing_over_to;
     if (!recovers)
         m.recovering_since.reset();
     else if (!m.recovering_since)
@@ -182,7 +184,7 @@ void note_request(Facts& f) {
     if (m.request_for == revision) return;
     m.request_for = revision;
     m.request_since.reset();
-    m.checkpoint_made = false;
+    m.checkpoint_made.reset();
     m.poolers_asked.reset();
     m.poolers_done.reset();
     if (f.view.failover) m.request_since = f.now;
@@ -201,7 +203,7 @@ void note_poolers(Facts& f) {
     const Asked& asked = f.seen.asked;
     const bool requested = f.view.failover && !f.view.failover->empty();
     if (!requested && !asked.to_end && !asked.to_restart) {
-        m.checkpoint_made = false;
+        m.checkpoint_made.reset();
         m.poolers_asked.reset();
         m.poolers_done.reset();
     }
@@ -213,7 +215,9 @@ void note_poolers(Facts& f) {
     // Without the store nobody hears that there is something to wait for.
     f.wait_for_poolers = missing && patient && !m.poolers_done && f.seen.pooler_patience > Duration::zero() &&
                          f.primary && f.lock_held && f.seen.store_ok;
-    f.checkpoint_first = f.wait_for_poolers && !m.poolers_asked && !m.checkpoint_made;
+    f.checkpoint_first = f.seen.pg.primary() && f.lock_held && f.seen.store_ok && !m.poolers_asked &&
+                         !m.checkpoint_made &&
+                         (f.wait_for_poolers || (requested && !f.view.failover->leader.empty()));
 }
 
 }  // namespace

@@ -78,6 +78,8 @@ History compare(const Facts& f) {
         return History::foreign;
     End mine = end_of_history(f);
     if (!mine.timeline.known()) return History::unknown;
+    // A primary that has crashed with nothing that the leader lacks recovers as its standby.
+    if (f.down && leader.continues_own_wal) return History::shared;
     // Two primaries on one timeline should not exist. If it looks like that, pg_rewind finds out.
     if (mine.timeline == leader.timeline && mine.record)
         return mine.certain ? (leader.position > mine.lsn ? History::shared : History::diverged) : unclean(f);

@@ -61,8 +61,9 @@ void judge_candidates(Facts& f) {
     const FailoverRequest& wanted = *request.wanted;
     const PeerRound& round = f.seen.peers;
     bool forced = wanted.leader.empty() && !wanted.candidate.empty();
-    // What was known before the poolers were waited for may have changed meanwhile.
-    const auto since = std::max(f.memory.request_since, f.memory.poolers_done);
+    // What was known before the checkpoint, or the wait for the poolers, may have changed meanwhile.
+    const auto since = std::max({f.memory.request_since, f.memory.checkpoint_made, f.memory.poolers_done});
+    const bool has_time = since && f.now < *since + kCatchUp && !f.memory.poolers_asked && !f.standby_cluster;
     request.answered =
         round.complete && since && round.asked >= *since && f.now - round.asked <= kRoundIsFresh;
     for (const auto& [name, answer] : round.answers) {
@@ -71,9 +72,11 @@ void judge_candidates(Facts& f) {
                      !answer.watchdog_failed && f.view.member(name);
         const std::string_view obstacle = f.standby_cluster ? "" : obstacle_at(answer);
         const bool close = can_take_over(f, name, answer);
-        if ((close && obstacle.empty()) || (forced && lives && answer.position.lsn.valid()))
+        const bool replays = has_time && answer.replayed.valid() &&
+                             bytes_between(answer.replayed, answer.position.lsn) > kShortBacklog;
+        if ((close && obstacle.empty() && !replays) || (forced && lives && answer.position.lsn.valid()))
             request.possible = true;
-        else if (close)
+        else if (close && !obstacle.empty())
             request.obstacle = fmt::format("{} is not fit to take over, as {}", name.text(), obstacle);
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.

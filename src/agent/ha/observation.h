@@ -134,6 +134,7 @@ struct UpstreamAnswer {
     bool in_recovery = false;
     // Where each earlier timeline ended, oldest first.
     std::vector<std::pair<Timeline, Lsn>> switchpoints;
+    bool continues_own_wal = false;  // see UpstreamHistory
 };
 
 // The configuration of this member.
@@ -193,6 +194,7 @@ struct Observation {
     // --- the leader, if another member leads
     bool replaces_silent_leaders = false;  // `pgherd.failover` is `quorum`
     Pulse pulse = Pulse::heard;
+    Instant leader_heard;  // its last heartbeat
 
     // --- failsafe mode, for a leader that cannot reach the store (failsafe.h)
     std::map<MemberName, Confirmation> confirmations;
@@ -251,6 +253,7 @@ struct Memory {
     bool bootstrapping = false;               // this member makes a new cluster
     bool was_primary = false;                 // PostgreSQL was a primary here when it was last seen
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back
+    std::optional<Instant> crashed_at;        // see Member::crashed_lately
     // PostgreSQL is the primary here, but answers nothing or writes no WAL.
     std::optional<Instant> mute_since;
     std::optional<Instant> stuck_since;  // the standby here hangs, or its replay does …
@@ -278,8 +281,9 @@ struct Memory {
     std::optional<MemberName> handing_over_to;  // a switchover is under way; an empty name: to anybody
     std::optional<Instant> handover_released;   // when the lock was released for it
     bool handover_timed_out = false;
-    bool checkpoint_due = false;  // after a promotion: others wait for it before they rewind
-    bool resumed = true;          // the cluster was not paused the last time
+    bool checkpoint_due = false;               // after a promotion: others wait for it before they rewind
+    std::optional<Instant> checkpoint_missed;  // since then a member may be waiting for it
+    bool resumed = true;                       // the cluster was not paused the last time
     // The leader has not shown that it knows the end of a pause. Until then no guard stops its primary.
     bool leader_may_be_paused = false;
     // This member has had the right to lead, without a break, since PostgreSQL last became a primary here.
@@ -290,11 +294,11 @@ struct Memory {
     std::optional<Instant> finished_seen;  // the finished operation that is counted above already
     Revision request_for;                  // the request (`failover`) that the next field is about
     std::optional<Instant> request_since;
-    bool checkpoint_made = false;          // for the stop that is planned
-    std::optional<Instant> poolers_asked;  // since when this primary waits for poolers before it stops …
-    std::optional<Instant> poolers_done;   // … and when that was over
-    bool led_until_the_end = false;        // had the lock when this agent gave up its lease
-    bool returns_in_pause = false;         // PostgreSQL went down for an operator's request, and comes back
+    std::optional<Instant> checkpoint_made;  // for the stop that is planned
+    std::optional<Instant> poolers_asked;    // since when this primary waits for poolers before it stops …
+    std::optional<Instant> poolers_done;     // … and when that was over
+    bool led_until_the_end = false;          // had the lock when this agent gave up its lease
+    bool returns_in_pause = false;           // PostgreSQL went down for an operator's request, and comes back
     bool operator==(const Memory&) const = default;
 };
 

@@ -41,6 +41,7 @@ std::span<const Rule> upkeep();
 
 extern const std::span<const Rule> kEndingRules;
 extern const std::span<const Rule> kAuthorityRules;
+extern const std::span<const Rule> kSuccessionRules;
 extern const std::span<const Rule> kInFlightRules;
 extern const std::span<const Rule> kUserRules;
 extern const std::span<const Rule> kUnreadRules;
@@ -91,10 +92,10 @@ inline void keep_lock(const Facts& f, Decision& d) {
         act(d, RenewLock{});
 }
 
-// Clients go on meanwhile. Otherwise their poolers would hold them for as long as it takes.
+// Clients go on meanwhile. Otherwise they would wait for it during the stop.
 inline void make_checkpoint(const Facts& f, Decision& d) {
     keep_lock(f, d);
-    act(d, Checkpoint{});
+    act(d, Checkpoint{.before_stop = true});
 }
 
 // Asks poolers to hold their clients (the agent tells them), and waits for them.

@@ -37,7 +37,8 @@ constexpr Rule kEnding[] = {
      "The agent is told to end while it leads, and another member may lead next. PostgreSQL writes a "
      "checkpoint while clients still go on, so that it stops quickly afterwards.",
      "A planned switchover", false,
-     [](const Facts& f) { return f.checkpoint_first && somebody_else_may_lead(f); }, make_checkpoint},
+     [](const Facts& f) { return f.wait_for_poolers && f.checkpoint_first && somebody_else_may_lead(f); },
+     make_checkpoint},
 
     {"end-waits-for-poolers",
      "The agent is told to end while it leads, and another member may lead next. First the poolers get a "
@@ -158,7 +159,8 @@ constexpr Rule kUser[] = {
      "A user wants a restart of the primary. PostgreSQL writes a checkpoint while clients still go on, so "
      "that it stops quickly afterwards.",
      "A planned switchover", false,
-     [](const Facts& f) { return f.seen.asked.to_restart && f.checkpoint_first; }, make_checkpoint},
+     [](const Facts& f) { return f.seen.asked.to_restart && f.wait_for_poolers && f.checkpoint_first; },
+     make_checkpoint},
 
     {"restart-waits-for-poolers",
      "A user wants a restart of the primary. First the poolers get a moment to let transactions end and to "
@@ -176,10 +178,12 @@ constexpr Rule kUser[] = {
 
 constexpr Rule kUpkeep[] = {
     {"checkpoint-after-promotion",
-     "The leader was promoted. It writes a checkpoint, on which others wait before they rewind.",
+     "The leader was promoted. It writes a checkpoint, on which others wait before they rewind. A large one "
+     "is left to PostgreSQL's own pace while all members follow.",
      "Coming back as a standby", false,
      [](const Facts& f) {
-         return f.lock_held && f.primary && f.seen.store_ok && f.memory.checkpoint_due && !f.backed_off;
+         return f.lock_held && f.primary && f.seen.store_ok && f.memory.checkpoint_due && !f.backed_off &&
+                !f.succession.checkpoint_can_wait;
      },
      [](const Facts&, Decision& d) { act(d, Checkpoint{}); }},
 

@@ -406,6 +406,11 @@ constexpr Rule kDuties[] = {
          act(d, AskUpstream{f.leader, true});
      }},
 
+    {"ask-who-would-serve-sooner",
+     "The primary has crashed, and a failover would lose no commit. The standbys are asked how far they are.",
+     "A crash of the primary", false, [](const Facts& f) { return f.succession.ask_due; },
+     [](const Facts& f, Decision& d) { act(d, AskPeers{f.view.sync.standbys, true}); }},
+
     {"hurry-the-replay",
      "This standby may be promoted soon, and its replay stands still. What holds it up is ended.",
      "A standby that cannot serve", false, is_wanted_and_held,

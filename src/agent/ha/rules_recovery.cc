@@ -75,6 +75,16 @@ constexpr Rule kRecovery[] = {
          act(d, AskPeers{f.race.others});
      }},
 
+    {"start-waits-for-the-standbys",
+     "The primary crashed. Before it recovers in place, the standbys get a moment to tell whether one of "
+     "them would serve sooner.",
+     "A crash of the primary", false,
+     [](const Facts& f) { return f.succession.start_waits_until.has_value(); },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         wake_at(d, *f.succession.start_waits_until);
+     }},
+
     {"start-back-off", "The last start failed a moment ago. The agent waits before the next one.",
      "Trying again", false, [](const Facts& f) { return f.backed_off; },
      [](const Facts& f, Decision& d) {

@@ -37,6 +37,9 @@ const Note* crashed(const Evidence& e) {
 const Note* session_crashed(const Evidence& e) {
     return e.from == e.to ? noted(e.old, kServes, "after_crash") : nullptr;
 }
+const Note* gave_way(const Evidence& e) {
+    return e.from == e.to ? nullptr : decided(e.old, {"recovery-gives-way", "failover-instead-of-recovery"});
+}
 // Others have seen it coming. The former primary cannot tell any more what it was about.
 const Note* planned(const Evidence& e) {
     const auto found = std::ranges::find_if(e.others, [&](const Note& note) {
@@ -112,6 +115,23 @@ constexpr Row kCauses[] = {
      [](const Evidence& e) {
          return fmt::format(
              "The agent of {} was told to end (its service was stopped, or its machine shut down).", e.from);
+     }},
+
+    {"session-crashed",
+     [](const Evidence& e) { return gave_way(e) && flag_in(gave_way(e)->fields, "process_crashed"); },
+     [](const Evidence& e) {
+         return fmt::format(
+             "A single process of PostgreSQL on {} crashed or was killed, which ends all sessions. {} took "
+             "over, as that was quicker than a crash recovery.",
+             e.from, e.to);
+     }},
+
+    {"postgres-crashed", [](const Evidence& e) { return gave_way(e) != nullptr; },
+     [](const Evidence& e) {
+         return fmt::format(
+             "PostgreSQL of {} ended without being told to. {} took over, as that was quicker than a crash "
+             "recovery.",
+             e.from, e.to);
      }},
 
     {"disk-hangs",

@@ -135,8 +135,12 @@ bool frees_the_lock(const Note& note) {
     return text_in(note.fields, "leader").empty();
 }
 
-// When writes ended: as the former primary says, or when its standbys got nothing any more; at the latest
-// when the lock was free.
+bool follows_silence(const Note& note) {
+    return note.fields.contains("last_sign");
+}
+
+// When writes ended: as the former primary says, at its last sign of life, or when its standbys got nothing
+// any more; at the latest when the lock was free.
 WallTime end_of_writes(const Window& window) {
     WallTime end = window.now.time;
     if (flag_in(window.now.fields, "after_crash"))
@@ -146,6 +150,8 @@ WallTime end_of_writes(const Window& window) {
         end = free->time;
     if (const Note* stop = window.first(kServes, window.from, window.since, stops_to_serve))
         end = std::min(end, stop->time);
+    if (const Note* silence = window.first(kLeader, window.now.member, window.since, follows_silence))
+        end = std::min(end, parse_iso(text_in(silence->fields, "last_sign")).value_or(end));
     std::map<std::string, WallTime> lost;
     for (const Note& note : window.notes) {
         if (note.what != kStreams || note.time > window.now.time) continue;

@@ -18,7 +18,8 @@ namespace pgherd::story {
 inline constexpr std::string_view kStarted = "started";
 inline constexpr std::string_view kAwoke = "awoke";        // the agent had not run for `seconds`
 inline constexpr std::string_view kDecision = "decision";  // `rule`, `text`; while nobody leads also `asked`
-inline constexpr std::string_view kLeader = "leader";      // who has the lock now: `leader`, a name or null
+// Who has the lock now: `leader`, a name or null. `last_sign` of life of the one before, if that was silent.
+inline constexpr std::string_view kLeader = "leader";
 // Takes writes (`serves`), as the server of `postmaster`. Its processes are as old as `sessions`;
 // `after_crash`: they are new, since one of them had crashed. `restored`: the cluster goes back to an earlier
 // moment with this server.

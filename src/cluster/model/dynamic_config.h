@@ -41,6 +41,7 @@ struct DynamicConfig {
     int max_timelines_history = 0;                   // 0 = unlimited
     bool check_timeline = false;
     Duration primary_start_timeout = std::chrono::seconds(300);  // 0 = fail over at once after a crash
+    bool primary_start_timeout_is_set = false;                   // by the user
     Duration primary_stop_timeout = {};                          // 0 = off
     SynchronousMode synchronous_mode = SynchronousMode::off;
     bool synchronous_mode_strict = false;

@@ -103,6 +103,9 @@ struct Member {
     bool failsafe_votes = false;
     // pgherd's own key: the leader is about to stop its PostgreSQL. Poolers hold their clients meanwhile.
     bool handing_over = false;
+    // pgherd's own key: a process of its primary has crashed in the last minutes, and the cluster has failed
+    // over for such a crash.
+    bool crashed_lately = false;
     // pgherd's own key: its PostgreSQL and its REST API offer TLS. Absent: it does not say.
     std::optional<bool> tls;
     // The next three are pgherd's own keys, too (docs/internals/ha.md, "Before the lease ends"). This member

@@ -41,8 +41,11 @@ enum class ControlState {
 struct ControlData {
     SystemId system_id;
     ControlState state = ControlState::shut_down;
-    Timeline timeline;     // of the latest checkpoint
-    Lsn checkpoint;        // location of the latest checkpoint record
+    Timeline timeline;  // of the latest checkpoint
+    Lsn checkpoint;     // location of the latest checkpoint record
+    Lsn redo;           // where a crash recovery begins
+    // After a crash: the bytes of WAL from there on, without the empty rests of files, counted up to 64 MB.
+    std::uint64_t to_recover = 0;
     Lsn min_recovery_end;  // 0/0 when none
     Timeline min_recovery_timeline;
     std::uint32_t next_transaction = 0;  // at the latest checkpoint, without its epoch
@@ -108,6 +111,14 @@ struct PostgresState {
     bool half_rewound = false;  // `incomplete` by a rewind: it held an instance before
     bool crashed = false;       // it ended without being told to
     bool ours = false;          // the guard is its parent (false for an adopted one)
+    // One of the primary's processes has crashed, for which a statement may be to blame. The postmaster then
+    // recovers by itself and counts as running meanwhile, or it exits.
+    bool process_crashed = false;
+    // It is stopping and can write nothing any more: its shutdown checkpoint is written, or all of its
+    // processes are killed. To free their memory, or to archive, may still take them long.
+    bool writes_ended = false;
+    // When it last served as the primary, no setting let commits do without the synchronous standbys.
+    bool all_commits_wait = false;
     // Bytes that are left on the volume of the data or of the WAL, whichever has less. Absent: unknown.
     std::optional<std::uint64_t> room;
     Logins logins = Logins::accepted;
@@ -116,6 +127,7 @@ struct PostgresState {
     std::optional<bool> in_recovery;
     Timeline timeline;
     Lsn position;                // primary: flushed; standby: max(received, replayed)
+    WalPosition checkpoint;      // primary: where its latest checkpoint or restartpoint began
     bool flush_awaited = false;  // primary: a session waits until its WAL is on disk
     Lsn received;
     Lsn replayed;
@@ -151,6 +163,7 @@ struct PostgresState {
     bool running() const { return postmaster == Postmaster::running; }
     bool primary() const { return running() && in_recovery == false; }
     bool standby() const { return running() && in_recovery == true; }
+    bool writes_no_more() const { return postmaster == Postmaster::stopped || writes_ended; }
     bool streaming() const { return receiver && receiver->streaming; }
 };
 

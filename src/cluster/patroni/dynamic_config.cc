@@ -150,9 +150,10 @@ DynamicConfig read_dynamic_config(const Section& section) {
     section.read_bytes("maximum_lag_on_syncnode", config.maximum_lag_on_syncnode);
     section.read("max_timelines_history", config.max_timelines_history);
     section.read("check_timeline", config.check_timeline);
-    section.read(
-        spelled(section, std::array<std::string_view, 2>{"primary_start_timeout", "master_start_timeout"}),
-        config.primary_start_timeout);
+    const std::string_view start_timeout =
+        spelled(section, std::array<std::string_view, 2>{"primary_start_timeout", "master_start_timeout"});
+    section.read(start_timeout, config.primary_start_timeout);
+    config.primary_start_timeout_is_set = section.has(start_timeout);
     section.read(
         spelled(section, std::array<std::string_view, 2>{"primary_stop_timeout", "master_stop_timeout"}),
         config.primary_stop_timeout);

@@ -47,6 +47,8 @@ struct UpstreamHistory {
     bool in_recovery = false;
     // The ancestors of this timeline, oldest first, each with the position at which the next one left it.
     std::vector<std::pair<Timeline, Lsn>> switchpoints;
+    // The instance here is stopped, and its WAL ends exactly where this history has left its timeline.
+    bool continues_own_wal = false;
 };
 
 // The configuration that the agent wants. The adapter turns it into PostgreSQL's files.
@@ -67,6 +69,8 @@ enum class PostgresEvent {
     postmaster_died,  // the postmaster has ended by itself, and none of its processes is left
     guard_fenced,     // the guard has killed the primary because its deadline had passed
     logins_changed,   // the postmaster has stopped answering new clients, or answers again
+    process_crashed,  // see PostgresState
+    writes_ended,     // the same
 };
 
 class Postgres {
@@ -103,7 +107,7 @@ class Postgres {
     // Done when the server accepts connections. After `timeout` it fails, but the server may still come up.
     virtual void start(const StartSpec& spec, Duration timeout, Done<void> done) = 0;
     // Done when no process is left. At `deadline` a fast stop becomes an immediate one. A planned stop has a
-    // `successor` (an empty name: anybody). While clients still write, a CHECKPOINT runs, and standbys that
+    // `successor` (an empty name: anybody). While clients still write, checkpoints run, and standbys that
     // would hold up the stop lose their connection: they are cut off or far behind, and another one has
     // everything. The successor never loses it.
     virtual void stop(StopMode mode, std::optional<MemberName> successor, Instant deadline,
@@ -135,7 +139,9 @@ class Postgres {
     }
     // Writes the configuration files and has the server read them. What needs a restart shows in `observe`.
     virtual void reload(Done<void> done) = 0;
-    virtual void checkpoint(Done<void> done) = 0;
+    // `before_stop`: all is written that a shutdown would have to, and clients hardly notice. Otherwise it is
+    // the first checkpoint after a promotion, at full speed.
+    virtual void checkpoint(bool before_stop, Done<void> done) = 0;
 
     // Archives the WAL files that a cleanly stopped primary has left, the one with its last checkpoint too.
     virtual void archive_remaining_wal(Done<void> done) { done(Status{}); }

@@ -259,6 +259,7 @@ void Guard::postmaster_ended() {
     sweep_pause_ = kShortestSweep;
     sweep_at_ = boottime_now();
     drain();
+    if (postmaster_.phase() == PostmasterPhase::draining) tell(ReportType::killed);
 }
 
 void Guard::drain() {
@@ -371,7 +372,9 @@ Status Guard::execute(const Order& order) {
         case OrderType::signal:
             if (postmaster_.phase() != PostmasterPhase::running)
                 return fail(ErrorCode::conflict, "cannot signal PostgreSQL: it does not run");
-            return postmaster_.send(order.signal);
+            if (order.signal != SIGKILL) return postmaster_.send(order.signal);
+            postmaster_.kill_all();
+            return {};
         case OrderType::let_go: postmaster_.let_go(); return {};
     }
     return fail(ErrorCode::invalid, "unknown order");

@@ -80,7 +80,8 @@ struct GuardStatus {
     std::uint32_t adopted = 0;   // the postmaster was not started by this guard
 };
 
-enum class ReportType : std::uint32_t { acknowledgement = 1, exited, fenced };
+// `killed`: the postmaster is dead, and all that it has left behind were sent SIGKILL. `exited` follows.
+enum class ReportType : std::uint32_t { acknowledgement = 1, exited, fenced, killed };
 
 struct Report {
     std::uint32_t version = kProtocolVersion;

@@ -7,7 +7,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,6 +16,7 @@
 #include "lib/base/text.h"
 #include "postgres/guard/processes.h"
 #include "postgres/guard/protocol.h"
+#include "postgres/server/server_processes.h"
 
 namespace pgherd::postgres {
 
@@ -111,7 +111,7 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
     if (!child)
         co_return std::unexpected(with_context(std::move(child).error(), "cannot run " + spec.argv[0]));
     Group group(child->pid, spec.end_signal);
-    const int pidfd = static_cast<int>(::syscall(SYS_pidfd_open, child->pid, 0));
+    const int pidfd = open_process(child->pid).release();
     if (pidfd < 0) co_return fail(fmt::format("cannot watch {}: {}", spec.argv[0], std::strerror(errno)));
     StreamDescriptor process(executor, pidfd);
 

@@ -77,6 +77,7 @@ Result<ControlData> parse_controldata(std::string_view text) {
     data.state = known->second;
     PGHERD_TRY(data.timeline, timeline_field(fields, "Latest checkpoint's TimeLineID"));
     PGHERD_TRY(data.checkpoint, lsn_field(fields, "Latest checkpoint location"));
+    PGHERD_TRY(data.redo, lsn_field(fields, "Latest checkpoint's REDO location"));
     PGHERD_TRY(data.min_recovery_end, lsn_field(fields, "Minimum recovery ending location"));
     PGHERD_TRY(data.min_recovery_timeline, timeline_field(fields, "Min recovery ending loc's timeline"));
     const std::string next = field(fields, "Latest checkpoint's NextXID").value_or("");

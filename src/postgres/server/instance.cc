@@ -14,8 +14,10 @@
 #include "lib/base/text.h"
 #include "lib/eventloop/call_on.h"
 #include "postgres/server/adoption.h"
+#include "postgres/server/common_wal.h"
 #include "postgres/server/conf_file.h"
 #include "postgres/server/controldata.h"
+#include "postgres/server/crash_watch.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"
@@ -78,6 +80,7 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       accounts_(std::make_unique<OwnAccounts>(*this)),
       replay_(std::make_unique<Replay>(*this)),
       logins_(std::make_unique<LoginWatch>(*this)),
+      crashes_(std::make_unique<CrashWatch>(*this)),
       unarchived_(std::make_unique<UnarchivedWal>(*this)) {
     adopting_ = inspect(data_dir()) == DataDirectory::valid && awaits_adoption(config_.postgres);
     callback_ = std::make_unique<Tasks>(loop.context());
@@ -163,6 +166,7 @@ Async<void> Instance::take_directory(std::string_view purpose) {
     if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
     if (inspect(data_dir()) == DataDirectory::valid && !exists(unregistered_path(data_dir())))
         co_await unarchived_->keep();
+    PGHERD_CO_CHECK(co_await remove_files(drop_kept_wal));
     co_return remove_file(secret_path(data_dir()));
 }
 
@@ -188,7 +192,12 @@ void Instance::on_report(const guard::Report& report) {
         if (events_) events_(PostgresEvent::guard_fenced);
         return;
     }
+    if (report.type == guard::ReportType::killed) return note_end_of_writes();
+    writes_ended_ = false;
     last_exit_ = report.status.last_exit;
+    // With restart_after_crash off, the postmaster exits with an error when one of its processes crashes.
+    if (may_be_primary_ && !told_to_end_ && WIFEXITED(last_exit_) && WEXITSTATUS(last_exit_) != 0)
+        crashes_->note();
     exit_text_ = report.text;
     crashed_ = !told_to_end_;
     may_be_primary_ = false;
@@ -237,6 +246,8 @@ RenderInput Instance::render_input() const {
     const auto logical = [](const auto& slot) { return slot.second.logical; };
     input.logical_slots = std::ranges::any_of(wanted_.dynamic.slots, logical);
     input.keeps_wal_files = unarchived_->waits();
+    input.rewinds = rewinds_;
+    input.checkpoint_share = checkpoint_share_;
     input.awaited_slots = slots_->awaited();
     input.restored = restored_;
     input.custom_recovery = custom_recovery_;

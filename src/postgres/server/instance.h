@@ -46,6 +46,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     class OwnAccounts;
     class Replay;
     class LoginWatch;
+    class CrashWatch;
     class UnarchivedWal;
 
     // Called first: reads the guard's reports and adopts a server that runs already.
@@ -78,7 +79,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void restart_restored(Duration timeout, Done<void> done) override {
         run(restart_restored(timeout), done);
     }
-    void checkpoint(Done<void> done) override { run(checkpoint(), done); }
+    void checkpoint(bool before_stop, Done<void> done) override {
+        run(before_stop ? prepare_shutdown() : checkpoint(), done);
+    }
     void archive_remaining_wal(Done<void> done) override;
     void hurry_replay(Done<void> done) override;
     void follow(const Upstream& upstream, Done<void> done) override { run(follow(upstream), done); }
@@ -131,6 +134,12 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     enum class AfterStop : std::uint8_t { nothing, start };
     Async<void> stop(StopMode mode, std::optional<MemberName> successor, Instant deadline,
                      AfterStop next = AfterStop::nothing);
+    // before_shutdown.cc
+    Async<void> prepare_shutdown();
+    Async<void> write_dirty_buffers(Instant deadline);
+    Async<void> await_checkpoint(Instant deadline);
+    Async<void> spread_checkpoint(Connection& session);
+    Async<void> set_checkpoint_share(std::optional<double> share);
     // promotion.cc
     Async<void> promote(Timeline claimed);
     Async<void> end_recovery();
@@ -151,8 +160,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> bootstrap(Progress progress);
     // copying.cc
     Async<void> clone(Upstream source, Progress progress);
-    Async<void> rewind(Upstream source, Progress progress);
     Async<void> quarantine();
+    // rewinding.cc
+    Async<void> rewind(Upstream source, Progress progress);
     // upstream_history.cc
     Async<UpstreamHistory> upstream_history(Upstream upstream, Instant deadline);
     // hooks.cc
@@ -199,6 +209,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
 
     // stopping.cc
     bool recovers_from_a_crash(const Error& refusal) const;
+    void note_end_of_writes();
+    asio::awaitable<void> await_shutdown_checkpoint(Instant deadline);
     Async<void> leave_stragglers(const MemberName& successor, Instant deadline);
     Async<StopMode> prepare_stop(StopMode mode, std::optional<MemberName> successor, Instant deadline);
     ShutdownPlan plan_shutdown(const std::optional<MemberName>& successor, AfterStop next) const;
@@ -293,11 +305,14 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> run_replica_method(const ReplicaMethod& method, const Upstream& source);
     Async<void> copy_by_any_method(const Upstream& source, const Progress& progress);
     Async<std::vector<std::string>> tablespaces_to_fill(const Upstream& source);
+
+    // rewinding.cc
     ConnectionParameters rewind_conninfo(const Upstream& source) const;
     Async<std::unique_ptr<Connection>> log_in_as_rewind(const Upstream& source);
     Async<void> reach_for_rewind(const Upstream& source);
-    Result<std::vector<std::string>> rewind_command(const Upstream& source) const;
-    Async<void> run_rewind(const Upstream& source, std::vector<std::string> argv, const Progress& progress);
+    Result<std::vector<std::string>> rewind_command(const std::string& source) const;
+    Async<void> run_rewind(const Upstream& source, const std::string& conninfo, const Progress& progress);
+    Async<void> rewind_without_common_wal(const Upstream& source, const Progress& progress);
 
     EventLoop& loop_;
     AgentConfig config_;
@@ -314,6 +329,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::unique_ptr<OwnAccounts> accounts_;
     std::unique_ptr<Replay> replay_;
     std::unique_ptr<LoginWatch> logins_;
+    std::unique_ptr<CrashWatch> crashes_;
     std::unique_ptr<UnarchivedWal> unarchived_;
     Troubles troubles_;
 
@@ -334,6 +350,10 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     bool may_be_primary_ = false;
     bool told_to_end_ = false;  // an operation waits for its end, so that it is no event
     bool stopping_ = false;
+    bool writes_ended_ = false;  // see PostgresState
+    bool rewinds_ = false;
+    std::optional<double> checkpoint_share_;
+    Instant buffers_written_;      // for a stop
     std::optional<bool> crashed_;  // how the last server ended; absent = not seen
     std::string exit_text_;
     int last_exit_ = 0;

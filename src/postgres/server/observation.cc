@@ -70,6 +70,9 @@ void read_standby(const Json& document, PostgresState& state) {
 
 void read_primary(const Json& document, PostgresState& state) {
     state.position = lsn_of(document, "flushed");
+    const Json& checkpoint = document.at("checkpoint");
+    state.checkpoint = {{static_cast<std::uint32_t>(number_of(checkpoint, "timeline_id"))},
+                        lsn_of(checkpoint, "redo_lsn")};
     state.flush_awaited = flag_of(document, "flush_awaited");
     const std::string file =
         text_of(document, "wal_file");  // timeline, log and segment, eight hexadecimal digits each
@@ -89,6 +92,7 @@ std::string_view observation_query() {
  'sessions_since', (SELECT extract(epoch FROM min(backend_start)) FROM pg_stat_activity WHERE backend_type = 'checkpointer'),
  'system_id', (SELECT system_identifier::text FROM pg_control_system()),
  'flushed', CASE WHEN NOT r.standby THEN pg_current_wal_flush_lsn() END,
+ 'checkpoint', CASE WHEN NOT r.standby THEN (SELECT to_json(c) FROM (SELECT redo_lsn, timeline_id FROM pg_control_checkpoint()) c) END,
  'flush_awaited', NOT r.standby AND EXISTS (SELECT FROM pg_stat_activity WHERE lower(wait_event) IN
   ('walsync', 'walwrite', 'walinitsync', 'walinitwrite')),
  'wal_file', CASE WHEN NOT r.standby THEN pg_walfile_name(pg_current_wal_insert_lsn()) END,
@@ -110,6 +114,8 @@ std::string_view observation_query() {
    - current_setting('superuser_reserved_connections')::int - coalesce(current_setting('reserved_connections', true)::int, 0))
   FROM pg_stat_activity),
  'cleanup_command', current_setting('archive_cleanup_command') <> '',
+ 'opt_out', EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) setting
+  WHERE setting ~* '^synchronous_commit=(off|local|false|no|0)$'),
  'slots', {slots},
  'accounts', {accounts},
  'workers', (SELECT json_agg(pid) FROM pg_stat_activity WHERE (datid IS NOT NULL OR backend_type IN ('checkpointer', 'walwriter'))
@@ -140,6 +146,7 @@ void read_processes(const Json& document, ServerFacts& facts, PostgresState& sta
         facts.standbys.push_back({process(row), text_of(row, "usename"), text_of(row, "application_name")});
     });
     facts.has_cleanup_command = flag_of(document, "cleanup_command");
+    facts.some_opt_out = flag_of(document, "opt_out");
     facts.senders_used_up = flag_of(document.at("used_up"), "senders");
     if (flag_of(document.at("used_up"), "connections")) state.logins = Logins::used_up;
 }

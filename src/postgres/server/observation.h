@@ -50,7 +50,8 @@ struct ServerFacts {
     std::vector<StandbySender> standbys = {};
     bool senders_used_up = false;
     bool has_cleanup_command = false;
-    pid_t receiver = 0;  // the WAL receiver, 0 = none
+    bool some_opt_out = false;  // a role or a database has synchronous_commit off or local
+    pid_t receiver = 0;         // the WAL receiver, 0 = none
 };
 
 // The statement gives one row with one column.

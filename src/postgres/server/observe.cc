@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/server/crash_watch.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
@@ -14,6 +15,7 @@
 #include "postgres/server/room.h"
 #include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
+#include "postgres/server/wal_files.h"
 
 namespace pgherd::postgres {
 
@@ -42,6 +44,12 @@ bool is_settled(const PostgresState& server) {
         return standby.state == "streaming" && standby.flush_lsn >= server.position;
     });
     return followed && !server.flush_awaited && server.replayed >= server.received;
+}
+
+// Then a standby cannot have gone on to one, and a failover need not wait for the session that would tell.
+bool knows_no_later_timeline(const std::string& data_dir, Timeline streamed) {
+    const auto newest = newest_timeline(data_dir);
+    return streamed.known() && newest && *newest <= streamed;
 }
 
 // What the failure of the agent's own login says of those of clients.
@@ -152,7 +160,9 @@ Async<PostgresState> Instance::observe(Instant deadline) {
             if (!adopted) log_.warning("guard", adopted.error().message);
         }
     }
-    const bool asked = postmaster_state() == Postmaster::running;
+    // A postmaster that begins a crash recovery answers nobody until it has freed its shared memory.
+    const bool just_crashed = crashes_->take_news();
+    const bool asked = postmaster_state() == Postmaster::running && !just_crashed;
     const bool as_before = asked && (co_await answers_as_before(deadline)).value_or(false);
     PostgresState state = as_before ? answer_ : PostgresState{};
     const Status directory = as_before ? Status{} : look_at_directory(state);
@@ -160,19 +170,25 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     state.room = room_left(data_dir());
     state.postmaster = postmaster_state();
     state.ours = !gone() && !guard_.status().adopted;
+    state.writes_ended = writes_ended_ && state.postmaster == Postmaster::stopping;
     const bool stopped = state.postmaster == Postmaster::stopped;
     // Of a server that ran before the agent, this tells whether it has made a checkpoint since its promotion.
-    if (state.data == DataDirectory::valid && (stopped || !control_)) {
+    if (state.data == DataDirectory::valid && (state.writes_no_more() || crashes_->crashed() || !control_)) {
         const auto control = co_await read_control();
         if (control)
             state.control = *control;
         else
             log_.warning("postgres-control", control.error().message);
+        if (control && !control->clean_shutdown() && (state.writes_no_more() || crashes_->crashed()))
+            state.control->to_recover = control_->to_recover = wal_to_recover(data_dir(), control->redo);
         state.crashed = stopped && crashed_.value_or(true) && control && !control->clean_shutdown();
     } else if (state.postmaster != Postmaster::stopped || state.data != DataDirectory::unreadable) {
         state.control = control_;
     }
-    if (state.running() && !as_before) {
+    if (state.running() && just_crashed) {
+        state.logins = Logins::refused;
+        answer_holds_ = false;
+    } else if (state.running() && !as_before) {
         const auto answered = co_await ask_server(state, deadline);
         if (!answered) log_.debug("postgres-silent", answered.error().message);
         if (!answered && !state.in_recovery) state.logins = logins_after(answered.error());
@@ -182,6 +198,7 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     }
     if (state.postmaster == Postmaster::starting) replay_->watch_archive();
     if (state.primary()) end_cleanup_command();  // of its last restartpoint
+    crashes_->look(state);
     logins_->look(state);
     unarchived_->look(state);
     slots_->complete(state);
@@ -218,6 +235,8 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     if (*state.in_recovery) {
         if (state.streaming())
             seen_timeline_ = std::max(seen_timeline_, state.timeline);
+        else if (knows_no_later_timeline(data_dir(), seen_timeline_))
+            state.timeline = seen_timeline_;
         else if (const auto replayed = co_await replayed_timeline(state.replayed, deadline))
             state.timeline = std::max(*replayed, seen_timeline_);
         else
@@ -227,6 +246,7 @@ Async<void> Instance::ask_server(PostgresState& state, Instant deadline) {
     add_pending_restarts(facts, state);
     PGHERD_CO_CHECK(co_await look_at_altered(facts.loaded));
     state.altered = altered_;
+    crashes_->look_at_settings(facts, state);
     PGHERD_CO_CHECK(co_await replay_->note(facts, state));
     PGHERD_CO_CHECK(co_await logins_->watch_senders(*session, facts.senders_used_up, deadline));
     Status looked = co_await accounts_->look(*session, facts.accounts, state, deadline);

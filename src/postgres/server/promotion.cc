@@ -88,8 +88,10 @@ Async<void> Instance::end_recovery() {
 
 Async<void> Instance::checkpoint() {
     end_cleanup_command();
-    PGHERD_CO_CHECK(
-        co_await query("CHECKPOINT", after(std::chrono::hours(1)), {{"options", sql::superuser_settings()}}));
+    // PostgreSQL may have finished its own one meanwhile.
+    if (!answer_.primary() || answer_.checkpoint.timeline < answer_.timeline)
+        PGHERD_CO_CHECK(co_await query("CHECKPOINT", after(std::chrono::hours(1)),
+                                       {{"options", sql::superuser_settings()}}));
     // This is the first moment after a promotion in which nobody waits.
     if (const Status kept = co_await name_left_wal(after(std::chrono::seconds(30))); !kept)
         log_.warning("wal-not-kept",

@@ -233,6 +233,9 @@ Parameters file_parameters(const RenderInput& input) {
     if (const auto size = parse_bytes(parse_int(keep) ? keep + "MB" : keep);
         size && *size > 0 && *size < std::int64_t{16} << 20)
         result["wal_keep_size"] = "16MB";
+    if (input.rewinds) result["wal_keep_size"] = "1024TB";
+    if (input.checkpoint_share)
+        result["checkpoint_completion_target"] = fmt::format("{:.6f}", *input.checkpoint_share);
     add_slot_parameters(input, result);
     if (!input.socket_dir.empty() && !result.contains("unix_socket_directories"))
         result["unix_socket_directories"] = input.socket_dir;

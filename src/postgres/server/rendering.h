@@ -55,7 +55,9 @@ struct RenderInput {
     bool restored = false;       // a custom bootstrap's copy recovers: it needs the limits of its source, too
     Parameters custom_recovery;  // … and the user's settings for that
     bool keeps_wal_files = false;  // some have a second name, so they must not be reused (unarchived_wal.h)
-    std::int64_t wal_volume = 0;   // bytes of the volume that has pg_wal; 0 = unknown
+    bool rewinds = false;          // pg_rewind needs the WAL that its crash recovery would remove
+    std::optional<double> checkpoint_share = {};  // checkpoint_completion_target, before a planned stop
+    std::int64_t wal_volume = 0;                  // bytes of the volume that has pg_wal; 0 = unknown
     // The physical slots of the standbys for which consumers of logical slots wait.
     std::vector<std::string> awaited_slots = {};
 };

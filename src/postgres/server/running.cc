@@ -13,6 +13,7 @@
 #include "lib/base/text.h"
 #include "lib/eventloop/file_events.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/crash_watch.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
@@ -153,6 +154,7 @@ Async<void> Instance::launch_once(bool as_primary, Instant deadline) {
         ~Watched() { instance.told_to_end_ = false; }
     } const watched{*this};
     may_be_primary_ = as_primary;
+    if (!as_primary) crashes_->forget();
     replay_->forget();
     PGHERD_CO_CHECK(co_await guard_.confirmed(guard_.client().start(order)));
     auto ready = co_await await_ready(deadline);

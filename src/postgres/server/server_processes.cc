@@ -4,6 +4,7 @@
 #include <csignal>
 
 #include <fmt/format.h>
+#include <sys/syscall.h>
 
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
@@ -62,6 +63,10 @@ pid_t find_process(pid_t postmaster, ProcessKind kind) {
     for (const pid_t pid : children_of(postmaster))
         if (look_at_child(pid).kind == kind) return pid;
     return 0;
+}
+
+Descriptor open_process(pid_t pid) {
+    return Descriptor(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));  // NOLINT(*-vararg)
 }
 
 char run_state(pid_t pid) {

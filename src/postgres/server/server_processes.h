@@ -9,6 +9,7 @@
 
 #include <sys/types.h>
 
+#include "lib/base/descriptor.h"
 #include "lib/eventloop/async.h"
 
 namespace pgherd::postgres {
@@ -29,6 +30,9 @@ std::vector<pid_t> children_of(pid_t parent);
 std::vector<ServerProcess> server_processes(pid_t postmaster);
 // 0 if there is none.
 pid_t find_process(pid_t postmaster, ProcessKind kind);
+
+// A descriptor that becomes readable when the process has ended. None if it has, or the kernel refuses.
+Descriptor open_process(pid_t pid);
 
 // 'R', 'S', 'D', 'T' and so on; 0 if the process has ended.
 char run_state(pid_t pid);

@@ -19,6 +19,7 @@ struct ShutdownPlan {
     std::vector<pid_t> standbys;  // all that stream physically; the others decode, or send a base backup
     std::vector<pid_t> members;   // those of them that log in as this cluster's members do
     pid_t successor = 0;
+    bool hands_over = false;     // the next primary may begin before the last process here has ended
     bool somebody_waits = true;  // false: no other member takes over, and the server stays down
 };
 

@@ -49,7 +49,7 @@ void Instance::Slots::complete(PostgresState& state) {
     if (state.in_recovery) observed_ = state.slots;
     for (SlotState& slot : state.slots)
         slot.outdated = state.standby() && (slot.synced || outdated_.contains(slot.name));
-    if (state.postmaster != Postmaster::stopped) return;
+    if (!state.writes_no_more()) return;
     state.slots.clear();
     for (const std::string& name : permanent()) {
         const auto file = read_slot_file(server_.data_dir(), name);

@@ -7,6 +7,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/server/controldata.h"
+#include "postgres/server/crash_watch.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
@@ -27,6 +28,8 @@ constexpr Duration kConfirmation = std::chrono::milliseconds(500);
 // What a postmaster that answers no connection gets to show that it has taken the signal.
 constexpr Duration kHungPatience = std::chrono::seconds(1);
 constexpr Duration kShutdownLook = std::chrono::milliseconds(100);
+constexpr Duration kCheckpointLook = std::chrono::milliseconds(2);
+constexpr Duration kCheckpointIsFresh = std::chrono::seconds(1);
 
 int signal_of(StopMode mode) {
     return mode == StopMode::smart ? SIGTERM : mode == StopMode::fast ? SIGINT : SIGQUIT;
@@ -107,9 +110,9 @@ Async<StopMode> Instance::prepare_stop(StopMode mode, std::optional<MemberName> 
     continue_children(postmaster());
     static_cast<void>(co_await send_signal(SIGCONT));
     // On a standby it would run archive_cleanup_command, and the stop has as much to write without it.
-    if (may_be_primary_ || !has_cleanup_command_) {
-        const auto done =
-            co_await query("CHECKPOINT", halfway_to(deadline), {{"options", sql::superuser_settings()}});
+    if ((may_be_primary_ || !has_cleanup_command_) &&
+        boottime_now() >= buffers_written_ + kCheckpointIsFresh) {
+        const auto done = co_await write_dirty_buffers(halfway_to(deadline));
         if (!done) log_.warning("checkpoint", done.error().message);
     }
     const auto left =
@@ -123,6 +126,7 @@ Async<StopMode> Instance::prepare_stop(StopMode mode, std::optional<MemberName> 
 
 ShutdownPlan Instance::plan_shutdown(const std::optional<MemberName>& successor, AfterStop next) const {
     ShutdownPlan plan{.somebody_waits = next == AfterStop::start || !may_be_primary_ || !standbys_.empty()};
+    plan.hands_over = may_be_primary_ && successor && next == AfterStop::nothing;
     for (const StandbySender& standby : standbys_) {
         if (run_state(standby.process) == 0) continue;
         plan.standbys.push_back(standby.process);
@@ -134,11 +138,32 @@ ShutdownPlan Instance::plan_shutdown(const std::optional<MemberName>& successor,
     return plan;
 }
 
+void Instance::note_end_of_writes() {
+    if (gone() || std::exchange(writes_ended_, true)) return;
+    if (events_) events_(PostgresEvent::writes_ended);
+}
+
+asio::awaitable<void> Instance::await_shutdown_checkpoint(Instant deadline) {
+    while (control_state(data_dir()) != ControlState::shut_down) {
+        if (gone() || boottime_now() >= deadline) co_return;
+        co_await guard_.changed().wait(after(kCheckpointLook));
+    }
+    note_end_of_writes();
+    // It is no primary any more, and may go on archiving when the lease has ended.
+    may_be_primary_ = false;
+    static_cast<void>(co_await disarm());
+}
+
 // Returns when the server has ended, or should end at once.
 Async<void> Instance::see_shutdown_through(ShutdownPlan plan, Instant deadline) {
+    const bool hands_over = plan.hands_over;
     ShutdownWatch watch(std::move(plan), boottime_now());
     while (true) {
-        co_await guard_.changed().wait(std::min(deadline, after(kShutdownLook)));
+        const Instant next_look = std::min(deadline, after(kShutdownLook));
+        if (hands_over && !writes_ended_)
+            co_await await_shutdown_checkpoint(next_look);
+        else
+            co_await guard_.changed().wait(next_look);
         if (gone()) co_return Status{};
         if (boottime_now() >= deadline) co_return fail(ErrorCode::timeout, "it does not stop in time");
         const std::vector<std::string> archive_status{data_dir() + "/pg_wal/archive_status"};
@@ -169,7 +194,11 @@ Async<void> Instance::stop(StopMode mode, std::optional<MemberName> successor, I
         Instance& instance;
         ~Told() { instance.told_to_end_ = instance.stopping_ = false; }
     } const told{*this};
-    if (const auto sent = co_await send_signal(signal_of(mode)); !sent && !gone()) co_return sent;
+    // A crash recovery has no session to warn, and would take any other signal only after a while.
+    const bool kills = mode == StopMode::immediate && crashes_->crashed();
+    if (const auto sent = co_await send_signal(kills ? SIGKILL : signal_of(mode)); !sent && !gone())
+        co_return sent;
+    if (kills) note_end_of_writes();
     continue_children(postmaster());
     static_cast<void>(co_await send_signal(SIGCONT));
     if (hangs) {

@@ -1,10 +1,13 @@
 // Asks another server for its role and for the history of its timeline.
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
 #include "postgres/backups/line.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/wal_files.h"
 
 namespace pgherd::postgres {
 
@@ -53,8 +56,10 @@ Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant dea
     while (true) {
         PGHERD_CO_TRY(UpstreamHistory history, co_await identify(*link, deadline));
         PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*link, deadline));
-        if (history.in_recovery == before) co_return history;
-        before = history.in_recovery;
+        if (history.in_recovery != std::exchange(before, history.in_recovery)) continue;
+        if (gone() && control_ && !control_->clean_shutdown() && control_->system_id == history.system_id)
+            history.continues_own_wal = continues_wal_of(data_dir(), *control_, history.switchpoints);
+        co_return history;
     }
 }
 

@@ -1,6 +1,7 @@
 #include "postgres/server/wal_files.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -43,7 +44,27 @@ struct WalDirectory {
         std::uint64_t address = 0;
         return ::pread(open(file, O_RDONLY).get(), &address, sizeof address, place) > 0 && address == page;
     }
+    // For a position up to which there is WAL. PostgreSQL clears a page before it puts records into it.
+    bool has_nothing_from(Timeline timeline, Lsn end) const {
+        const std::string file = name(timeline, end);
+        const std::uint64_t used = end.value % kPageSize;
+        if (end.value % file_size == 0 && !has(file)) return true;
+        std::array<char, kPageSize> page{};
+        const auto place = static_cast<off_t>((end.value - used) % file_size);
+        if (::pread(open(file, O_RDONLY).get(), page.data(), page.size(), place) != std::ssize(page))
+            return false;
+        if (used != 0)
+            return std::all_of(page.begin() + used, page.end(), [](char byte) { return byte == 0; });
+        std::uint64_t address = 0;
+        std::memcpy(&address, &page.at(kAddressInPage), sizeof address);
+        return address != end.value;
+    }
 };
+
+// After a promotion, and before the checkpoint that follows, only the second one is the new timeline.
+Timeline last_timeline(const ControlData& control) {
+    return std::max(control.timeline, control.min_recovery_timeline);
+}
 
 Result<WalDirectory> read_wal_directory(const std::string& data_dir) {
     WalDirectory wal{.path = data_dir + "/pg_wal/"};
@@ -63,7 +84,7 @@ Result<WalDirectory> read_wal_directory(const std::string& data_dir) {
         wal.beginnings.push_back({line.timeline, begin});
         begin = line.lsn;
     }
-    wal.beginnings.push_back({newest, begin});
+    wal.beginnings.push_back({std::max(newest, Timeline{1}), begin});  // the first has no history file
     return wal;
 }
 
@@ -100,6 +121,65 @@ Result<std::string> wal_file_name(const std::string& data_dir, WalPosition posit
     PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
     if (wal.file_size == 0) return fail(fmt::format("{} has no WAL file", wal.path));
     return wal.name(position.timeline, position.lsn);
+}
+
+std::uint64_t wal_to_recover(const std::string& data_dir, Lsn redo) {
+    constexpr std::uint64_t kEnough = 64 << 20;
+    const auto wal = read_wal_directory(data_dir);
+    if (!wal || wal->file_size == 0) return 0;
+    std::uint64_t total = 0;
+    for (Lsn at = redo; total < kEnough;) {
+        const Lsn next{(at.value / wal->file_size + 1) * wal->file_size};
+        Timeline timeline;
+        for (const WalPosition& begin : wal->beginnings)
+            if (begin.lsn < next) timeline = begin.timeline;
+        const std::string file = wal->name(timeline, at);
+        // The pages before `low` are written, and those from `high` on are not.
+        std::uint64_t low = at.value / kPageSize, high = next.value / kPageSize;
+        while (low < high) {
+            const std::uint64_t page = (low + high) / 2;
+            if (wal->reaches(file, Lsn{page * kPageSize + 1}))
+                low = page + 1;
+            else
+                high = page;
+        }
+        if (low * kPageSize <= at.value) break;
+        total += low * kPageSize - at.value;
+        at = next;
+    }
+    return std::min(total, kEnough);
+}
+
+bool continues_wal_of(const std::string& data_dir, const ControlData& control, const Switchpoints& other) {
+    const Timeline own = last_timeline(control);
+    const auto left = std::ranges::find(other, own, &Switchpoints::value_type::first);
+    const auto wal = read_wal_directory(data_dir);
+    if (left == other.end() || !wal || wal->file_size == 0 || wal->beginnings.back().timeline > own)
+        return false;
+    const Lsn end = left->second;
+    return end > control.checkpoint && wal->reaches(wal->name(own, Lsn{end.value - 1}), end) &&
+           wal->has_nothing_from(own, end);
+}
+
+Result<std::vector<std::string>> common_wal_files(const std::string& data_dir, const ControlData& control,
+                                                  Switchpoints other, Timeline others_timeline) {
+    PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
+    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, last_timeline(control)));
+    constexpr Lsn kOpen{~std::uint64_t{0}};
+    Switchpoints own;
+    for (const HistoryLine& line : history) own.emplace_back(line.timeline, line.lsn);
+    own.emplace_back(last_timeline(control), kOpen);
+    other.emplace_back(others_timeline, kOpen);
+    std::vector<std::string> common;
+    for (std::size_t i = 0; i < std::min(own.size(), other.size()) && own[i].first == other[i].first; ++i) {
+        const Lsn end = std::min(own[i].second, other[i].second);
+        if (end == kOpen || wal.file_size == 0) break;
+        const std::string first = wal.name(own[i].first, Lsn{}), last = wal.name(own[i].first, end);
+        for (const std::string& file : wal.names)
+            if (file.size() == kNameLength && file >= first && file < last) common.push_back(file);
+        if (own[i].second != other[i].second) break;
+    }
+    return common;
 }
 
 Result<std::vector<WalCopy>> missing_wal_files(const std::string& data_dir) {

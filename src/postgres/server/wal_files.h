@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/model/postgres_state.h"
 #include "lib/base/lsn.h"
 #include "lib/base/result.h"
 
@@ -20,6 +21,20 @@ Status complete_first_wal_files(const std::string& data_dir);
 
 // The name of the file that has this position.
 Result<std::string> wal_file_name(const std::string& data_dir, WalPosition position);
+
+// See ControlData::to_recover. What cannot be read does not count.
+std::uint64_t wal_to_recover(const std::string& data_dir, Lsn redo);
+
+using Switchpoints =
+    std::vector<std::pair<Timeline, Lsn>>;  // where each earlier timeline ended, oldest first
+
+// Whether the WAL of this stopped instance ends exactly where the other history has left its timeline. Then
+// no page here has a change that the other one lacks, as PostgreSQL writes the WAL first. In doubt: no.
+bool continues_wal_of(const std::string& data_dir, const ControlData& control, const Switchpoints& other);
+
+// The files here that lie wholly before the place where the two histories part, and so are the same in both.
+Result<std::vector<std::string>> common_wal_files(const std::string& data_dir, const ControlData& control,
+                                                  Switchpoints other, Timeline others_timeline);
 
 struct WalCopy {
     std::string from, to;  // names in pg_wal

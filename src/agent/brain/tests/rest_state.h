@@ -130,6 +130,7 @@ class NotedCommands : public Commands {
     }
     void claim_timeline(Answer answer) override { note("claim a timeline", answer); }
     void order(JsonObject order, Answer answer) override { note("order " + to_text(order), answer); }
+    void look_anew(Then answer) override { answer(); }
     void asked_by_candidate(Then answer) override {
         calls.push_back("asked by a candidate");
         answer();

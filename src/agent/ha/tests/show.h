@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "world.h"
+#include "words.h"
 
 namespace pgherd::ha::testing {
 
@@ -137,6 +137,7 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"restarted_at", to_string(m.restarted_at)},
             {"archived", show(m.archived)},
             {"unfit", show(m.unfit)},
+            {"crashed_at", show(m.crashed_at)},
             {"disk_full", show(m.disk_full)},
             {"failed_starts", show(m.failed_starts)},
             {"failed_clones", show(m.failed_clones)},

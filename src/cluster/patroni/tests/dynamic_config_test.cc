@@ -25,6 +25,8 @@ TEST(DynamicConfig, HasPatronisDefaults) {
     EXPECT_EQ(config.maximum_lag_on_failover, 1048576);
     EXPECT_EQ(config.synchronous_mode, SynchronousMode::off);
     EXPECT_EQ(config.primary_start_timeout, 300s);
+    EXPECT_FALSE(config.primary_start_timeout_is_set);
+    EXPECT_TRUE(parse(R"({"master_start_timeout":300})").value().primary_start_timeout_is_set);
     EXPECT_EQ(config.member_slots_ttl, 30min);
     EXPECT_FALSE(config.standby_cluster);
 }

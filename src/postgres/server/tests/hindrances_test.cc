@@ -124,7 +124,7 @@ TEST_F(HindranceTest, FinishesALongPromotionFromASlowArchiveAndItsCheckpoint) {
         two.becomes([&](const PostgresState&) { return two.sql("SELECT count(*) > 1 FROM t") == "t"; }));
     ASSERT_DONE(two.promote());
     EXPECT_EQ(two.sql("SELECT count(*) FROM t"), "10");
-    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(std::move(done)); }));
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(false, std::move(done)); }));
 }
 
 TEST_F(HindranceTest, TellsWhatAClientGetsAndStopsAPostmasterThatHangs) {

@@ -127,7 +127,7 @@ TEST_F(ReplicationTest, ClonesFollowsPromotesAndRewinds) {
     const Program other(as_server_user({"/usr/bin/sleep", "infinity"}), root_.path() + "/sleep.log");
     std::ofstream(one.data_dir() + "/postmaster.pid") << fmt::format("{}\n{}\n", other.pid(), one.data_dir());
     // pg_rewind trusts pg_control of the source, which names the new timeline only after a checkpoint.
-    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(std::move(done)); }));
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(false, std::move(done)); }));
     ASSERT_DONE(
         one.act([&](Done<void> done) { one.postgres().rewind(two.upstream(), nullptr, std::move(done)); }));
     ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().sync_slots({{"one", {}}}, std::move(done)); }));
@@ -410,7 +410,7 @@ TEST_F(ReplicationTest, TakesAStandbyBackThatWasAwayForTwoPromotions) {
         ASSERT_TRUE(loop_.run_until([&] { return one.seen(PostgresEvent::postmaster_died); }, 10s));
         ASSERT_DONE(one.start_standby({}));
         ASSERT_DONE(one.promote());
-        ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().checkpoint(std::move(done)); }));
+        ASSERT_DONE(one.act([&](Done<void> done) { one.postgres().checkpoint(false, std::move(done)); }));
     }
     ASSERT_DONE(two.start_standby(one.upstream()));
     EXPECT_TRUE(

@@ -1,0 +1,123 @@
+// Does the work of a shutdown while clients still go on: it writes the dirty buffers, and most of the WAL
+// file that PostgreSQL would fill up for the archive.
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "postgres/server/instance.h"
+#include "postgres/server/server_processes.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// After a checkpoint of this length, clients have left too little for another one to be worth it.
+constexpr Duration kShortCheckpoint = std::chrono::milliseconds(100);
+constexpr Duration kPreparingStep = std::chrono::seconds(5);
+
+// Most disks take this many bytes a second and still flush WAL in time. A switchover does not wait longer
+// than the longest spread, and one below the shortest is not worth its own cost.
+constexpr double kGentlePace = 128 << 20;
+constexpr double kShortestSpread = 1, kLongestSpread = 8;  // seconds
+
+// A changed page is in the WAL once as a whole, so there are no more dirty buffers than that.
+constexpr const char* kDirtyQuestion =
+    "SELECT least(pg_current_wal_lsn() - redo_lsn, pg_size_bytes(current_setting('shared_buffers')))::bigint "
+    "AS bytes, (SELECT setting FROM pg_settings WHERE name = 'checkpoint_timeout') AS timeout "
+    "FROM pg_control_checkpoint()";
+
+// Writes one piece and flushes it. The last megabyte of the file is left for the clients.
+constexpr const char* kFillWal =
+    "SELECT pg_logical_emit_message(true, 'pgherd', repeat(' ', least(room, 1 << 20)::int)) FROM (SELECT "
+    "size - (pg_current_wal_insert_lsn() - '0/0') % size - (1 << 20) AS room FROM "
+    "pg_size_bytes(current_setting('wal_segment_size')) size) file "
+    "WHERE room > 8192 AND current_setting('archive_mode') <> 'off'";
+constexpr int kMostPieces = 64;
+
+// In pieces, so that no commit waits for all of it.
+Async<void> fill_wal_file(Connection& session) {
+    const Instant deadline = after(kPreparingStep);
+    for (int piece = 0; piece < kMostPieces; ++piece) {
+        PGHERD_CO_TRY(const Table written, co_await session.query(kFillWal, deadline));
+        if (written.rows.empty()) break;
+    }
+    co_return Status{};
+}
+
+}  // namespace
+
+Async<void> Instance::set_checkpoint_share(std::optional<double> share) {
+    checkpoint_share_ = share;
+    PGHERD_CO_CHECK(co_await learn_upstream());
+    PGHERD_CO_CHECK(co_await write_configuration());
+    co_return co_await send_signal(SIGHUP);
+}
+
+// CHECKPOINT writes as fast as it can, and commits queue behind that. Only the start of a backup asks for a
+// checkpoint that is spread out. The backup ends with the session, and leaves nothing behind.
+Async<void> Instance::spread_checkpoint(Connection& session) {
+    PGHERD_CO_TRY(const Table dirty, co_await session.query(kDirtyQuestion, after(kPreparingStep)));
+    PGHERD_CO_TRY(const std::int64_t bytes, parse_int(dirty.at(0, "bytes")));
+    PGHERD_CO_TRY(const std::int64_t timeout, parse_int(dirty.at(0, "timeout")));
+    const double spread = std::min(static_cast<double>(bytes) / kGentlePace, kLongestSpread);
+    if (spread < kShortestSpread) co_return Status{};
+    Status done = co_await set_checkpoint_share(spread / static_cast<double>(timeout));
+    if (done) {
+        // A checkpoint that was under way comes first, and ALTER SYSTEM may have overruled the share.
+        const auto patience = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(spread + 1));
+        static_cast<void>(co_await query(answer_.server_version >= 150000
+                                             ? "SELECT pg_backup_start('pgherd', false)"
+                                             : "SELECT pg_start_backup('pgherd', false, false)",
+                                         after(patience), {{"options", sql::superuser_settings()}}));
+    }
+    PGHERD_CO_CHECK(co_await set_checkpoint_share(std::nullopt));
+    co_return done;
+}
+
+// It is waited for as long as the checkpointer gets on. One whose disk hangs must not hold up the stop.
+Async<void> Instance::await_checkpoint(Instant deadline) {
+    const pid_t checkpointer = find_process(postmaster(), ProcessKind::checkpointer);
+    while (true) {
+        const std::string ran = run_time(checkpointer);
+        const auto done =
+            co_await query("CHECKPOINT", std::min(deadline, after(config_.postgres.pg_ctl_timeout / 2)),
+                           {{"options", sql::superuser_settings()}});
+        if (done) co_return Status{};
+        if (done.error().code != ErrorCode::timeout || boottime_now() >= deadline ||
+            run_time(checkpointer) == ran)
+            co_return std::unexpected(done.error());
+    }
+}
+
+// Each checkpoint leaves what clients have changed meanwhile. So they are repeated until they are short, or
+// get no shorter.
+Async<void> Instance::write_dirty_buffers(Instant deadline) {
+    end_cleanup_command();
+    for (Duration before = Duration::max();;) {
+        const Instant begun = boottime_now();
+        PGHERD_CO_CHECK(co_await await_checkpoint(deadline));
+        buffers_written_ = boottime_now();
+        const Duration took = buffers_written_ - begun;
+        if (took < kShortCheckpoint || took > std::exchange(before, took) / 2) co_return Status{};
+    }
+}
+
+Async<void> Instance::prepare_shutdown() {
+    const auto tell = [this](std::string_view what, const Status& done) {
+        if (!done) log_.warning("checkpoint", with_context(done.error(), what).message);
+    };
+    end_cleanup_command();
+    PGHERD_CO_TRY(const auto session, co_await connect_local(after(kPreparingStep)));
+    tell("cannot spread the checkpoint", co_await spread_checkpoint(*session));
+    // Twice: a checkpoint near the end of a file creates the next one, and clients may go on into that.
+    tell("cannot fill the WAL file", co_await fill_wal_file(*session));
+    PGHERD_CO_CHECK(co_await write_dirty_buffers(Instant::max()));
+    tell("cannot fill the WAL file", co_await fill_wal_file(*session));
+    co_return Status{};
+}
+
+}  // namespace pgherd::postgres

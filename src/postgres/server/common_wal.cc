@@ -1,0 +1,65 @@
+#include "postgres/server/common_wal.h"
+
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "lib/base/files.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// Beside pg_wal, if that is a link to another volume.
+std::filesystem::path kept_wal_path(const std::string& data_dir) {
+    const std::string wal = data_dir + "/pg_wal";
+    std::error_code error;
+    const std::string place =
+        std::filesystem::is_symlink(wal, error) ? std::filesystem::canonical(wal, error).string() : data_dir;
+    return (place.empty() ? data_dir : place) + ".rewind-wal";
+}
+
+}  // namespace
+
+Status keep_wal(const Identity& identity, const std::string& data_dir,
+                const std::vector<std::string>& names) {
+    const std::filesystem::path kept = kept_wal_path(data_dir), wal = data_dir + "/pg_wal";
+    PGHERD_CHECK(make_directory(identity, kept));
+    for (const std::string& name : names) {
+        std::error_code error;
+        std::filesystem::create_hard_link(wal / name, kept / name, error);
+        if (error)
+            return fail(fmt::format("cannot link {} into {}: {}", name, kept.string(), error.message()));
+    }
+    return {};
+}
+
+Status put_kept_wal_back(const Identity& identity, const std::string& data_dir) {
+    const std::filesystem::path kept = kept_wal_path(data_dir), wal = data_dir + "/pg_wal";
+    std::error_code error;
+    for (std::filesystem::directory_iterator file(kept, error), end; !error && file != end;
+         file.increment(error)) {
+        const std::string name = file->path().filename();
+        if (exists(wal / name)) continue;
+        std::filesystem::create_hard_link(file->path(), wal / name, error);
+        if (error) break;
+        // What was not archived is kept elsewhere (unarchived_wal.h). A promotion must not archive it again.
+        const std::string status = wal / "archive_status" / name;
+        PGHERD_CHECK(remove_file(status + ".ready"));
+        PGHERD_CHECK(write_file(identity, status + ".done", "", 0600, Sync::later));
+    }
+    if (error)
+        return fail(
+            fmt::format("cannot take the WAL files back from {}: {}", kept.string(), error.message()));
+    return {};
+}
+
+Status drop_kept_wal(const std::string& data_dir) {
+    const std::filesystem::path kept = kept_wal_path(data_dir);
+    std::error_code error;
+    std::filesystem::remove_all(kept, error);
+    if (error) return fail(fmt::format("cannot remove {}: {}", kept.string(), error.message()));
+    return {};
+}
+
+}  // namespace pgherd::postgres

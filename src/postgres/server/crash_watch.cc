@@ -1,0 +1,75 @@
+#include "postgres/server/crash_watch.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/files.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/server_processes.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// Clients that wait for a promotion have their turn first.
+constexpr Duration kAskForDefaultAfter = std::chrono::milliseconds(300);
+
+// A killed process loses its command line before others can learn of its end.
+bool goes_on(pid_t postmaster, const std::string& data_dir) {
+    const auto lock = read_lock_file(data_dir);
+    return lock && *lock && (*lock)->pid == postmaster && (*lock)->status == "ready" &&
+           !read_file(fmt::format("/proc/{}/cmdline", postmaster)).value_or("").empty();
+}
+
+}  // namespace
+
+asio::awaitable<void> Instance::CrashWatch::watch(pid_t postmaster, Descriptor checkpointer) {
+    StreamDescriptor end(co_await asio::this_coro::executor, checkpointer.release());
+    co_await wait_ready(end, StreamDescriptor::wait_read, Instant::max());
+    watches_ = false;
+    if (server_.closed_ || server_.told_to_end_ || !goes_on(postmaster, server_.data_dir())) co_return;
+    note();
+    server_.log_.warning("process-crashed",
+                         "a process of PostgreSQL has crashed, and it has ended all sessions");
+    if (server_.events_) server_.events_(PostgresEvent::process_crashed);
+}
+
+void Instance::CrashWatch::look(PostgresState& state) {
+    // An answer that has been under way at the crash says nothing about its end.
+    if (state.in_recovery && !is_news_) crashed_ = false;
+    // So an agent learns of a crash from before its start.
+    if (state.running() && state.logins == Logins::refused && server_.may_be_primary_ &&
+        !state.standby_configured && goes_on(server_.postmaster(), server_.data_dir()))
+        crashed_ = true;
+    state.process_crashed = crashed_;
+    state.all_commits_wait = default_waits_ && !some_opt_out_;
+    if (!state.primary() || watches_ || crashed_) return;
+    const pid_t postmaster = server_.postmaster();
+    Descriptor checkpointer = open_process(find_process(postmaster, ProcessKind::checkpointer));
+    watches_ = static_cast<bool>(checkpointer);
+    if (watches_) server_.in_background(watch(postmaster, std::move(checkpointer)));
+}
+
+void Instance::CrashWatch::look_at_settings(const ServerFacts& facts, const PostgresState& state) {
+    some_opt_out_ = facts.some_opt_out;
+    if (!state.primary() || asks_ || std::exchange(loaded_, facts.loaded) == facts.loaded) return;
+    asks_ = true;
+    server_.in_background(ask_for_default());
+}
+
+// The agent's own sessions override the setting, so it takes another one to learn it.
+asio::awaitable<void> Instance::CrashWatch::ask_for_default() {
+    co_await pause_for(kAskForDefaultAfter);
+    const auto answer = co_await server_.query(
+        "SHOW synchronous_commit", after(std::chrono::seconds(5)),
+        {{"dbname", "postgres"}, {"options", sql::usual_settings() + " -c session_preload_libraries="}});
+    asks_ = false;
+    if (!answer) {
+        loaded_.reset();
+        co_return;
+    }
+    const std::string level = answer->at(0, "synchronous_commit");
+    default_waits_ = level != "off" && level != "local";
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,201 @@
+// Becoming a standby of a member whose history this instance has left, by pg_rewind.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "postgres/server/common_wal.h"
+#include "postgres/server/copy_progress.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/instance.h"
+#include "postgres/server/replay.h"
+#include "postgres/server/rewind_relay.h"
+#include "postgres/server/wal_files.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// Looks for words in output that comes in pieces, and remembers that it has seen them.
+class Watchword {
+  public:
+    explicit Watchword(std::string_view words) : words_(words) {}
+    void read(std::string_view piece) {
+        tail_ += piece;
+        seen_ = seen_ || tail_.find(words_) != std::string::npos;
+        if (tail_.size() > words_.size()) tail_.erase(0, tail_.size() - words_.size());
+    }
+    bool seen() const { return seen_; }
+
+  private:
+    std::string words_;
+    std::string tail_;
+    bool seen_ = false;
+};
+
+// These are libpq's words under LC_ALL=C.
+bool lost_its_connection(std::string_view output) {
+    static constexpr std::string_view kWords[] = {
+        "connection to server", "server closed the connection",   "could not receive data from server",
+        "could not send data",  "no connection to the server",    "could not connect to server",
+        "SSL SYSCALL error",    "SSL connection has been closed", "terminating connection"};
+    return std::ranges::any_of(
+        kWords, [&](std::string_view words) { return output.find(words) != std::string_view::npos; });
+}
+
+}  // namespace
+
+ConnectionParameters Instance::rewind_conninfo(const Upstream& source) const {
+    const PostgresConfig& postgres = config_.postgres;
+    const Credentials& user = postgres.rewind.username.empty() ? postgres.superuser : postgres.rewind;
+    auto conninfo = replication_conninfo(config_, source);
+    conninfo["user"] = user.username;
+    conninfo["dbname"] = "postgres";
+    conninfo["application_name"] = "pgherd rewind";
+    conninfo["options"] = sql::usual_settings();
+    add_options(conninfo, user, source);
+    return conninfo;
+}
+
+Async<std::unique_ptr<Connection>> Instance::log_in_as_rewind(const Upstream& source) {
+    const PostgresConfig& postgres = config_.postgres;
+    const Credentials& user = postgres.rewind.username.empty() ? postgres.superuser : postgres.rewind;
+    auto parameters = rewind_conninfo(source);
+    parameters["password"] = former_passwords_.in_force(user).password;
+    return Connection::open(std::move(parameters), after(std::chrono::seconds(5)));
+}
+
+Async<void> Instance::reach_for_rewind(const Upstream& source) {
+    const auto session = co_await log_in_as_rewind(source);
+    if (!session)
+        co_return fail(ErrorCode::unavailable, fmt::format("cannot rewind to {}:{}: {}", source.host,
+                                                           source.port, session.error().message));
+    co_return Status{};
+}
+
+Result<std::vector<std::string>> Instance::rewind_command(const std::string& source) const {
+    PGHERD_TRY(const Binaries programs, binaries());
+    // pg_rewind puts this path into restore_command for %p, unquoted. So it runs in the data directory, where
+    // the server runs that command, too.
+    std::vector<std::string> argv{programs.path("pg_rewind"), "--target-pgdata=.",
+                                  "--source-server=" + source, "--progress", "--no-sync"};
+    if (settings().parameters.contains("restore_command")) argv.push_back("--restore-target-wal");
+    if (config_dir() != data_dir() && programs.major() >= 15)
+        argv.push_back("--config-file=" + config_dir() + "/postgresql.conf");
+    const auto& options = config_.postgres.rewind_options;
+    argv.insert(argv.end(), options.begin(), options.end());
+    return argv;
+}
+
+// pg_rewind names what it will copy before it writes anything. If it fails earlier, the directory is
+// unchanged, and the journal goes. Then the error tells whether the source was out of reach or pg_rewind
+// cannot do it (`invalid`).
+Async<void> Instance::run_rewind(const Upstream& source, const std::string& conninfo,
+                                 const Progress& progress) {
+    PGHERD_CO_TRY(auto argv, rewind_command(conninfo));
+    replay_->forget();  // a former server may have left the archive skipped
+    Watchword writes("need to copy");
+    const auto result = co_await run_child(
+        identity_,
+        {.argv = std::move(argv),
+         .environment = filling_environment({"PGPASSFILE=" + password_file_path(config_), "LC_ALL=C"}),
+         .working_directory = data_dir(),
+         .on_output =
+             [&writes, report = reporter(progress)](std::string_view piece) {
+                 writes.read(piece);
+                 report(piece);
+             }},
+        after(kCopyLimit));
+    if (result && result->succeeded()) co_return Status{};
+    const std::string why = fmt::format("cannot rewind to {}:{}: {}", source.host, source.port,
+                                        result ? "pg_rewind " + result->describe() : result.error().message);
+    if (writes.seen()) co_return fail(why);
+    PGHERD_CO_CHECK(co_await sync_data());  // its crash recovery runs without fsync
+    PGHERD_CO_CHECK(clear_journal(data_dir()));
+    if (!result || lost_its_connection(result->output)) co_return fail(ErrorCode::unavailable, why);
+    const auto reached = co_await reach_for_rewind(source);
+    co_return fail(reached ? ErrorCode::invalid : ErrorCode::unavailable, why);
+}
+
+// pg_rewind would copy all of the source's pg_wal: what is here already, and what is only kept for reuse.
+Async<void> Instance::rewind_without_common_wal(const Upstream& source, const Progress& progress) {
+    const auto history = co_await upstream_history(source, after(std::chrono::seconds(5)));
+    auto session = co_await log_in_as_rewind(source);
+    const auto prepare = [&]() -> Result<std::pair<RewindRelay, UnwantedWal>> {
+        if (!history || !session) return std::unexpected(history ? session.error() : history.error());
+        PGHERD_TRY(RewindRelay relay, RewindRelay::open(std::move(*session), identity_.uid));
+        PGHERD_TRY(auto common,
+                   common_wal_files(data_dir(), *control_, history->switchpoints, history->timeline));
+        PGHERD_TRY(std::string last, wal_file_name(data_dir(), {history->timeline, history->position}));
+        PGHERD_CHECK(keep_wal(identity_, data_dir(), common));
+        return std::pair(std::move(relay), UnwantedWal{std::move(common), std::move(last)});
+    };
+    auto prepared = prepare();
+    if (!prepared) {
+        log_.warning("rewind", "pg_rewind copies all WAL files: " + prepared.error().message);
+        co_return co_await run_rewind(source, conninfo_text(rewind_conninfo(source)), progress);
+    }
+    const std::string conninfo = prepared->first.conninfo();
+    Tasks relaying(loop_.context());
+    const std::unique_ptr<Tasks, void (*)(Tasks*)> closes(&relaying, [](Tasks* tasks) { tasks->close(); });
+    relaying.spawn(RewindRelay::serve(std::move(prepared->first), std::move(prepared->second)));
+    PGHERD_CO_CHECK(co_await run_rewind(source, conninfo, progress));
+    co_return put_kept_wal_back(identity_, data_dir());
+}
+
+Async<void> Instance::rewind(Upstream source, Progress progress) {
+    PGHERD_CO_CHECK(co_await take_directory("rewind"));
+    PGHERD_CO_TRY(const DataDirectory state, examine(data_dir()));
+    if (state != DataDirectory::valid)
+        co_return fail(ErrorCode::conflict,
+                       fmt::format("cannot rewind: {} is no complete instance", data_dir()));
+    // Single-user mode, in which pg_rewind would run crash recovery, damages an instance that starts from a
+    // backup.
+    PGHERD_CO_TRY(const bool starts_from_backup, is_there(data_dir() + "/backup_label"));
+    if (starts_from_backup)
+        co_return fail(
+            ErrorCode::invalid,
+            "cannot rewind: the instance has not finished starting from a backup (backup_label exists)");
+    PGHERD_CO_TRY(const bool was_standby, is_there(data_dir() + "/standby.signal"));
+    spec_ = StartSpec{.standby = true, .upstream = source};
+    PGHERD_CO_TRY(control_, co_await read_control());
+    rewinds_ = true;
+    const Status configured = co_await write_configuration();
+    rewinds_ = false;
+    PGHERD_CO_CHECK(configured);
+    PGHERD_CO_CHECK(co_await drop_refused_passwords(source, after(std::chrono::seconds(5))));
+    PGHERD_CO_CHECK(co_await reach_for_rewind(source));
+    PGHERD_CO_CHECK(binaries());
+    // After a crash, pg_rewind starts the server in single-user mode, which needs the lock file's place.
+    PGHERD_CO_CHECK(remove_former_locks());
+    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "rewind"));
+    // Single-user mode refuses to start a standby. The file is back before the server is started.
+    if (auto removed = remove_file(data_dir() + "/standby.signal"); !removed) {
+        PGHERD_CO_CHECK(clear_journal(data_dir()));
+        co_return removed;
+    }
+    if (progress) progress("rewinding");
+    Status done = co_await rewind_without_common_wal(source, progress);
+    if (const Status dropped = co_await remove_files(drop_kept_wal); !dropped)
+        log_.warning("rewind", dropped.error().message);
+    if (done) done = co_await sync_data();
+    if (!done) {
+        if (was_standby) PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
+        co_return std::unexpected(done.error());
+    }
+    PGHERD_CO_CHECK(forget_kept_settings());
+    PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
+    PGHERD_CO_CHECK(co_await write_configuration());
+    control_.reset();
+    crashed_ = false;
+    PGHERD_CO_CHECK(clear_journal(data_dir()));
+    // The standby is consistent only when it has read a record behind the source's position. An idle source
+    // that has just switched its WAL file would write none for a long time.
+    if (const auto session = co_await log_in_as_rewind(source))
+        static_cast<void>(
+            co_await (*session)->query("SELECT pg_catalog.txid_current()", after(std::chrono::seconds(5))));
+    co_return Status{};
+}
+
+}  // namespace pgherd::postgres
