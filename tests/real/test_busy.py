@@ -152,30 +152,53 @@ def wal_files(member):
             if len(entry.name) == 24}
 
 
+def diverge_and_return(cluster, old):
+    with faults.cut_off(cluster, old):
+        old.sql("set synchronous_commit = local; update t set whose = 'old'; select pg_switch_wal()")
+        with faults.everything_killed(cluster, old):
+            cluster.wait_leader(other_than=old).sql("insert into t values (0, 'new')")
+    cluster.wait_healthy()
+    wait_for("the new row", lambda: old.sql("select count(*) from t where whose = 'new'") == "1")
+    assert old.sql("select count(*), max(i) from t where whose = 'common'") == "100000|-1"
+    assert old.has_decided("rewind") and not old.has_decided("rewind-failed")
+    assert not [name for name in os.listdir(old.disk) if name.endswith((".failed", ".rewind"))]
+
+
+def with_common_rows(cluster):
+    old = with_voters(cluster)
+    old.sql("create table t as select -i as i, 'common' as whose from generate_series(1, 100000) i; checkpoint")
+    return old
+
+
+@pytest.mark.parametrize("copy_works", [True, False])
+def test_a_database_that_is_small_beside_its_wal_is_copied_instead_of_rewound(copy_works):
+    with running() as cluster:
+        old = with_common_rows(cluster)
+        write_wal(old, 160)
+        wait_for_replay(old)
+        if not copy_works:
+            for member in cluster.standbys():
+                open(f"{member.data_dir}/{'name_too_long_for_tar' * 5}", "w").close()
+        directory = os.stat(old.data_dir).st_ino
+        diverge_and_return(cluster, old)
+        assert (os.stat(old.data_dir).st_ino != directory) == copy_works
+
+
 @pytest.mark.parametrize(("tls", "keep"), [(True, "1GB"), (False, "16MB")])
 def test_a_rewind_keeps_the_wal_that_both_have(tls, keep):
     """With the small wal_keep_size, neither the source nor the crash recovery would keep it."""
     with running({"wal_keep_size": keep}) as cluster:
         if tls:
             offer_tls(cluster)
-        old = with_voters(cluster)
-        old.sql("create table t as select i, 'common' as whose from generate_series(1, 100000) i; checkpoint")
+        old = with_common_rows(cluster)
         first = old.sql("select pg_walfile_name(pg_current_wal_lsn())")
-        old.sql("update t set i = -i")
+        old.sql("update t set i = i")
         write_wal(old, 80)
         wait_for_replay(old)
         last = old.sql("select pg_walfile_name(pg_current_wal_lsn())")
         common = {name: file for name, file in wal_files(old).items() if first <= name < last}
         assert len(common) >= 5
-        with faults.cut_off(cluster, old):
-            old.sql("set synchronous_commit = local; update t set whose = 'old'; select pg_switch_wal()")
-            with faults.everything_killed(cluster, old):
-                cluster.wait_leader(other_than=old).sql("insert into t values (0, 'new')")
-        cluster.wait_healthy()
-        wait_for("the new row", lambda: old.sql("select count(*) from t where whose = 'new'") == "1")
-        assert old.sql("select count(*), max(i) from t where whose = 'common'") == "100000|-1"
-        assert old.has_decided("rewind") and not old.has_decided("rewind-failed")
-        assert not [name for name in os.listdir(old.disk) if name.endswith((".failed", ".rewind-wal"))]
+        diverge_and_return(cluster, old)
         assert old.sql("show wal_keep_size") == keep
         if keep == "1GB":
             assert common.items() <= wal_files(old).items()

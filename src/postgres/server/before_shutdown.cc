@@ -57,25 +57,29 @@ Async<void> Instance::set_checkpoint_share(std::optional<double> share) {
     co_return co_await send_signal(SIGHUP);
 }
 
-// CHECKPOINT writes as fast as it can, and commits queue behind that. Only the start of a backup asks for a
-// checkpoint that is spread out. The backup ends with the session, and leaves nothing behind.
-Async<void> Instance::spread_checkpoint(Connection& session) {
-    PGHERD_CO_TRY(const Table dirty, co_await session.query(kDirtyQuestion, after(kPreparingStep)));
+// CHECKPOINT writes as fast as it can, and commits queue behind that. So PostgreSQL's own pace is raised, for
+// as long as `await` takes.
+Async<void> Instance::at_gentle_pace(AwaitCheckpoint await) {
+    PGHERD_CO_TRY(const Table dirty, co_await query(kDirtyQuestion, after(kPreparingStep)));
     PGHERD_CO_TRY(const std::int64_t bytes, parse_int(dirty.at(0, "bytes")));
     PGHERD_CO_TRY(const std::int64_t timeout, parse_int(dirty.at(0, "timeout")));
     const double spread = std::min(static_cast<double>(bytes) / kGentlePace, kLongestSpread);
     if (spread < kShortestSpread) co_return Status{};
     Status done = co_await set_checkpoint_share(spread / static_cast<double>(timeout));
-    if (done) {
-        // A checkpoint that was under way comes first, and ALTER SYSTEM may have overruled the share.
-        const auto patience = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(spread + 1));
-        static_cast<void>(co_await query(answer_.server_version >= 150000
-                                             ? "SELECT pg_backup_start('pgherd', false)"
-                                             : "SELECT pg_start_backup('pgherd', false, false)",
-                                         after(patience), {{"options", sql::superuser_settings()}}));
-    }
+    // A checkpoint that was under way comes first, and ALTER SYSTEM may have overruled the share.
+    const auto patience = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(spread + 1));
+    if (done) static_cast<void>(co_await (this->*await)(after(patience)));
     PGHERD_CO_CHECK(co_await set_checkpoint_share(std::nullopt));
     co_return done;
+}
+
+// Only the start of a backup asks for one. The backup ends with the session, and leaves nothing behind.
+Async<void> Instance::await_spread_checkpoint(Instant deadline) {
+    PGHERD_CO_CHECK(co_await query(answer_.server_version >= 150000
+                                       ? "SELECT pg_backup_start('pgherd', false)"
+                                       : "SELECT pg_start_backup('pgherd', false, false)",
+                                   deadline, {{"options", sql::superuser_settings()}}));
+    co_return Status{};
 }
 
 // It is waited for as long as the checkpointer gets on. One whose disk hangs must not hold up the stop.
@@ -112,7 +116,7 @@ Async<void> Instance::prepare_shutdown() {
     };
     end_cleanup_command();
     PGHERD_CO_TRY(const auto session, co_await connect_local(after(kPreparingStep)));
-    tell("cannot spread the checkpoint", co_await spread_checkpoint(*session));
+    tell("cannot spread the checkpoint", co_await at_gentle_pace(&Instance::await_spread_checkpoint));
     // Twice: a checkpoint near the end of a file creates the next one, and clients may go on into that.
     tell("cannot fill the WAL file", co_await fill_wal_file(*session));
     PGHERD_CO_CHECK(co_await write_dirty_buffers(Instant::max()));

@@ -8,22 +8,17 @@
 
 namespace pgherd::postgres {
 
-namespace {
-
-// Beside pg_wal, if that is a link to another volume.
-std::filesystem::path kept_wal_path(const std::string& data_dir) {
+std::string rewind_scratch(const std::string& data_dir) {
     const std::string wal = data_dir + "/pg_wal";
     std::error_code error;
     const std::string place =
         std::filesystem::is_symlink(wal, error) ? std::filesystem::canonical(wal, error).string() : data_dir;
-    return (place.empty() ? data_dir : place) + ".rewind-wal";
+    return (place.empty() ? data_dir : place) + ".rewind";
 }
-
-}  // namespace
 
 Status keep_wal(const Identity& identity, const std::string& data_dir,
                 const std::vector<std::string>& names) {
-    const std::filesystem::path kept = kept_wal_path(data_dir), wal = data_dir + "/pg_wal";
+    const std::filesystem::path kept = rewind_scratch(data_dir), wal = data_dir + "/pg_wal";
     PGHERD_CHECK(make_directory(identity, kept));
     for (const std::string& name : names) {
         std::error_code error;
@@ -35,7 +30,7 @@ Status keep_wal(const Identity& identity, const std::string& data_dir,
 }
 
 Status put_kept_wal_back(const Identity& identity, const std::string& data_dir) {
-    const std::filesystem::path kept = kept_wal_path(data_dir), wal = data_dir + "/pg_wal";
+    const std::filesystem::path kept = rewind_scratch(data_dir), wal = data_dir + "/pg_wal";
     std::error_code error;
     for (std::filesystem::directory_iterator file(kept, error), end; !error && file != end;
          file.increment(error)) {
@@ -54,8 +49,8 @@ Status put_kept_wal_back(const Identity& identity, const std::string& data_dir) 
     return {};
 }
 
-Status drop_kept_wal(const std::string& data_dir) {
-    const std::filesystem::path kept = kept_wal_path(data_dir);
+Status drop_rewind_scratch(const std::string& data_dir) {
+    const std::filesystem::path kept = rewind_scratch(data_dir);
     std::error_code error;
     std::filesystem::remove_all(kept, error);
     if (error) return fail(fmt::format("cannot remove {}: {}", kept.string(), error.message()));

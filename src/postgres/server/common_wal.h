@@ -12,9 +12,12 @@
 
 namespace pgherd::postgres {
 
+// That directory, beside the data directory or beside what pg_wal links to. A copy in place of a rewind is
+// made there, too.
+std::string rewind_scratch(const std::string& data_dir);
+Status drop_rewind_scratch(const std::string& data_dir);
+
 Status keep_wal(const Identity& identity, const std::string& data_dir, const std::vector<std::string>& names);
 Status put_kept_wal_back(const Identity& identity, const std::string& data_dir);
-// Removes the second names, also those that an interrupted rewind has left.
-Status drop_kept_wal(const std::string& data_dir);
 
 }  // namespace pgherd::postgres

@@ -15,11 +15,11 @@
 namespace pgherd::postgres {
 
 Async<void> Instance::run_basebackup(const Upstream& source, const std::string& slot,
-                                     const Progress& progress) {
+                                     const Progress& progress, std::string place) {
     PGHERD_CO_TRY(const Binaries programs, binaries());
     auto conninfo = replication_conninfo(config_, source);
     std::vector<std::string> argv{programs.path("pg_basebackup"),
-                                  "--pgdata=" + data_dir(),
+                                  "--pgdata=" + place,
                                   "--wal-method=stream",
                                   "--checkpoint=fast",
                                   "--progress",
@@ -37,14 +37,14 @@ Async<void> Instance::run_basebackup(const Upstream& source, const std::string& 
              .environment = filling_environment({"PGPASSFILE=" + password_file_path(config_), "LC_ALL=C"}),
              .on_output = reporter(progress)},
             after(kCopyLimit)));
-    if (result.succeeded()) co_return co_await sync_data();
+    if (result.succeeded()) co_return co_await sync_copy(std::move(place));
     // The leader makes the slot, but it may not have heard of this member yet. A temporary slot does as well.
     const bool slot_is_missing =
         !slot.empty() && (result.output.find("does not exist") != std::string::npos ||
                           result.output.find("is active for") != std::string::npos);
     if (slot_is_missing) {
         PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
-        co_return co_await run_basebackup(source, "", progress);
+        co_return co_await run_basebackup(source, "", progress, std::move(place));
     }
     co_return fail(
         fmt::format("cannot copy from {}:{}: pg_basebackup {}", source.host, source.port, result.describe()));
@@ -106,7 +106,7 @@ Async<void> Instance::copy_by_any_method(const Upstream& source, const Progress&
             PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
             PGHERD_CO_CHECK(make_directory(identity_, data_dir()));
         }
-        last = own ? co_await run_basebackup(source, source.slot, progress)
+        last = own ? co_await run_basebackup(source, source.slot, progress, data_dir())
                    : co_await run_replica_method(method, source);
         if (last) break;
         log_.warning("clone", last.error().message);

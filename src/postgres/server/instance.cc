@@ -24,6 +24,7 @@
 #include "postgres/server/replay.h"
 #include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
+#include "postgres/server/write_back.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
@@ -159,14 +160,14 @@ Result<bool> Instance::in_use() const {
 // next copy, so they are killed here.
 Async<void> Instance::take_directory(std::string_view purpose) {
     PGHERD_CO_TRY(const bool interrupted, is_there(journal_path(data_dir())));
-    if (interrupted)
+    if (interrupted || exists(rewind_scratch(data_dir())))
         if (const Status ended = co_await end_processes_with(fill_mark(data_dir())); !ended)
             co_return std::unexpected(with_context(ended.error(), fmt::format("cannot {}", purpose)));
     PGHERD_CO_TRY(const bool used, in_use());
     if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
     if (inspect(data_dir()) == DataDirectory::valid && !exists(unregistered_path(data_dir())))
         co_await unarchived_->keep();
-    PGHERD_CO_CHECK(co_await remove_files(drop_kept_wal));
+    PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
     co_return remove_file(secret_path(data_dir()));
 }
 
@@ -321,18 +322,31 @@ Async<ControlData> Instance::read_control() {
 
 // One flush for each file system takes less time than one for each file. It runs in a child process, as it
 // may block.
-Async<void> Instance::sync_data() {
-    std::vector<std::string> argv{"/bin/sync", "-f", data_dir(), data_dir() + "/pg_wal/"};
+Async<void> Instance::sync_data(std::string place) {
+    if (place.empty()) place = data_dir();
+    std::vector<std::string> argv{"/bin/sync", "-f", place, place + "/pg_wal/"};
     std::error_code error;
-    for (const auto& tablespace : std::filesystem::directory_iterator(data_dir() + "/pg_tblspc", error))
+    for (const auto& tablespace : std::filesystem::directory_iterator(place + "/pg_tblspc", error))
         argv.push_back(tablespace.path().string() + "/");
     PGHERD_CO_TRY(
         const ChildResult result,
         co_await run_child(identity_, {.argv = argv, .environment = tool_environment(identity_, {})},
                            after(std::chrono::hours(1))));
     if (!result.succeeded())
-        co_return fail(fmt::format("cannot bring {} to disk: sync {}", data_dir(), result.describe()));
+        co_return fail(fmt::format("cannot bring {} to disk: sync {}", place, result.describe()));
     co_return Status{};
+}
+
+Async<void> Instance::sync_copy(std::string place) {
+    Worker worker(loop_, "write-back", 1);
+    static_cast<void>(co_await call_on(
+        worker,
+        [place] {
+            write_back(place);
+            return Status{};
+        },
+        std::chrono::hours(1)));
+    co_return co_await sync_data(std::move(place));
 }
 
 Async<void> Instance::remove_files(Status (*how)(const std::string&)) {

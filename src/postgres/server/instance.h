@@ -138,12 +138,15 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> prepare_shutdown();
     Async<void> write_dirty_buffers(Instant deadline);
     Async<void> await_checkpoint(Instant deadline);
-    Async<void> spread_checkpoint(Connection& session);
+    using AwaitCheckpoint = Async<void> (Instance::*)(Instant deadline);
+    Async<void> at_gentle_pace(AwaitCheckpoint await);
+    Async<void> await_spread_checkpoint(Instant deadline);
     Async<void> set_checkpoint_share(std::optional<double> share);
     // promotion.cc
     Async<void> promote(Timeline claimed);
     Async<void> end_recovery();
     Async<void> checkpoint();
+    Async<void> await_first_checkpoint(Instant deadline);
     Async<void> name_left_wal(Instant deadline);
     // restored.cc
     Async<void> restart_restored(Duration timeout);
@@ -184,7 +187,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<std::unique_ptr<Connection>> connect_local(Instant deadline, ConnectionParameters extra = {});
     Async<Table> query(std::string sql, Instant deadline, ConnectionParameters extra = {});
     Async<ControlData> read_control();
-    Async<void> sync_data();  // flushes what a tool has written with --no-sync
+    // Flushes what a tool has written with --no-sync, by default into the data directory.
+    Async<void> sync_data(std::string place = {});
+    Async<void> sync_copy(std::string place);  // the same for much data, which is paced
     // Calls what removes files of the data directory. A large copy takes long, so a thread does it.
     Async<void> remove_files(Status (*how)(const std::string& data_dir));
     Async<void> prepare_directory();  // makes an absent or incomplete one empty
@@ -299,7 +304,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> copy_backup(const Upstream& source, const Progress& progress);
 
     // copying.cc
-    Async<void> run_basebackup(const Upstream& source, const std::string& slot, const Progress& progress);
+    Async<void> run_basebackup(const Upstream& source, const std::string& slot, const Progress& progress,
+                               std::string place);
     Async<void> run_method(const ReplicaMethod& method, std::string verb, std::vector<std::string> arguments,
                            Duration limit);
     Async<void> run_replica_method(const ReplicaMethod& method, const Upstream& source);
@@ -313,6 +319,10 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Result<std::vector<std::string>> rewind_command(const std::string& source) const;
     Async<void> run_rewind(const Upstream& source, const std::string& conninfo, const Progress& progress);
     Async<void> rewind_without_common_wal(const Upstream& source, const Progress& progress);
+    Async<void> rewind_in_place(const Upstream& source, const Progress& progress);
+    // recopying.cc
+    Async<bool> copy_is_quicker(const Upstream& source);
+    Async<void> replace_by_copy(const Upstream& source, const Progress& progress);
 
     EventLoop& loop_;
     AgentConfig config_;

@@ -86,12 +86,26 @@ Async<void> Instance::end_recovery() {
     co_return Status{};
 }
 
+// The promotion has asked for it. PostgreSQL tells nobody of its end.
+Async<void> Instance::await_first_checkpoint(Instant deadline) {
+    PGHERD_CO_TRY(const auto session, co_await connect_local(deadline));
+    while (true) {
+        PGHERD_CO_TRY(const Table last,
+                      co_await session->query("SELECT timeline_id FROM pg_control_checkpoint()", deadline));
+        if (parse_uint(last.at(0, "timeline_id")) == answer_.timeline.value || boottime_now() >= deadline)
+            co_return Status{};
+        co_await pause_for(std::chrono::milliseconds(100));
+    }
+}
+
 Async<void> Instance::checkpoint() {
     end_cleanup_command();
     // PostgreSQL may have finished its own one meanwhile.
-    if (!answer_.primary() || answer_.checkpoint.timeline < answer_.timeline)
+    if (!answer_.primary() || answer_.checkpoint.timeline < answer_.timeline) {
+        static_cast<void>(co_await at_gentle_pace(&Instance::await_first_checkpoint));
         PGHERD_CO_CHECK(co_await query("CHECKPOINT", after(std::chrono::hours(1)),
                                        {{"options", sql::superuser_settings()}}));
+    }
     // This is the first moment after a promotion in which nobody waits.
     if (const Status kept = co_await name_left_wal(after(std::chrono::seconds(30))); !kept)
         log_.warning("wal-not-kept",

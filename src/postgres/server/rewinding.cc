@@ -144,6 +144,25 @@ Async<void> Instance::rewind_without_common_wal(const Upstream& source, const Pr
     co_return put_kept_wal_back(identity_, data_dir());
 }
 
+Async<void> Instance::rewind_in_place(const Upstream& source, const Progress& progress) {
+    PGHERD_CO_TRY(const bool was_standby, is_there(data_dir() + "/standby.signal"));
+    // After a crash, pg_rewind starts the server in single-user mode, which needs the lock file's place.
+    PGHERD_CO_CHECK(remove_former_locks());
+    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "rewind"));
+    // Single-user mode refuses to start a standby. The file is back before the server is started.
+    if (auto removed = remove_file(data_dir() + "/standby.signal"); !removed) {
+        PGHERD_CO_CHECK(clear_journal(data_dir()));
+        co_return removed;
+    }
+    if (progress) progress("rewinding");
+    Status done = co_await rewind_without_common_wal(source, progress);
+    if (const Status dropped = co_await remove_files(drop_rewind_scratch); !dropped)
+        log_.warning("rewind", dropped.error().message);
+    if (done) done = co_await sync_copy(data_dir());
+    if (done || was_standby) PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
+    co_return done;
+}
+
 Async<void> Instance::rewind(Upstream source, Progress progress) {
     PGHERD_CO_CHECK(co_await take_directory("rewind"));
     PGHERD_CO_TRY(const DataDirectory state, examine(data_dir()));
@@ -157,7 +176,6 @@ Async<void> Instance::rewind(Upstream source, Progress progress) {
         co_return fail(
             ErrorCode::invalid,
             "cannot rewind: the instance has not finished starting from a backup (backup_label exists)");
-    PGHERD_CO_TRY(const bool was_standby, is_there(data_dir() + "/standby.signal"));
     spec_ = StartSpec{.standby = true, .upstream = source};
     PGHERD_CO_TRY(control_, co_await read_control());
     rewinds_ = true;
@@ -167,25 +185,16 @@ Async<void> Instance::rewind(Upstream source, Progress progress) {
     PGHERD_CO_CHECK(co_await drop_refused_passwords(source, after(std::chrono::seconds(5))));
     PGHERD_CO_CHECK(co_await reach_for_rewind(source));
     PGHERD_CO_CHECK(binaries());
-    // After a crash, pg_rewind starts the server in single-user mode, which needs the lock file's place.
-    PGHERD_CO_CHECK(remove_former_locks());
-    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "rewind"));
-    // Single-user mode refuses to start a standby. The file is back before the server is started.
-    if (auto removed = remove_file(data_dir() + "/standby.signal"); !removed) {
-        PGHERD_CO_CHECK(clear_journal(data_dir()));
-        co_return removed;
+    bool copied = false;
+    if ((co_await copy_is_quicker(source)).value_or(false)) {
+        log_.info("rewind", "the database is small beside its WAL, so it is copied instead");
+        if (const Status replaced = co_await replace_by_copy(source, progress); !replaced)
+            log_.warning("rewind", replaced.error().message);
+        PGHERD_CO_TRY(copied, is_there(data_dir() + "/backup_label"));
+        PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
     }
-    if (progress) progress("rewinding");
-    Status done = co_await rewind_without_common_wal(source, progress);
-    if (const Status dropped = co_await remove_files(drop_kept_wal); !dropped)
-        log_.warning("rewind", dropped.error().message);
-    if (done) done = co_await sync_data();
-    if (!done) {
-        if (was_standby) PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
-        co_return std::unexpected(done.error());
-    }
+    if (!copied) PGHERD_CO_CHECK(co_await rewind_in_place(source, progress));
     PGHERD_CO_CHECK(forget_kept_settings());
-    PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
     PGHERD_CO_CHECK(co_await write_configuration());
     control_.reset();
     crashed_ = false;

@@ -13,6 +13,7 @@
 #include "lib/base/text.h"
 #include "lib/eventloop/file_events.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/common_wal.h"
 #include "postgres/server/crash_watch.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
@@ -198,6 +199,7 @@ Async<void> Instance::start(StartSpec spec, Duration timeout) {
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
                        fmt::format("cannot start PostgreSQL: {} is no complete instance", data_dir()));
+    if (exists(rewind_scratch(data_dir()))) PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
     PGHERD_CO_CHECK(remove_dangling_timelines(data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
     spec_ = spec;

@@ -1,0 +1,67 @@
+// A copy in place of a rewind, for a database that is small beside its WAL.
+//
+// A rewind reads the WAL since the last common checkpoint, and has it replayed once or twice. A new copy
+// begins at a checkpoint of its own. It is made beside the data directory, which stays whole until the two
+// are exchanged.
+#include <algorithm>
+#include <filesystem>
+
+#include "lib/base/files.h"
+#include "postgres/server/common_wal.h"
+#include "postgres/server/datadir.h"
+#include "postgres/server/instance.h"
+#include "postgres/server/room.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+constexpr std::uint64_t kQuickRewind = 128 << 20;  // bytes of WAL
+
+// The bytes without the WAL, if they are fewer than `limit` and no link leads to more.
+std::optional<std::uint64_t> size_below(const std::string& data_dir, std::uint64_t limit) {
+    std::error_code error;
+    if (std::filesystem::is_symlink(data_dir, error)) return std::nullopt;
+    std::uint64_t total = 0;
+    for (std::filesystem::recursive_directory_iterator entry(data_dir, error), end; !error && entry != end;
+         entry.increment(error)) {
+        if (entry->is_symlink(error)) return std::nullopt;
+        if (entry->path().filename() == "pg_wal") entry.disable_recursion_pending();
+        if (entry->is_regular_file(error)) total += entry->file_size(error);
+        if (error || total >= limit) return std::nullopt;
+    }
+    return error ? std::nullopt : std::optional(total);
+}
+
+}  // namespace
+
+Async<bool> Instance::copy_is_quicker(const Upstream& source) {
+    const PostgresConfig& postgres = config_.postgres;
+    // With these a user has said how it is to be done.
+    if (!postgres.rewind_options.empty() || !postgres.basebackup.empty() ||
+        !postgres.create_replica_methods.empty() || !control_)
+        co_return false;
+    PGHERD_CO_TRY(const UpstreamHistory history,
+                  co_await upstream_history(source, after(std::chrono::seconds(5))));
+    const auto left =
+        std::ranges::find(history.switchpoints, control_->timeline, &std::pair<Timeline, Lsn>::first);
+    if (left == history.switchpoints.end()) co_return false;
+    const std::uint64_t wal = bytes_between(control_->redo, left->second);
+    if (wal <= kQuickRewind) co_return false;
+    const auto size = size_below(data_dir(), 2 * wal);
+    // The source has grown by no more than its WAL, as a rule.
+    if (!size || room_left(data_dir()) < 2 * (*size + bytes_between(left->second, history.position)))
+        co_return false;
+    PGHERD_CO_TRY(const auto tablespaces, co_await tablespaces_to_fill(source));
+    co_return tablespaces.empty();
+}
+
+Async<void> Instance::replace_by_copy(const Upstream& source, const Progress& progress) {
+    const std::string place = rewind_scratch(data_dir());
+    PGHERD_CO_CHECK(make_directory(identity_, place));
+    PGHERD_CO_CHECK(co_await run_basebackup(source, "", progress, place));
+    PGHERD_CO_CHECK(write_file(identity_, place + "/standby.signal", ""));
+    co_return exchange_directories(data_dir(), place);
+}
+
+}  // namespace pgherd::postgres
