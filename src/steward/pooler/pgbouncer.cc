@@ -187,6 +187,7 @@ void PgBouncer::pause(bool in_order) {
     surprised_ = surprised_ || (!in_order && state_ == State::open);
     state_ = State::pausing;
     resumed_since_.reset();
+    pause_sent_.reset();
     pausing_.spawn(hold(++pauses_));
 }
 
@@ -203,6 +204,7 @@ Async<void> PgBouncer::await_end_of_transactions(std::uint64_t number) {
     // PAUSE breaks off logins that are under way, and PgBouncer takes that for a failure.
     PGHERD_CO_TRY(const sql::Table before, co_await console->query("SHOW POOLS", after(kCommand)));
     surprised_ = surprised_ || has_any(before, "sv_login");
+    pause_sent_ = boottime_now();
     const auto answer = co_await console->query("PAUSE", Instant::max());
     if (answer) co_return Status{};
     if (!console->ok()) co_return std::unexpected(answer.error());
@@ -244,7 +246,7 @@ Async<void> PgBouncer::resume(bool first_those_who_wait, const std::string& logi
         PGHERD_CO_TRY(second, co_await open_console(after(kCommand)));
     }
     PGHERD_CO_CHECK(co_await await_signal());
-    const Instant arrived = after(kArrival);
+    const Instant arrived = pause_sent_.value_or(boottime_now()) + kArrival;
     while (state_ == State::pausing && boottime_now() < arrived) co_await pause_for(kMoment);
     const Instant deadline = after(kCommand);
     resumed_since_ = boottime_now();

@@ -103,6 +103,7 @@ class PgBouncer {
     bool surprised_ = false;
     std::optional<std::uint64_t> abandoned_at_;  // this number of pauses
     bool must_reconnect_ = false;
+    std::optional<Instant> pause_sent_;
     std::optional<Instant> resumed_since_;
     Tasks pausing_;
     Tasks abandoning_;
