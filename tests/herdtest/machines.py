@@ -51,7 +51,7 @@ class Machine:
     def run(self, *words: str, **environment: str) -> str:
         """A command on this machine."""
         inside = ["nsenter", "--mount", f"--target={self.process.pid}", "env", *(f"{name}={value}" for name, value in environment.items())]
-        done = subprocess.run(self.host.command([*inside, *words]), capture_output=True, text=True, timeout=90)
+        done = subprocess.run(self.host.command([*inside, *words]), capture_output=True, text=True, timeout=90, check=False)
         if done.returncode:
             raise ValueError(f"{words}: {done.stdout}{done.stderr}")
         return done.stdout
@@ -79,7 +79,8 @@ def rendered_machines() -> Iterator[list[Machine]]:
         shutil.chown(backups, "postgres")
         with open(os.path.join(folder, "shop.yml"), "w") as file:
             json.dump({"name": "shop", "members": 3, "parameters": {"work_mem": "16MB"}, "databases": {"shop": {"owner": "shop"}},
-                       "users": {"shop": {}}, "backup": {"full": "", "incremental": "", "repositories": {"shared": {"path": backups}}}}, file)
+                       "users": {"shop": {}}, "backup": {"full": "", "incremental": "", "repositories": {"shared": {"path": backups}}}},
+                      file)
         command = [paths.PGHERD, "render", "shop.yml", "--for", "systemd", "--etcd", etcd.endpoint, "--into", "machines"]
         for name in MACHINES:
             command += ["--machine", f"{name}={net[name].address}"]
