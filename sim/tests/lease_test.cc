@@ -23,6 +23,7 @@ class PickyStore final : public Store {
     int asked = 0;           // for such a one
     bool read_only = false;  // nobody may keep or get one
     bool mute = false;       // … or hears what has become of it
+    bool forgetful = false;  // it knows no lease, and its watch has not told why yet
 
     void grant(Duration ttl, Instant deadline, Done<LeaseId> done) override {
         if (read_only) return deny(std::move(done));
@@ -38,6 +39,9 @@ class PickyStore final : public Store {
     }
     void keep(LeaseId lease, Instant deadline, Done<Duration> done) override {
         if (read_only) return deny(std::move(done));
+        if (forgetful)
+            return clock_.post(
+                [done = std::move(done)]() mutable { done(fail(ErrorCode::not_found, "no lease")); });
         if (mute) return say_nothing(deadline, std::move(done));
         store_.keep(lease, deadline, std::move(done));
     }
@@ -168,6 +172,15 @@ TEST_F(LeaseTest, TellsThatTheStoreAnswersAndDoesNotRenewIt) {
     EXPECT_FALSE(lease_.withheld());
     EXPECT_NE(lease_.id(), before);
     EXPECT_NE(lease_.id(), LeaseId());
+}
+
+TEST_F(LeaseTest, GivesTheWatchOneRenewalToTellWhyTheStoreDoesNotKnowIt) {
+    store_.forgetful = true;
+    live(1s);
+    EXPECT_TRUE(holds_for(2s));
+    const LeaseId before = lease_.id();
+    live(1100ms);
+    EXPECT_NE(lease_.id(), before);
 }
 
 // Another answer than that to the renewal does not help a primary whose lease ends.

@@ -184,7 +184,7 @@ def test_the_primary_stays_when_the_store_loses_its_data(cluster):
     with Run(cluster) as run:
         run.cluster.etcd.lose_data()
         time.sleep(patient + TTL)  # the others wait until no lease from before can count
-    assert run.cluster.wait_healthy() is run.leader
+    assert run.cluster.wait_healthy() is run.leader, cluster.story()
     cluster.leader().request("PATCH", "/config", {"ttl": TTL})
 
 

@@ -95,6 +95,7 @@ bool Lease::lost() const {
 void Lease::tick(bool renew_lock) {
     if (giving_up_) return;
     if (mirror_.reloading() || (holds() && mirror_.watched() < taken_)) mirror_.reload();
+    if (unknown_.value() != 0 && !holds()) ended(std::exchange(unknown_, LeaseId()));
     if (needs_grant() && !granting_ && clock_.now() >= grant_due_) grant();
     if (id_.value() == 0 || keeping_) return;
     auto view = mirror_.view();
@@ -176,7 +177,9 @@ void Lease::keep() {
         if (result && id == id_) {
             renewed(sent, std::min(*result, granted_ttl_));
         } else if (!result && result.error().code == ErrorCode::not_found) {
-            ended(id);
+            // The store may have lost its records, which leaves the primary its right, and the watch is about
+            // to say so. If the lease was revoked, it says that the lock is gone.
+            if (!holds() || std::exchange(unknown_, id) == id) ended(id);
         } else if (!result) {
             log_.warning("lease-not-renewed", with_context(result.error(), "cannot renew the lease").message);
         }

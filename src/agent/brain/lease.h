@@ -146,6 +146,7 @@ class Lease {
     bool giving_up_ = false;
     std::optional<Instant> given_up_;
     bool withheld_ = false;
+    LeaseId unknown_;  // the store has said once that it has no such lease
     Histogram renewals_;
     bool keeping_ = false;
     bool granting_ = false;
