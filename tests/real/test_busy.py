@@ -161,7 +161,7 @@ def diverge_and_return(cluster, old):
     wait_for("the new row", lambda: old.sql("select count(*) from t where whose = 'new'") == "1")
     assert old.sql("select count(*), max(i) from t where whose = 'common'") == "100000|-1"
     assert old.has_decided("rewind") and not old.has_decided("rewind-failed")
-    assert not [name for name in os.listdir(old.disk) if name.endswith((".failed", ".rewind"))]
+    assert not [name for name in os.listdir(old.disk) if name.endswith((".failed", ".pgherd-rewind"))]
 
 
 def with_common_rows(cluster):

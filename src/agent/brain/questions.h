@@ -33,7 +33,6 @@ class Questions {
               std::function<void()> changed);
 
     // Asks `members` for their state. The round is complete when each has answered or `limit` has passed.
-
     // `recalled`: addresses of members that the store does not name.
     void ask_peers(const ClusterView& view, const std::vector<MemberName>& members, Duration limit,
                    Asker asker, const std::map<MemberName, std::string>& recalled = {});

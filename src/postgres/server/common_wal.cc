@@ -13,7 +13,7 @@ std::string rewind_scratch(const std::string& data_dir) {
     std::error_code error;
     const std::string place =
         std::filesystem::is_symlink(wal, error) ? std::filesystem::canonical(wal, error).string() : data_dir;
-    return (place.empty() ? data_dir : place) + ".rewind";
+    return (place.empty() ? data_dir : place) + ".pgherd-rewind";
 }
 
 Status keep_wal(const Identity& identity, const std::string& data_dir,

@@ -149,9 +149,12 @@ asio::awaitable<void> Instance::await_shutdown_checkpoint(Instant deadline) {
         co_await guard_.changed().wait(after(kCheckpointLook));
     }
     note_end_of_writes();
-    // It is no primary any more, and may go on archiving when the lease has ended.
+    // It is no primary any more, and may go on archiving when the lease has ended. A next one here needs the
+    // deadline again.
     may_be_primary_ = false;
-    static_cast<void>(co_await disarm());
+    const std::int64_t lease_end = guard_.status().deadline;
+    if (co_await disarm() && lease_end != guard::kDisarmed)
+        static_cast<void>(co_await guard_.confirmed(guard_.client().arm(lease_end, false)));
 }
 
 // Returns when the server has ended, or should end at once.
