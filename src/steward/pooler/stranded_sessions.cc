@@ -2,7 +2,7 @@
 //
 // Their clients would wait for TCP's timeouts. PgBouncer has no command that ends them and spares the other
 // clients. But three times a second it ends the transactions and the waits that are older than query_timeout.
-// So that limit is kept just above the age of every client that waits, or has begun on the new primary.
+// So that limit is kept above the age of every client that waits, or has begun on the new primary.
 #include <algorithm>
 #include <array>
 #include <set>
@@ -20,9 +20,14 @@ using namespace std::chrono_literals;
 
 constexpr Duration kConsoleAnswer = 2s;
 constexpr Duration kAdjustEvery = 10ms;
-constexpr Duration kSpare = 100ms;        // by so much the steward may be late with the next adjustment
 constexpr Duration kLongestAbandon = 3s;  // who is left then waits for tcp_user_timeout
 constexpr std::array kPoolLimits{"default_pool_size", "max_db_connections"};
+
+// The steward may be late with the next adjustment, so there is time to spare. A client that has waited since
+// before the failover is as old as the stranded ones, and is served first.
+Duration query_limit(Duration waited, Duration served) {
+    return std::max<Duration>(waited + (waited > 500ms ? 2s : 500ms), served + 100ms);
+}
 
 // The ports here of the connections to servers that a client has, or that are being reset after one.
 Async<std::set<std::string>> sessions_in_use(sql::Connection& console) {
@@ -85,7 +90,7 @@ Async<void> PgBouncer::time_sessions_out(sql::Connection& console) {
                 PGHERD_CO_CHECK(co_await set_limit(console, limit, std::to_string(size + stranded.size())));
         PGHERD_CO_TRY(const Duration waited, co_await longest_wait(console));
         const Duration served = resumed_since_ ? boottime_now() - *resumed_since_ : Duration{};
-        const std::chrono::duration<double> limit = std::max(waited, served) + kSpare;
+        const std::chrono::duration<double> limit = query_limit(waited, served);
         PGHERD_CO_CHECK(co_await set_limit(console, "query_timeout", fmt::format("{:.3f}", limit.count())));
     }
     co_return Status{};
