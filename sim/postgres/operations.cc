@@ -286,8 +286,6 @@ void Server::senders_done() {
     if (!waiting_for_senders_ || disk_.flushed != disk_.wal.size()) return;
     if (hands_over_) {
         disk_.control = ControlState::shut_down;
-        armed_until_.reset();
-        guard_timer_.reset();
         as_primary_ = false;
         end_writes();
     }

@@ -5,11 +5,11 @@ import subprocess
 import tempfile
 
 import pytest
-from test_render import Machine
 
 from herdtest import processes
 from herdtest.etcd import Etcd
 from herdtest.local import pgherd
+from herdtest.machines import Machine
 from herdtest.net import Net
 from herdtest.waiting import wait_for
 

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from herdtest import processes
+from herdtest import faults, processes
 from herdtest.cluster import Cluster
 from herdtest.waiting import wait_for
 
@@ -208,8 +208,10 @@ def test_a_former_primary_waits_for_the_checkpoint_of_a_leader_whose_agent_has_c
     for pid in checkpointers:
         processes.send(pid, signal.SIGSTOP)
     try:
-        leader.kill_all()
-        new = cluster.wait_leader(other_than=leader)
+        with faults.cut_off(cluster, leader):
+            leader.sql("set synchronous_commit = local; create table only_here ()")
+            leader.kill_all()
+            new = cluster.wait_leader(other_than=leader)
         wait_for("the promotion", lambda: new.sql("select pg_is_in_recovery()") == "f", 30)
         brain = new.brain
         processes.send(brain, signal.SIGKILL)

@@ -66,12 +66,13 @@ TEST_F(TakeoverClockTest, MeasuresATakeoverFromASilentLeaderWhoseLockWasNeverFre
     state_.seen.pg.in_recovery = true;
     state_.seen.pg.receiver = ReceiverState{.streaming = true};
     round(0s, others_);
+    state_.seen.leader_heard = state_.seen.now;
     state_.seen.pulse = ha::Pulse::silent;
     round(1s, others_);
     state_.decision.actions.push_back(ha::TakeOverLock{});
     round(2s, others_);
     promote();
-    expect({{"notice", 2}, {"choose", 3}, {"fence", 4}, {"promote", 5}, {"route", 6}});
+    expect({{"notice", 3}, {"choose", 3}, {"fence", 4}, {"promote", 5}, {"route", 6}});
 }
 
 }  // namespace

@@ -319,6 +319,7 @@ TEST(ControlFile, IsUnderstood) {
         "Database system identifier:           7421234567890123456\nDatabase cluster state:               in "
         "production\n"
         "Latest checkpoint location:           0/3000060\nLatest checkpoint's TimeLineID:       2\n"
+        "Latest checkpoint's REDO location:    0/3000028\n"
         "Minimum recovery ending location:     0/0\nMin recovery ending loc's timeline:   0\nwal_log_hints "
         "setting:                on\n"
         "max_connections setting:              100\nData page checksum version:           1\n");
