@@ -57,8 +57,11 @@ void derive_postgres(Facts& f) {
     f.stopping = pg.postmaster == Postmaster::stopping || (running && running->operation == Operation::stop);
     f.starting = pg.postmaster == Postmaster::starting;
     f.down = pg.postmaster == Postmaster::stopped;
-    // A server that does not answer keeps its last known role.
-    f.primary = pg.primary() || (pg.running() && !pg.in_recovery && f.memory.was_primary);
+    // A server that does not answer keeps its last known role, or has the one that it has just been given.
+    const auto& finished = f.seen.finished;
+    const bool promoted = finished && finished->operation == Operation::promote && finished->ok &&
+                          finished->at != f.memory.finished_seen;
+    f.primary = pg.primary() || (pg.running() && !pg.in_recovery && (f.memory.was_primary || promoted));
     f.standby = pg.standby();
     f.in_office = f.standby_cluster ? f.standby : f.primary;
     bool bootstraps = running && running->operation == Operation::bootstrap;
