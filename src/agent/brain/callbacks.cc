@@ -19,13 +19,15 @@ std::optional<Callback> Callbacks::of_a_server(const ServerLook& now) const {
 
 std::optional<Callback> Callbacks::without_a_server(const ServerLook& now) const {
     if (up_ && now.was_stopped)
-        return Callback{"on_stop", led(role_) && now.hands_over ? Role::demoted : *role_};
+        return Callback{"on_stop", led(role_) && hands_over_ ? Role::demoted : *role_};
     // It crashed, and another member shall lead. The address must not stay here until PostgreSQL is back.
     if (led(role_) && !now.leads) return Callback{"on_role_change", Role::demoted};
     return std::nullopt;
 }
 
 std::optional<Callback> Callbacks::due(const ServerLook& now) {
+    if (now.hands_over || now.serves) hands_over_ = now.hands_over;
+
     if (!now.serves && !(now.down && role_)) return std::nullopt;
     const auto call = now.serves ? of_a_server(now) : without_a_server(now);
     if (now.serves) {

@@ -42,6 +42,9 @@ class Callbacks {
     std::optional<Role> role_;
     std::optional<WallTime> started_;
     bool up_ = false;
+
+    // The successor may lead, and the hand-over be done, before PostgreSQL has ended here.
+    bool hands_over_ = false;
 };
 
 }  // namespace pgherd::agent

@@ -46,6 +46,23 @@ TEST(Callbacks, TellAHandoverOnBothSides) {
     EXPECT_EQ(new_leader.due(serving(Role::primary, 1)), Due({"on_role_change", Role::primary}));
 }
 
+TEST(Callbacks, TellAHandoverThatIsDoneBeforePostgresHasEnded) {
+    Callbacks callbacks;
+    callbacks.due(serving(Role::primary, 1));
+    EXPECT_EQ(callbacks.due({.leads = true, .hands_over = true}), Due());
+    EXPECT_EQ(callbacks.due({}), Due());
+    EXPECT_EQ(callbacks.due({.down = true, .was_stopped = true}), Due({"on_stop", Role::demoted}));
+}
+
+TEST(Callbacks, ForgetAHandoverThatHasFailed) {
+    Callbacks callbacks;
+    callbacks.due(serving(Role::primary, 1));
+    callbacks.due({.down = true, .leads = true, .was_stopped = true, .hands_over = true});
+    callbacks.due(serving(Role::primary, 2));
+    EXPECT_EQ(callbacks.due({.down = true, .leads = true, .was_stopped = true}),
+              Due({"on_stop", Role::primary}));
+}
+
 TEST(Callbacks, TakeTheAddressFromALeaderThatCrashedAsSoonAsItHasLostTheLock) {
     Callbacks callbacks;
     callbacks.due(serving(Role::primary, 1));
