@@ -130,7 +130,8 @@ void Judge::seen(const Snapshot& snapshot) {
         const auto record = parse_sync(sync_text);
         const MemberName before = std::exchange(sync_, record ? *record : SyncRecord{}).leader;
         // A forced failover may lose commits from here on, however long its promotion takes.
-        const bool forced = request_pending_ && wanted_by_force_ && wanted_candidate_ == sync_.leader.text();
+        const bool forced = forced_upon(sync_.leader.text()) || forced_leader_ == sync_.leader.text();
+
         if (forced && before != sync_.leader && promise_ != 0) promise_ = ++promises_;
         trace_.note(Trace::kNobody, "sync record", sync_.standbys.size(), [&] { return sync_text_; });
         // A leader ends the promise by an empty record. A record that the store has lost does not end it.
@@ -142,6 +143,7 @@ void Judge::seen(const Snapshot& snapshot) {
     if (leader == leader_) return;
     const auto before = leader_;
     leader_ = leader;
+    forced_leader_ = name != nullptr && forced_upon(*name) ? std::optional(*name) : std::nullopt;
     if (!leader) unlocked_at_ = clock_.now();
     trace_.note(Trace::kNobody, "leader record", leader ? static_cast<std::uint64_t>(*leader) + 1 : 0,
                 [&] { return name == nullptr ? "none" : *name; });
@@ -180,6 +182,10 @@ void Judge::check_alone(const Server& server) {
         if (other != &server && other->writable() && !still_paused(*other) &&
             !deposed_.contains(other->member()))
             violation(kOneWritable, fmt::format("{} and {} both take writes", server.name(), other->name()));
+}
+
+bool Judge::forced_upon(std::string_view member) const {
+    return request_pending_ && wanted_by_force_ && wanted_candidate_ == member;
 }
 
 // Whether an operator has asked for this leader not long ago.

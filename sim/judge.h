@@ -87,6 +87,8 @@ class Judge final : public Witness {
     void seen(const Snapshot& snapshot);
     bool still_paused(const Server& server) const;
     bool wanted(const Server& server) const;
+    bool forced_upon(std::string_view member) const;
+
     void check_alone(const Server& server);
     void deposed(int member);
     void check_history(const Server& server, std::string_view how);
@@ -128,6 +130,9 @@ class Judge final : public Witness {
     std::string wanted_candidate_;  // of an operator's latest request
     bool wanted_by_force_ = false;  // which was a failover, no switchover
     bool request_pending_ = false;
+    // The leader, if it took the lock by a forced failover. A later request does not take that back.
+    std::optional<std::string> forced_leader_;
+
     Instant request_gone_{};
     std::uint64_t lost_ = 0;
     std::optional<std::pair<std::size_t, std::uint64_t>> restored_;  // place and id of its first record
