@@ -102,6 +102,7 @@ void Instance::in_background(asio::awaitable<void> task) {
 void Instance::open() {
     in_background(guard_.read_reports());
     in_background(begin());
+    in_background(remove_spare_wal());
 }
 
 void Instance::close() {

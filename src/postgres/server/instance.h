@@ -145,6 +145,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     // promotion.cc
     Async<void> promote(Timeline claimed);
     Async<void> end_recovery();
+    asio::awaitable<void> remove_spare_wal();
     Async<void> checkpoint();
     Async<void> await_first_checkpoint(Instant deadline);
     Async<void> name_left_wal(Instant deadline);

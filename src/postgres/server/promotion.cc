@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/eventloop/worker.h"
 #include "postgres/server/controldata.h"
 #include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
@@ -23,6 +24,18 @@ namespace {
 
 // Most promotions are over by then, and cost no login.
 constexpr Duration kUnhinderedPromotion = std::chrono::milliseconds(100);
+
+// PostgreSQL removes files of this name when it recovers from a crash, and otherwise ignores them.
+constexpr std::string_view kSetAside = "xlogtemp.spare-";
+
+// A promotion removes the files that were kept for reuse one by one, each with an fsync. There are up to
+// max_wal_size of them. One that cannot be renamed is left to PostgreSQL.
+void set_spare_wal_aside(const std::string& data_dir) {
+    const std::string wal = data_dir + "/pg_wal/";
+    for (const std::string& name : spare_wal_files(data_dir).value_or(std::vector<std::string>()))
+        if (std::rename((wal + name).c_str(), fmt::format("{}{}{}", wal, kSetAside, name).c_str()) != 0)
+            break;
+}
 
 }  // namespace
 
@@ -47,7 +60,9 @@ Async<void> Instance::promote(Timeline claimed) {
     PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
     // These files are written at the last moment: a standby that is restarted with them refuses to start.
     PGHERD_CO_CHECK(pass_over_timelines(identity_, data_dir(), current, claimed));
+    set_spare_wal_aside(data_dir());
     auto promoted = co_await end_recovery();
+    in_background(remove_spare_wal());
     if (!promoted && !promoted.error().maybe_done()) PGHERD_CO_CHECK(remove_dangling_timelines(data_dir()));
     co_return promoted;
 }
@@ -84,6 +99,20 @@ Async<void> Instance::end_recovery() {
     replay_->forget();
     logins_->expect_members();
     co_return Status{};
+}
+
+// Slowly, as clients are back by now.
+asio::awaitable<void> Instance::remove_spare_wal() {
+    std::vector<std::string> names = names_in_wal(data_dir()).value_or(std::vector<std::string>());
+    std::erase_if(names, [](const std::string& name) { return !name.starts_with(kSetAside); });
+    if (names.empty()) co_return;
+    Worker worker(loop_, "remove-files", 1);
+    for (const std::string& name : names) {
+        co_await pause_for(std::chrono::milliseconds(20));
+        const auto remove = [path = data_dir() + "/pg_wal/" + name] { return remove_file(path); };
+        const auto removed = co_await call_on(worker, remove, std::chrono::hours(1));
+        if (removed && !*removed) log_.warning("wal-not-removed", removed->error().message);
+    }
 }
 
 // The promotion has asked for it. PostgreSQL tells nobody of its end.

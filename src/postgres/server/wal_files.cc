@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <ranges>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -32,6 +33,14 @@ struct WalDirectory {
     std::string name(Timeline timeline, Lsn lsn) const {
         return fmt::format("{:08X}{:08X}{:08X}", timeline.value, lsn.value >> 32,
                            (lsn.value & 0xffffffff) / file_size);
+    }
+    std::optional<WalPosition> beginning_of(const std::string& file) const {
+        if (file.size() != kNameLength || file_size == 0 ||
+            file.find_first_not_of("0123456789ABCDEF") != std::string::npos)
+            return std::nullopt;
+        const auto part = [&](std::size_t at) { return std::stoull(file.substr(at, 8), nullptr, 16); };
+        return WalPosition{Timeline{static_cast<std::uint32_t>(part(0))},
+                           Lsn{(part(8) << 32) + part(16) * file_size}};
     }
     bool has(const std::string& file) const { return std::ranges::binary_search(names, file); }
     Descriptor open(const std::string& file, int access) const {
@@ -180,6 +189,20 @@ Result<std::vector<std::string>> common_wal_files(const std::string& data_dir, c
         if (own[i].second != other[i].second) break;
     }
     return common;
+}
+
+Result<std::vector<std::string>> spare_wal_files(const std::string& data_dir) {
+    constexpr std::size_t kLeft = 2;
+    PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
+    std::vector<std::string> spare;
+    for (const std::string& file : wal.names | std::views::reverse) {
+        const auto begin = wal.beginning_of(file);
+        if (!begin) continue;
+        if (!wal.has_nothing_from(begin->timeline, begin->lsn)) break;
+        spare.push_back(file);
+    }
+    spare.resize(spare.size() - std::min(spare.size(), kLeft));
+    return spare;
 }
 
 Result<std::vector<WalCopy>> missing_wal_files(const std::string& data_dir) {

@@ -36,6 +36,10 @@ bool continues_wal_of(const std::string& data_dir, const ControlData& control, c
 Result<std::vector<std::string>> common_wal_files(const std::string& data_dir, const ControlData& control,
                                                   Switchpoints other, Timeline others_timeline);
 
+// The files beyond the end of the WAL, which PostgreSQL keeps for reuse. The next two are left out: a WAL
+// receiver may be about to write them.
+Result<std::vector<std::string>> spare_wal_files(const std::string& data_dir);
+
 struct WalCopy {
     std::string from, to;  // names in pg_wal
 };

@@ -1,4 +1,6 @@
-// A standby with a real PostgreSQL was on its way to timeline 2, whose leader has died.
+// The WAL files of a standby with a real PostgreSQL, at the end of a timeline.
+#include "postgres/server/wal_files.h"
+
 #include <filesystem>
 #include <fstream>
 
@@ -12,6 +14,7 @@ namespace {
 
 using testing::Member;
 
+// The standby was on its way to timeline 2, whose leader has died.
 class InterruptedTimelineSwitch : public testing::MembersTest {
   protected:
     // Afterwards `standby` is stopped, with all WAL of timeline 1 and the history file of timeline 2.
@@ -71,6 +74,44 @@ TEST_F(InterruptedTimelineSwitch, DoesNotKeepAnotherStandbyFromFollowing) {
     ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().checkpoint(false, std::move(done)); }));
     ASSERT_DONE(late.start_standby(two.upstream()));
     EXPECT_TRUE(gets_all_rows(late));
+}
+
+using SpareWal = testing::MembersTest;
+
+TEST_F(SpareWal, IsOutOfTheWayOfAPromotionAndGoneAfterIt) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    // Replay is paused, so the last files hold commits that only the promotion replays.
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.streaming(); }));
+    two.sql("SELECT pg_wal_replay_pause()");
+    one.sql("CREATE TABLE t (n int)");
+    for (int file = 0; file < 4; ++file) one.sql("SELECT pg_switch_wal(); INSERT INTO t VALUES (1)");
+    const std::string last = one.sql("SELECT pg_walfile_name(pg_current_wal_lsn())");
+    const std::string end = one.sql("SELECT pg_current_wal_lsn()");
+    ASSERT_TRUE(two.becomes([&](const PostgresState&) {
+        return two.sql(fmt::format("SELECT pg_last_wal_receive_lsn() >= '{}'", end)) == "t";
+    }));
+    ASSERT_DONE(one.stop(StopMode::immediate));
+
+    const std::string wal = two.data_dir() + "/pg_wal/";
+    const auto later = [&](int files) {
+        return fmt::format("{}{:08X}", last.substr(0, 16), std::stoi(last.substr(16), nullptr, 16) + files);
+    };
+    for (int files = 1; files <= 5; ++files) {
+        std::filesystem::copy_file(wal + last, wal + later(files));
+        std::filesystem::permissions(wal + later(files), std::filesystem::perms::all);
+    }
+    EXPECT_EQ(spare_wal_files(two.data_dir()), (std::vector{later(5), later(4), later(3)}));
+
+    ASSERT_DONE(two.promote(Timeline{2}));
+    EXPECT_EQ(two.sql("SELECT count(*) FROM t"), "4");
+    const auto files_like = [&](std::string_view pattern) {
+        return two.sql(fmt::format("SELECT count(*) FROM pg_ls_waldir() WHERE name LIKE '{}'", pattern));
+    };
+    EXPECT_TRUE(two.becomes([&](const PostgresState&) { return files_like("xlogtemp.spare%") == "0"; }));
+    EXPECT_EQ(files_like("00000002________________"), "3") << "PostgreSQL has seen, and reused, only two";
 }
 
 }  // namespace
