@@ -14,6 +14,7 @@
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/replay.h"
+#include "postgres/server/server_processes.h"
 #include "postgres/server/slots.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/sql/own_session.h"
@@ -24,6 +25,14 @@ namespace {
 
 // Most promotions are over by then, and cost no login.
 constexpr Duration kUnhinderedPromotion = std::chrono::milliseconds(100);
+
+// If the WAL receiver ends at the moment of the request, the startup process sleeps through
+// wal_retrieve_retry_interval first. This is the signal by which the postmaster has told it of the request.
+constexpr Duration kBetweenWakeUps = std::chrono::milliseconds(10);
+void wake_startup(pid_t postmaster) {
+    if (const pid_t startup = find_process(postmaster, ProcessKind::startup); startup != 0)
+        ::kill(startup, SIGUSR2);
+}
 
 // PostgreSQL removes files of this name when it recovers from a crash, and otherwise ignores them.
 constexpr std::string_view kSetAside = "xlogtemp.spare-";
@@ -77,6 +86,7 @@ Async<void> Instance::end_recovery() {
         co_return fail(fmt::format("cannot promote: cannot write {}: {}", trigger, std::strerror(errno)));
     PGHERD_CO_CHECK(co_await send_signal(SIGUSR1));
     const Instant push_from = after(kUnhinderedPromotion);
+    Instant wake_at = after(kBetweenWakeUps);
     Instant deadline = after(config_.postgres.pg_ctl_timeout);
     std::unique_ptr<Connection> session;
     Lsn replayed;
@@ -85,6 +95,10 @@ Async<void> Instance::end_recovery() {
         if (boottime_now() >= deadline)
             co_return fail(ErrorCode::timeout, "PostgreSQL does not finish its promotion in time",
                            Certainty::maybe_done);
+        if (boottime_now() >= wake_at) {
+            wake_startup(postmaster());
+            wake_at = after(kBetweenWakeUps);
+        }
         Duration pause = std::chrono::milliseconds(2);
         if (boottime_now() >= push_from) {
             const auto step =

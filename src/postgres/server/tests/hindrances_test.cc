@@ -1,10 +1,12 @@
 // What holds up a real server: its replay, its logins and its stop.
 #include <filesystem>
+#include <thread>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "postgres/server/recovery_commands.h"
+#include "postgres/server/server_processes.h"
 #include "postgres/server/tests/member.h"
 #include "postgres/server/unarchived_wal.h"
 
@@ -100,6 +102,34 @@ TEST_F(HindranceTest, LeavesItsUpstreamAndKeepsItsDelayUntilItIsPromoted) {
     EXPECT_EQ(two.sql("SELECT to_regclass('t') IS NULL"), "t");
     ASSERT_DONE(two.promote());
     EXPECT_EQ(two.sql("SELECT count(*) FROM t"), "0");
+}
+
+TEST_F(HindranceTest, WakesAStandbyWhoseReceiverEndsAsItsPromotionBegins) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    set(two, "wal_retrieve_retry_interval", "10min");
+    ASSERT_NO_FATAL_FAILURE(begin_streaming(one, two));
+    const auto end_receiver = [&] {
+        const pid_t receiver = two.processes("walreceiver").at(0);
+        ::kill(receiver, SIGTERM);
+        return two.becomes([&](const PostgresState&) { return run_state(receiver) == 0; });
+    };
+    // PostgreSQL sleeps only from the second failure on.
+    ASSERT_TRUE(end_receiver());
+    ASSERT_TRUE(says(two, "SELECT status FROM pg_stat_wal_receiver", "streaming"));
+    const pid_t startup = two.processes("startup").at(0);
+    ::kill(startup, SIGSTOP);
+    ASSERT_TRUE(end_receiver());
+    // It goes on when both have happened, so that one wake-up stands for the two.
+    const std::jthread go_on([startup](const std::stop_token& over) {
+        const auto was_told = [&] {
+            const std::string status = testing::content(fmt::format("/proc/{}/status", startup));
+            const auto pending = std::stoull(status.substr(status.find("ShdPnd:") + 7), nullptr, 16);
+            return (pending >> (SIGUSR2 - 1) & 1) != 0;
+        };
+        while (!over.stop_requested() && !was_told()) std::this_thread::sleep_for(1ms);
+        ::kill(startup, SIGCONT);
+    });
+    ASSERT_DONE(two.promote());
 }
 
 TEST_F(HindranceTest, FinishesALongPromotionFromASlowArchiveAndItsCheckpoint) {
