@@ -18,6 +18,8 @@ from testbed.waiting import wait_for
 
 # Failover by quorum leaves a new leader alone for the length of a lease, and the test before may just have made one.
 TTL = 8
+# Kubernetes gives up a node after so many seconds, and a pod that stops after more. No failover may wait for either.
+NODE_GRACE = 40
 # An outage outlasts several leases, and one of Patroni's.
 OUTAGE = float(os.environ.get("KUBE_OUTAGE", soaks.length(4 * TTL, 300)))
 
@@ -53,6 +55,11 @@ class Harm:
         self.pg.wait_other_leader(self.leader)
         self.note = f", another leader after {time.monotonic() - self.begun:.1f} s"
 
+    def wait_for_a_write(self):
+        """Clients reach the new leader while the old one is still away."""
+        if agents.is_judged():
+            self.writer.wait_for_a_write(NODE_GRACE)
+
     def over(self):
         """From now on the cluster has what it needs."""
         self.since = time.monotonic()
@@ -81,9 +88,9 @@ class Harm:
         assert not agents.is_judged() or self.pg.leader() in (self.leader, None), self.pg.story()
 
     def expect(self, gap, terms=None):
-        """At most `gap` seconds without a write, or three times that on a busy machine, and so many promotions."""
+        """Writes did not wait for the timeout `gap`, and there were at most so many promotions. `./dev bench kube` measures the speed."""
         if agents.is_judged():
-            assert self.gap < 3 * gap
+            assert self.gap < gap, self.pg.story()
             assert terms is None or self.terms <= terms
 
 
@@ -110,19 +117,19 @@ def test_the_primarys_pod_is_deleted(pg, harm):
         old = uid(pg, fault.leader)
         pg.kubectl("delete", "pod", fault.leader, "--wait=false")
         wait_for("another pod", lambda: uid(pg, fault.leader) != old, 200)
-    fault.expect(gap=5)
+    fault.expect(gap=NODE_GRACE)
 
 
 def test_the_primarys_container_is_killed(pg, harm):
     with harm("pod killed") as fault:
         kill_container(pg, fault.leader)
-    fault.expect(gap=30)
+    fault.expect(gap=NODE_GRACE)
 
 
 def test_a_replicas_container_is_killed(pg, harm):
     with harm("replica killed") as fault:
         kill_container(pg, next(name for name in pg.addresses if name != fault.leader))
-    fault.expect(gap=5, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 HOG = "set work_mem = '4GB'; select array_length(array_agg(repeat(md5(i::text), 32)), 1) from generate_series(1, 1000000) i"
@@ -172,9 +179,10 @@ def test_the_primarys_node_loses_power(pg, kube, harm, record_table):
             report = writer.finish()
             record_table(f"node killed, through {through}", report["longest_gap_s"], report["lost"], None, "")
             assert report["lost"] == 0
+        fault.wait_for_a_write()
         node.start()
         fault.over()
-    fault.expect(gap=4)
+    fault.expect(gap=NODE_GRACE)
 
 
 @pytest.mark.parametrize("how", ["cut", "cut_in", "cut_out"])
@@ -183,10 +191,10 @@ def test_the_primarys_node_is_cut_off(pg, kube, harm, how):
         node = pg.node_of(fault.leader)
         getattr(node, how)()
         fault.wait_other_leader()
-        time.sleep(3)
+        fault.wait_for_a_write()
         node.heal()
         fault.over()
-    fault.expect(gap=5)
+    fault.expect(gap=NODE_GRACE)
 
 
 def test_the_primarys_node_is_drained(pg, kube, harm):
@@ -198,7 +206,7 @@ def test_the_primarys_node_is_drained(pg, kube, harm):
         kube.kubectl("uncordon", node.name)
         fault.over()
         wait_for("the pod on its node again", lambda: uid(pg, fault.leader) != old, 60)
-    fault.expect(gap=5)
+    fault.expect(gap=NODE_GRACE)
 
 
 def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
@@ -212,7 +220,7 @@ def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
         assert not agents.is_judged() or replicas_answer(kube, replicas)
         kube.control_plane.start_api()
         fault.over()
-    fault.expect(gap=1, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 def replicas_answer(kube, dsn):
@@ -232,7 +240,7 @@ def test_a_dead_replica_does_not_defeat_the_failsafe(pg, kube, harm):
         kube.control_plane.start_api()
         node.start()
         fault.over()
-    fault.expect(gap=5, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 def test_an_api_server_that_hangs_harms_nobody(pg, kube, harm):
@@ -243,7 +251,7 @@ def test_an_api_server_that_hangs_harms_nobody(pg, kube, harm):
             time.sleep(1)
         kube.control_plane.thaw_api()
         fault.over()
-    fault.expect(gap=1, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 def test_a_slow_etcd_harms_nobody(pg, kube, harm):
@@ -252,7 +260,7 @@ def test_a_slow_etcd_harms_nobody(pg, kube, harm):
         time.sleep(20)
         kube.control_plane.slow_etcd(0)
         fault.over()
-    fault.expect(gap=2, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 def test_a_kubelet_that_restarts_harms_nobody(pg, kube, harm):
@@ -262,7 +270,7 @@ def test_a_kubelet_that_restarts_harms_nobody(pg, kube, harm):
         node.restart_kubelet()
         wait_for("another kubelet", lambda: node.run("cat", "/run/kubelet.pid") != before, 20)
         fault.over()
-    fault.expect(gap=1, terms=0)
+    fault.expect(gap=TTL, terms=0)
 
 
 def test_the_members_write_deleted_configmaps_again(pg, harm):
@@ -274,7 +282,7 @@ def test_the_members_write_deleted_configmaps_again(pg, harm):
     with harm("ConfigMaps deleted") as fault:
         pg.kubectl("delete", "configmap", f"--selector=cluster-name={pg.name}", "--wait=false")
         wait_for("the same settings", lambda: settings() == before, 60)
-    fault.expect(gap=5)
+    fault.expect(gap=TTL)
 
 
 def test_all_pods_are_deleted_at_once(pg, harm):
@@ -298,4 +306,4 @@ def test_a_rolling_change_takes_one_switchover_at_most(pg, harm):
         pg.kubectl("patch", "statefulset", pg.name, f"--patch={json.dumps(patch)}")
         wait_for("three new pods", lambda: all(uid(pg, name) != old for name, old in before.items()), 280, hint=pg.story)
         fault.over()
-    fault.expect(gap=5, terms=1)
+    fault.expect(gap=NODE_GRACE, terms=1)
