@@ -18,7 +18,7 @@ from testbed.waiting import wait_for
 
 # Failover by quorum leaves a new leader alone for the length of a lease, and the test before may just have made one.
 TTL = 8
-# Kubernetes gives up a node after so many seconds, and a pod that stops after more. No failover may wait for either.
+# Kubernetes waits this many seconds for a silent node, and longer for a pod that stops. A failover must not wait for either.
 NODE_GRACE = 40
 # An outage outlasts several leases, and one of Patroni's.
 OUTAGE = float(os.environ.get("KUBE_OUTAGE", soaks.length(4 * TTL, 300)))
@@ -88,7 +88,7 @@ class Harm:
         assert not agents.is_judged() or self.pg.leader() in (self.leader, None), self.pg.story()
 
     def expect(self, gap, terms=None):
-        """Writes did not wait for the timeout `gap`, and there were at most so many promotions. `./dev bench kube` measures the speed."""
+        """No write waited for `gap` seconds, and there were at most `terms` promotions. `./dev bench kube` measures the speed."""
         if agents.is_judged():
             assert self.gap < gap, self.pg.story()
             assert terms is None or self.terms <= terms
@@ -220,7 +220,7 @@ def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
         assert not agents.is_judged() or replicas_answer(kube, replicas)
         kube.control_plane.start_api()
         fault.over()
-    fault.expect(gap=TTL, terms=0)
+    fault.expect(gap=3, terms=0)
 
 
 def replicas_answer(kube, dsn):
@@ -251,7 +251,7 @@ def test_an_api_server_that_hangs_harms_nobody(pg, kube, harm):
             time.sleep(1)
         kube.control_plane.thaw_api()
         fault.over()
-    fault.expect(gap=TTL, terms=0)
+    fault.expect(gap=3, terms=0)
 
 
 def test_a_slow_etcd_harms_nobody(pg, kube, harm):
@@ -260,7 +260,7 @@ def test_a_slow_etcd_harms_nobody(pg, kube, harm):
         time.sleep(20)
         kube.control_plane.slow_etcd(0)
         fault.over()
-    fault.expect(gap=TTL, terms=0)
+    fault.expect(gap=6, terms=0)
 
 
 def test_a_kubelet_that_restarts_harms_nobody(pg, kube, harm):
@@ -270,7 +270,7 @@ def test_a_kubelet_that_restarts_harms_nobody(pg, kube, harm):
         node.restart_kubelet()
         wait_for("another kubelet", lambda: node.run("cat", "/run/kubelet.pid") != before, 20)
         fault.over()
-    fault.expect(gap=TTL, terms=0)
+    fault.expect(gap=3, terms=0)
 
 
 def test_the_members_write_deleted_configmaps_again(pg, harm):
