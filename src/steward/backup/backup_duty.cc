@@ -93,8 +93,11 @@ Async<Report> BackupDuty::attend(News& news) {
         end_job();
         orders_.refuse(changed.error().message);
         wish_.reset();
+        unconfigured_ = true;
         co_return Report{.text = changed.error().message, .again = kLookSoon, .trouble = true};
     }
+    // The repositories may take long to answer, and that complaint must not outlast its cause.
+    if (std::exchange(unconfigured_, false)) co_return Report{"checking the repositories", 0s};
     co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(*now);
 }
 

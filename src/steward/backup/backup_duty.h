@@ -83,6 +83,7 @@ class BackupDuty : public Duty {
     std::optional<Instant> waits_since_;  // for a promotion or a configuration
     std::uint64_t failures_ = 0;
     bool cleared_ = false;
+    bool unconfigured_ = false;  // the last report said why pgBackRest cannot be configured
 };
 
 }  // namespace pgherd::steward
