@@ -15,12 +15,23 @@ Result<Changes> decide(World& world) {
     }
 }
 
+// The configuration may name files that are not there now.
+void do_without_delivery(const Error& why, Changes& changes) {
+    changes.configuration.clear();
+    if (changes.status.word != "blocked")
+        changes.status = {"waiting", "cannot update the workload container: " + why.message};
+    if (why.code == ErrorCode::timeout || why.code == ErrorCode::unavailable) changes.again = true;
+}
+
 }  // namespace
 
 Status run_hook(World& world) {
     PGHERD_TRY(Changes changes, decide(world));
     if (changes.delivery)
-        if (const auto done = world.deliver(*changes.delivery); !done) world.note(done.error().message);
+        if (const auto done = world.deliver(*changes.delivery); !done) {
+            world.note(done.error().message);
+            do_without_delivery(done.error(), changes);
+        }
     if (!changes.watch.empty())
         if (const auto done = world.watch(changes.watch); !done) world.note(done.error().message);
     if (!changes.configuration.empty())

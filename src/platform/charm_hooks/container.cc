@@ -29,10 +29,15 @@ std::optional<std::string> Container::mark() {
     return std::nullopt;
 }
 
-std::int64_t Container::memory_limit() {
-    auto text = read("/sys/fs/cgroup/memory.max");
-    if (!text) text = read("/sys/fs/cgroup/memory/memory.limit_in_bytes");  // of the older version 1
-    return text ? parse_int(trim(*text)).value_or(0) : 0;
+std::optional<std::int64_t> Container::memory_limit() {
+    // Of control groups in version 2, and in version 1.
+    for (const char* path : {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
+        const auto text = read(path);
+        if (text) return parse_int(trim(*text)).value_or(0);
+        if (text.error().code != ErrorCode::not_found && text.error().code != ErrorCode::denied)
+            return std::nullopt;
+    }
+    return 0;
 }
 
 Result<std::string> Container::read(const std::string& path) {

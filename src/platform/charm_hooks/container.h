@@ -16,8 +16,8 @@ class Container {
 
     // What the container was given last; empty for a new one, nothing if its Pebble does not answer.
     std::optional<std::string> mark();
-    // In bytes, as its control group has it. 0 = there is none.
-    std::int64_t memory_limit();
+    // In bytes, as its control group has it. 0 = there is none; nothing: it cannot be read now.
+    std::optional<std::int64_t> memory_limit();
     Status deliver(const charm::Delivery& delivery);
     // See platform/charm/changes.h. What is watched, and whether the answer is no.
     Status watch(const std::string& question);

@@ -128,8 +128,10 @@ Result<charm::Facts> HookWorld::gather() {
     }
     facts.mark = container_.mark();
     if (facts.mark && !facts.mark->empty()) std::tie(facts.watched, facts.watch_fails) = container_.watched();
-    if (facts.mark) {
-        facts.memory_limit = container_.memory_limit();
+    // Without the limit, a hook would give PostgreSQL a quarter of the whole machine. So it leaves the
+    // cluster to the next one.
+    if (const auto limit = facts.mark ? container_.memory_limit() : std::nullopt) {
+        facts.memory_limit = *limit;
         facts.cluster = agent_.cluster(facts.member(), facts.leader);
     }
     PGHERD_CHECK(count_units(facts));
@@ -243,7 +245,9 @@ Status HookWorld::deliver(const charm::Delivery& delivery) {
     PGHERD_CHECK(container_.deliver(delivery));
     if (!delivery.to_running) return {};
     PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
-    PGHERD_CHECK(agent_.call("POST", fmt::format("{}/reload", kAgent), "", std::string(trim(password))));
+    // The files are there, and an agent that is away reads them when it starts.
+    const auto told = agent_.call("POST", fmt::format("{}/reload", kAgent), "", std::string(trim(password)));
+    if (!told) note(told.error().message);
     return {};
 }
 
