@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "charm"))
 from herdtest.writer import Writer  # noqa: E402
 from juju import DISPATCH, Deployment, Juju  # noqa: E402
 
+LOGINS = re.compile(r"LOG:  (replication )?(connection|disconnection|AUDIT)")  # They would crowd out what the agent says.
 ACCOUNT = "secrets/kubernetes.io/serviceaccount"
 # $1: the root folder of the pod's container, in which /var/run is a link to /run. The rest is the command.
 IN_POD = f"""set -e
@@ -107,7 +108,8 @@ class Charm(Deployment):
         parts = [str(self.statuses()), str(self.juju.state["relations"]), str(self.juju.log()[-20:]),
                  self.kubectl("get", "pods,services,configmaps", "--output=wide", check=False)]
         for unit in self.juju.state["units"]:
-            parts.append(f"--- {unit}\n" + self.kubectl("logs", "--tail=40", unit.replace("/", "-"), check=False))
+            lines = self.kubectl("logs", unit.replace("/", "-"), check=False).splitlines()
+            parts += [f"--- {unit}", *[line for line in lines if not LOGINS.search(line)][-60:]]
         return "\n".join(parts)
 
     def service(self, name):

@@ -56,11 +56,15 @@ def test_a_service_that_somebody_deletes_comes_back_without_a_hook(charm):
 def test_backups_begin_without_a_complaint(charm):
     """The unit that has the primary gets the keys before the cluster hears of the repository. Here nobody answers at its address."""
     charm.juju.relate("s3-parameters:6", "s3-integrator", {"bucket": "b", "endpoint": "https://127.0.0.1:1", "access-key": "k", "secret-key": "s"})
-    charm.everywhere("s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:6")
-    charm.until("the complaint", lambda: any(text.startswith("backup: ") for _, text in charm.statuses()))
-    assert not [words for _, _, words in charm.juju.log() if "cannot use the repository" in str(words)]
-    charm.juju.unrelate("s3-parameters:6")
-    charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
+    # The primary comes last. A standby that took over before its hook would complain with reason.
+    for unit in sorted(charm.juju.state["units"], key=lambda unit: charm.juju.status(unit) == ("active", "Primary")):
+        charm.hook(unit, "s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:6")
+    try:
+        charm.until("the complaint", lambda: any(text.startswith("backup: ") for _, text in charm.statuses()))
+        assert not [words for _, _, words in charm.juju.log() if "cannot use the repository" in str(words)], charm.story()
+    finally:
+        charm.juju.unrelate("s3-parameters:6")
+        charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
     print("no complaint after", round(charm.until("its end", charm.is_active, 60), 1), "s")
 
 
