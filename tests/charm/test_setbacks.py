@@ -3,10 +3,9 @@ import contextlib
 import json
 
 import pytest
+from alone import Alone
 
 from herdtest.waiting import wait_for
-
-from alone import Alone
 
 S3 = "s3-parameters:6"
 NOBODY_ANSWERS = {"bucket": "b", "endpoint": "https://127.0.0.1:1", "access-key": "k", "secret-key": "s"}
