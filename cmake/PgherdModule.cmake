@@ -103,7 +103,7 @@ function(pgherd_add_tests name target program folder label)
   target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${folder}/testdata" PGHERD_ROOT="${CMAKE_SOURCE_DIR}")
   add_dependencies(pgherd_${label}_tests ${program})
   add_test(NAME ${label}.${name} COMMAND ${program})
-  # This ends a program that hangs. Beside the other lanes, the slowest one needs more than ten minutes.
+  # The timeout only ends a test program that hangs. On a loaded machine, a healthy one can take over ten minutes.
   set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT 1800)
 endfunction()
 

@@ -1,4 +1,4 @@
-"""A hook that cannot read or write a file in its container changes nothing on a guess, and a complaint ends with its cause."""
+"""What the charm and the steward do when a file in the container is missing, unreadable or cannot be written."""
 import contextlib
 import json
 

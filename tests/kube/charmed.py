@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "charm"))
 from herdtest.writer import Writer  # noqa: E402
 from juju import DISPATCH, Deployment, Juju  # noqa: E402
 
-LOGINS = re.compile(r"LOG:  (replication )?(connection|disconnection|AUDIT)")  # They would crowd out what the agent says.
+LOGINS = re.compile(r"LOG:  (replication )?(connection|disconnection|AUDIT)")  # story() omits these lines to show the agent's.
 ACCOUNT = "secrets/kubernetes.io/serviceaccount"
 # $1: the root folder of the pod's container, in which /var/run is a link to /run. The rest is the command.
 IN_POD = f"""set -e

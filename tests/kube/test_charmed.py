@@ -56,7 +56,7 @@ def test_a_service_that_somebody_deletes_comes_back_without_a_hook(charm):
 def test_backups_begin_without_a_complaint(charm):
     """The unit that has the primary gets the keys before the cluster hears of the repository. Here nobody answers at its address."""
     charm.juju.relate("s3-parameters:6", "s3-integrator", {"bucket": "b", "endpoint": "https://127.0.0.1:1", "access-key": "k", "secret-key": "s"})
-    # The primary comes last. A standby that took over before its hook would complain with reason.
+    # The primary's hook runs last, so every standby has the keys if it takes over during the test.
     for unit in sorted(charm.juju.state["units"], key=lambda unit: charm.juju.status(unit) == ("active", "Primary")):
         charm.hook(unit, "s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:6")
     try:

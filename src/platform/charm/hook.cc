@@ -15,7 +15,7 @@ Result<Changes> decide(World& world) {
     }
 }
 
-// The configuration may name files that are not there now.
+// After a failed delivery the cluster keeps its configuration, because the new one may name missing files.
 void do_without_delivery(const Error& why, Changes& changes) {
     changes.configuration.clear();
     if (changes.status.word != "blocked")

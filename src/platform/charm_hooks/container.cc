@@ -30,7 +30,7 @@ std::optional<std::string> Container::mark() {
 }
 
 std::optional<std::int64_t> Container::memory_limit() {
-    // Of control groups in version 2, and in version 1.
+    // The first path is that of cgroup v2, the second that of cgroup v1.
     for (const char* path : {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}) {
         const auto text = read(path);
         if (text) return parse_int(trim(*text)).value_or(0);

@@ -128,8 +128,8 @@ Result<charm::Facts> HookWorld::gather() {
     }
     facts.mark = container_.mark();
     if (facts.mark && !facts.mark->empty()) std::tie(facts.watched, facts.watch_fails) = container_.watched();
-    // Without the limit, a hook would give PostgreSQL a quarter of the whole machine. So it leaves the
-    // cluster to the next one.
+    // If the memory limit cannot be read, this hook does not look at the cluster and so cannot configure it.
+    // It would otherwise give PostgreSQL a quarter of the whole machine's memory.
     if (const auto limit = facts.mark ? container_.memory_limit() : std::nullopt) {
         facts.memory_limit = *limit;
         facts.cluster = agent_.cluster(facts.member(), facts.leader);

@@ -96,7 +96,7 @@ Async<Report> BackupDuty::attend(News& news) {
         unconfigured_ = true;
         co_return Report{.text = changed.error().message, .again = kLookSoon, .trouble = true};
     }
-    // The repositories may take long to answer, and that complaint must not outlast its cause.
+    // The error above is withdrawn at once, because the repositories may take long to answer.
     if (std::exchange(unconfigured_, false)) co_return Report{"checking the repositories", 0s};
     co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(*now);
 }
