@@ -13,7 +13,6 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 
 option(PGHERD_WERROR "Treat warnings as errors" ON)
 set(PGHERD_SANITIZE "" CACHE STRING "Sanitizers, for instance address,undefined or thread")
@@ -22,6 +21,7 @@ option(PGHERD_FUZZ "Build the libFuzzer targets in fuzz/" OFF)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(CTest)
+include(PgherdHardening)
 include(PgherdThirdParty)
 include(PgherdModule)
 
