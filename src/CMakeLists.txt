@@ -30,8 +30,9 @@ pgherd_module(NAME postgres/scram SYNCHRONOUS DEPS cluster/spec THIRD_PARTY open
 pgherd_module(NAME postgres/backups PURE DEPS lib/json cluster/model cluster/spec)
 pgherd_module(NAME postgres/guard SYNCHRONOUS)
 pgherd_module(NAME postgres/sql DEPS lib/eventloop THIRD_PARTY openssl HIDDEN pq)
+pgherd_module(NAME postgres/host DEPS lib/eventloop cluster/model postgres/backups postgres/guard)
 pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
-  postgres/backups postgres/guard postgres/sql)
+  postgres/backups postgres/guard postgres/sql postgres/host)
 if(PGHERD_SANITIZE)
   # Its tests use up all file descriptors. UBSan needs one to check a vptr, and reports a valid one as invalid without it.
   target_compile_options(pgherd_postgres_server PUBLIC -fno-sanitize=vptr)
@@ -59,12 +60,12 @@ pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eve
 pgherd_wing(steward USES lib cluster postgres supervisor)
 pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/spec supervisor/plan)
 pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/model cluster/patroni
-  cluster/spec cluster/client postgres/sql postgres/server supervisor/plan steward/policy)
+  cluster/spec cluster/client postgres/sql postgres/host postgres/server supervisor/plan steward/policy)
 pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql postgres/server
-  steward/policy steward/core)
+  postgres/host steward/policy steward/core)
 pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
-  steward/policy steward/core)
-pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/server steward/policy steward/core)
+  postgres/host steward/policy steward/core)
+pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/host postgres/server steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/duties)
 pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process postgres/sql
@@ -78,7 +79,7 @@ pgherd_module(NAME platform/rollout PURE DEPS lib/json)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
-  lib/http postgres/server)
+  lib/http postgres/host)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
@@ -88,7 +89,7 @@ pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
   cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
-pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/server
+pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes
   platform/local platform/container cli/ctl cli/writes)
 

@@ -5,7 +5,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/server/conf_file.h"
+#include "postgres/host/conf_file.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::app {

@@ -8,7 +8,7 @@
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/loop.h"
-#include "postgres/server/binaries.h"
+#include "postgres/host/binaries.h"
 #include "postgres/server/local_postgres.h"
 #include "postgres/server/overruled.h"
 #include "postgres/server/rendering.h"

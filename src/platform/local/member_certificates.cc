@@ -6,7 +6,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/x509/tending.h"
-#include "postgres/server/conf_file.h"
+#include "postgres/host/conf_file.h"
 
 namespace pgherd::local {
 namespace {

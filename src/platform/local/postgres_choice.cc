@@ -11,8 +11,8 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
-#include "postgres/server/binaries.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/binaries.h"
+#include "postgres/host/datadir.h"
 
 namespace pgherd::local {
 

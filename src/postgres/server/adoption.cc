@@ -11,9 +11,9 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/section.h"
-#include "postgres/server/conf_file.h"
-#include "postgres/server/datadir.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/conf_file.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/parameters.h"
 #include "postgres/server/rendering.h"
 

@@ -11,7 +11,7 @@
 
 #include "cluster/model/agent_config.h"
 #include "cluster/model/dynamic_config.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/rendering.h"
 
 namespace pgherd::postgres {

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/server_processes.h"
 #include "postgres/server/instance.h"
-#include "postgres/server/server_processes.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {

@@ -11,8 +11,8 @@
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/account_faults.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/sql/own_session.h"
 

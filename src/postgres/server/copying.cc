@@ -7,10 +7,10 @@
 
 #include "lib/base/assert.h"
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/tablespaces.h"
 #include "postgres/server/copy_progress.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
-#include "postgres/server/tablespaces.h"
 
 namespace pgherd::postgres {
 

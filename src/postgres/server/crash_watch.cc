@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
-#include "postgres/server/datadir.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/server_processes.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {

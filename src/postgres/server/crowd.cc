@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "postgres/host/server_processes.h"
 #include "postgres/server/instance.h"
-#include "postgres/server/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -9,7 +9,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/resolve.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::postgres {
 

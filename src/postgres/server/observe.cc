@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/crash_watch.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"

@@ -14,8 +14,8 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/overruled.h"
 

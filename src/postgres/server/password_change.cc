@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/scram/scram.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 
 namespace pgherd::postgres {

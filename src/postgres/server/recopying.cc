@@ -7,8 +7,8 @@
 #include <filesystem>
 
 #include "lib/base/files.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/common_wal.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/room.h"
 

@@ -9,8 +9,8 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/server/conf_file.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/conf_file.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #include "lib/base/time.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
 

@@ -8,8 +8,8 @@
 #include <fmt/ranges.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/server_processes.h"
 #include "postgres/server/hangup.h"
-#include "postgres/server/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "postgres/host/server_processes.h"
 #include "postgres/server/replay.h"
-#include "postgres/server/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -12,8 +12,8 @@
 
 #include "lib/base/assert.h"
 #include "postgres/backups/line.h"
-#include "postgres/server/controldata.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/controldata.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/unarchived_wal.h"
 

@@ -4,9 +4,9 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/common_wal.h"
 #include "postgres/server/copy_progress.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/replay.h"
 #include "postgres/server/rewind_relay.h"

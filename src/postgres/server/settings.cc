@@ -8,7 +8,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/model/postgres_state.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -16,7 +16,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/room.h"
 #include "postgres/server/slot_file.h"
 #include "postgres/server/slots.h"

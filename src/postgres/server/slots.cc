@@ -11,7 +11,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 
 namespace pgherd::postgres {
 

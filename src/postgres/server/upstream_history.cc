@@ -5,7 +5,7 @@
 
 #include "lib/base/text.h"
 #include "postgres/backups/line.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/wal_files.h"
 

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 
 namespace pgherd::postgres {
 

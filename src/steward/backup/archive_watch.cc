@@ -7,8 +7,8 @@
 
 #include "lib/base/text.h"
 #include "postgres/backups/window.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
-#include "postgres/server/datadir.h"
 
 namespace pgherd::steward {
 namespace {

@@ -9,7 +9,7 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "steward/backup/backup_report.h"
 #include "steward/backup/backup_run.h"
 #include "steward/backup/restore.h"

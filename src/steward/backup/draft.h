@@ -2,7 +2,7 @@
 //
 // It listens on a socket in that directory only, so nobody else reaches it. It archives nothing, and its
 // subscriptions and background workers rest. Its tablespaces are in directories of its own, also those that
-// were created after the backup (postgres/server/wal_confinement.h). Whoever has made it decides what becomes
+// were created after the backup (postgres/host/wal_confinement.h). Whoever has made it decides what becomes
 // of the directory.
 #pragma once
 
@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "postgres/server/binaries.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/binaries.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
 #include "steward/core/tools.h"

@@ -7,7 +7,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/hash.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::steward {
 namespace {

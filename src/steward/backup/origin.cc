@@ -8,7 +8,7 @@
 #include "lib/eventloop/log.h"
 #include "postgres/backups/versions.h"
 #include "postgres/backups/window.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "steward/backup/recovery.h"
 #include "steward/backup/survey.h"
 #include "steward/core/tools.h"

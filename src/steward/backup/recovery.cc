@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/server/child.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/child.h"
+#include "postgres/host/datadir.h"
 
 namespace pgherd::steward {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
-#include "postgres/server/datadir.h"
 #include "steward/backup/home.h"
 
 namespace pgherd::steward {

@@ -7,7 +7,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "steward/backup/wal_queue.h"
 
 namespace pgherd::steward {

@@ -10,7 +10,7 @@
 #include <functional>
 #include <string>
 
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 #include "steward/backup/recovery.h"
 #include "steward/backup/repositories.h"
 #include "steward/core/agent_api.h"

@@ -10,7 +10,7 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "postgres/backups/schedule.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 #include "steward/backup/backup_report.h"
 #include "steward/backup/recovery.h"
 #include "steward/backup/schedule.h"

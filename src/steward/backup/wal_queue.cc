@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "postgres/server/datadir.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::steward {
 

@@ -7,7 +7,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::steward {
 namespace {

@@ -15,7 +15,7 @@
 #include "lib/http/ask.h"
 #include "lib/json/yaml.h"
 #include "lib/metrics/probe.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/rendering.h"
 #include "steward/duties/monitor_role.h"
 

@@ -7,7 +7,7 @@
 #include "cluster/spec/pooler_settings.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/server/child.h"
+#include "postgres/host/child.h"
 
 namespace pgherd::steward {
 namespace {

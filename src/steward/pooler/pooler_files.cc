@@ -9,7 +9,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 #include "postgres/sql/own_session.h"
 #include "steward/policy/pooler.h"
 #include "steward/pooler/pooler_duty.h"

@@ -1,5 +1,5 @@
 // Users' text in the files that PostgreSQL reads, written and read back.
-#include "postgres/server/conf_file.h"
+#include "postgres/host/conf_file.h"
 
 #include <filesystem>
 #include <fstream>

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "postgres/host/server_processes.h"
 #include "postgres/server/recovery_commands.h"
-#include "postgres/server/server_processes.h"
 #include "postgres/server/tests/member.h"
 #include "postgres/server/unarchived_wal.h"
 

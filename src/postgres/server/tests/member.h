@@ -18,7 +18,7 @@
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
 #include "postgres/guard/tests/harness.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/local_postgres.h"
 
 #define ASSERT_DONE(...)                                             \

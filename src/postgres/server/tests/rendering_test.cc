@@ -12,11 +12,11 @@
 #include "lib/json/json.h"
 #include "postgres/backups/line.h"
 #include "postgres/guard/tests/harness.h"
+#include "postgres/host/controldata.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/tablespaces.h"
 #include "postgres/server/archive.h"
-#include "postgres/server/controldata.h"
-#include "postgres/server/datadir.h"
 #include "postgres/server/parameters.h"
-#include "postgres/server/tablespaces.h"
 #include "postgres/server/tests/scarcity.h"
 
 namespace pgherd::postgres {

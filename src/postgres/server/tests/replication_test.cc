@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "postgres/server/binaries.h"
-#include "postgres/server/datadir.h"
+#include "postgres/host/binaries.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/tests/member.h"
 
 namespace pgherd::postgres {

@@ -16,7 +16,7 @@
 
 #include "cluster/model/postgres_state.h"
 #include "lib/base/result.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
 

@@ -1,4 +1,4 @@
-#include "postgres/server/server_processes.h"
+#include "postgres/host/server_processes.h"
 
 #include <algorithm>
 #include <csignal>

@@ -1,4 +1,4 @@
-#include "postgres/server/child.h"
+#include "postgres/host/child.h"
 
 #include <algorithm>
 #include <csignal>
@@ -16,7 +16,7 @@
 #include "lib/base/text.h"
 #include "postgres/guard/processes.h"
 #include "postgres/guard/protocol.h"
-#include "postgres/server/server_processes.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::postgres {
 

@@ -1,4 +1,4 @@
-#include "postgres/server/datadir.h"
+#include "postgres/host/datadir.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -22,7 +22,7 @@
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "postgres/backups/line.h"
-#include "postgres/server/tablespaces.h"
+#include "postgres/host/tablespaces.h"
 
 namespace pgherd::postgres {
 

@@ -1,4 +1,4 @@
-#include "postgres/server/tablespaces.h"
+#include "postgres/host/tablespaces.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -16,7 +16,7 @@
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
 

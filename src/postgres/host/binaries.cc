@@ -1,4 +1,4 @@
-#include "postgres/server/binaries.h"
+#include "postgres/host/binaries.h"
 
 #include <array>
 #include <cerrno>

@@ -1,4 +1,4 @@
-#include "postgres/server/controldata.h"
+#include "postgres/host/controldata.h"
 
 #include <cstring>
 #include <map>

@@ -1,5 +1,5 @@
 // Scripts stand for PostgreSQL's programs here.
-#include "postgres/server/binaries.h"
+#include "postgres/host/binaries.h"
 
 #include <filesystem>
 

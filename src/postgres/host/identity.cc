@@ -1,4 +1,4 @@
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 #include <algorithm>
 #include <cerrno>

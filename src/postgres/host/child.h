@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lib/eventloop/async.h"
-#include "postgres/server/identity.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
 

@@ -1,4 +1,4 @@
-#include "postgres/server/conf_file.h"
+#include "postgres/host/conf_file.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "postgres/server/wal_confinement.h"
+#include "postgres/host/wal_confinement.h"
 
 #include <algorithm>
 #include <array>
