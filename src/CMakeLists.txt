@@ -30,7 +30,7 @@ pgherd_module(NAME postgres/scram SYNCHRONOUS DEPS cluster/spec THIRD_PARTY open
 pgherd_module(NAME postgres/backups PURE DEPS lib/json cluster/model cluster/spec)
 pgherd_module(NAME postgres/guard SYNCHRONOUS)
 pgherd_module(NAME postgres/sql DEPS lib/eventloop THIRD_PARTY openssl HIDDEN pq)
-pgherd_module(NAME postgres/host DEPS lib/eventloop cluster/model postgres/backups postgres/guard)
+pgherd_module(NAME postgres/host DEPS lib/json lib/eventloop cluster/model postgres/backups postgres/guard)
 pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
   postgres/backups postgres/guard postgres/sql postgres/host)
 if(PGHERD_SANITIZE)
