@@ -86,7 +86,7 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
     {"steward",
      "directory supervisor_socket outer_supervisor_socket service_prefix pooler standby_pooler pgbouncer "
      "metrics pooler_metrics tls_cert_file tls_key_file tls_ca_file ca_key_file backup_directory "
-     "backup_server backup_cert_file backup_key_file backup_ca_file"},
+     "backup_server backup_cert_file backup_key_file backup_ca_file postgres"},
 });
 
 }  // namespace

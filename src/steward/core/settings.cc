@@ -45,6 +45,9 @@ Result<Settings> load_settings(const std::string& path) {
     section.read("backup_cert_file", settings.backup_tls.cert_file);
     section.read("backup_key_file", settings.backup_tls.key_file);
     section.read("backup_ca_file", settings.backup_tls.ca_file);
+    section.read("postgres", settings.postgres);
+    if (settings.postgres < 0)
+        section.mistake("postgres", "expected a major version of PostgreSQL, such as 18");
     if (auto status = mistakes.status(); !status)
         return std::unexpected(with_context(status.error(), settings.agent.source));
     return settings;

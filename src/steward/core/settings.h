@@ -32,6 +32,7 @@ struct Settings {
     // By these pgBackRest's server and its clients know one another. They are the member's unless others are
     // named.
     TlsFiles backup_tls;
+    int postgres = 0;  // the major version that the cluster's spec asks for; 0 = any
 
     const std::string& outermost_supervisor() const {
         return outer_supervisor_socket.empty() ? supervisor_socket : outer_supervisor_socket;

@@ -238,6 +238,7 @@ Defaults steward_defaults() {
         {"steward.backup_cert_file", shown(own.backup_tls.cert_file)},
         {"steward.backup_key_file", shown(own.backup_tls.key_file)},
         {"steward.backup_ca_file", shown(own.backup_tls.ca_file)},
+        {"steward.postgres", shown(own.postgres)},
     };
 }
 
