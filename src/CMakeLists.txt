@@ -58,7 +58,7 @@ pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eve
   cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
 
 pgherd_wing(steward USES lib cluster postgres supervisor)
-pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/spec supervisor/plan)
+pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/model cluster/patroni
   cluster/spec cluster/client postgres/sql postgres/host postgres/server supervisor/plan steward/policy)
 pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql postgres/server
@@ -87,7 +87,8 @@ pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
-  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health)
+  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
+  steward/policy)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes

@@ -6,6 +6,7 @@
 #include "agent/health/judgement.h"
 #include "cli/ctl/duty_lines.h"
 #include "cli/ctl/verb.h"
+#include "cluster/model/server_version.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 
@@ -62,6 +63,12 @@ std::vector<DutySeen> agent_rows(const Member& member, const JsonObject& body) {
     for (const auto& [name, reason] : parameters)
         add("parameters",
             fmt::format("PostgreSQL runs without {}: {}", std::string_view(name), text_in(parameters, name)));
+    const JsonObject& reasons = object_or_empty(body, "pending_restart_reason");
+    if (const JsonObject* version = object_in(reasons, kServerVersion))
+        rows.push_back(
+            {member.name.text(), "version", kWell, "",
+             fmt::format("PostgreSQL {} runs, and {} is installed; `pgherd ctl upgrade` brings it in",
+                         text_in(*version, "old_value"), text_in(*version, "new_value"))});
     return rows;
 }
 

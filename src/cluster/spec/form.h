@@ -172,8 +172,9 @@ void form(auto& show, Care& care) {
          "When a leader that has died is replaced: `quorum` does not wait for the end of its lease if "
          "synchronous standbys can make sure that it acknowledges nothing more; `lease` always waits.");
     show("restart_when_needed", care.restart_when_needed,
-         "The members restart by themselves, one after the other, when a changed parameter counts only then. "
-         "Otherwise that is left to `pgherd ctl restart --pending`.");
+         "The members restart by themselves, one after the other, when a changed parameter counts only then, "
+         "or a new minor version of PostgreSQL is installed. Otherwise that is left to "
+         "`pgherd ctl restart --pending` and `pgherd ctl upgrade`.");
 }
 
 void form(auto& show, ClusterDocument& document) {

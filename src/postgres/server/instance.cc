@@ -19,6 +19,7 @@
 #include "postgres/server/adoption.h"
 #include "postgres/server/common_wal.h"
 #include "postgres/server/crash_watch.h"
+#include "postgres/server/installed_version.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"
 #include "postgres/server/replay.h"
@@ -82,7 +83,8 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       replay_(std::make_unique<Replay>(*this)),
       logins_(std::make_unique<LoginWatch>(*this)),
       crashes_(std::make_unique<CrashWatch>(*this)),
-      unarchived_(std::make_unique<UnarchivedWal>(*this)) {
+      unarchived_(std::make_unique<UnarchivedWal>(*this)),
+      installed_(std::make_unique<InstalledVersion>(*this)) {
     adopting_ = inspect(data_dir()) == DataDirectory::valid && awaits_adoption(config_.postgres);
     callback_ = std::make_unique<Tasks>(loop.context());
     on_reload_ = std::make_unique<Tasks>(loop.context());

@@ -48,6 +48,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     class LoginWatch;
     class CrashWatch;
     class UnarchivedWal;
+    class InstalledVersion;
 
     // Called first: reads the guard's reports and adopts a server that runs already.
     void open();
@@ -342,6 +343,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::unique_ptr<LoginWatch> logins_;
     std::unique_ptr<CrashWatch> crashes_;
     std::unique_ptr<UnarchivedWal> unarchived_;
+    std::unique_ptr<InstalledVersion> installed_;
     Troubles troubles_;
 
     InstanceConfig wanted_;

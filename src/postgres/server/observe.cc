@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/crash_watch.h"
+#include "postgres/server/installed_version.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/own_accounts.h"
@@ -201,6 +202,7 @@ Async<PostgresState> Instance::observe(Instant deadline) {
     crashes_->look(state);
     logins_->look(state);
     unarchived_->look(state);
+    installed_->look(state);
     slots_->complete(state);
     state.not_in_force = not_in_force();
     state.troubles = troubles_;

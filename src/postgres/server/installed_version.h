@@ -1,0 +1,34 @@
+// Which minor version of PostgreSQL the next start would run.
+//
+// A package, a moved link or another bin_dir changes the programs under a running server. Each look costs one
+// stat(). The program is asked for its version only when it is another file, and no observation waits for
+// that.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "postgres/server/instance.h"
+
+namespace pgherd::postgres {
+
+class Instance::InstalledVersion {
+  public:
+    explicit InstalledVersion(Instance& server) : server_(server) {}
+
+    // Called at the end of each observation. Another version than the running one is a pending restart.
+    void look(PostgresState& state);
+
+  private:
+    std::string stamp() const;
+    asio::awaitable<void> ask();
+
+    Instance& server_;
+    std::string program_;
+    std::string stamp_;           // of the program and of the configuration that led to it
+    std::optional<int> version_;  // as server_version_num
+    Instant search_again_;
+    bool asks_ = false;
+};
+
+}  // namespace pgherd::postgres
