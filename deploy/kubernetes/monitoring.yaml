@@ -123,7 +123,7 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: Settings of {{ $labels.name }} have waited for a restart since yesterday.
+        summary: Settings or new programs of {{ $labels.name }} have waited for a restart since yesterday.
   - name: pgherd-replication
     rules:
     - alert: PgherdStandbyDoesNotFollow
@@ -225,6 +225,13 @@ spec:
         severity: critical
       annotations:
         summary: '{{ $labels.instance }} has read damaged pages of {{ $labels.datname }}.'
+    - alert: PgherdCollationsChanged
+      expr: pgherd_steward_collations_changed > 0
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: '{{ $labels.name }} may sort text differently than when the indexes of {{ $labels.scope }} were built.'
     - alert: PgherdNoStatistics
       expr: pg_up == 0
       for: 5m

@@ -63,7 +63,7 @@ groups:
     expr: patroni_pending_restart == 1
     for: 1d
     labels: {severity: warning}
-    annotations: {summary: "Settings of {{ $labels.name }} have waited for a restart since yesterday."}
+    annotations: {summary: "Settings or new programs of {{ $labels.name }} have waited for a restart since yesterday."}
 
 - name: pgherd-replication
   rules:
@@ -139,6 +139,11 @@ groups:
     expr: max by (scope, instance, datname) (pg_stat_database_checksum_failures) > 0
     labels: {severity: critical}
     annotations: {summary: "{{ $labels.instance }} has read damaged pages of {{ $labels.datname }}."}
+  - alert: PgherdCollationsChanged
+    expr: pgherd_steward_collations_changed > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations: {summary: "{{ $labels.name }} may sort text differently than when the indexes of {{ $labels.scope }} were built."}
   - alert: PgherdNoStatistics
     expr: pg_up == 0
     for: 5m

@@ -79,6 +79,9 @@ PgherdConnectionsUsedUp:
 PgherdChecksumFailure:
   fires: {'pg_stat_database_checksum_failures{datname="d"}': 1x180}
   quiet: {'pg_stat_database_checksum_failures{datname="d"}': '0x180'}
+PgherdCollationsChanged:
+  fires: {pgherd_steward_collations_changed: 0x100 1x80}
+  quiet: {pgherd_steward_collations_changed: 1x100 0x80}
 PgherdNoStatistics:
   fires: {pg_up: '0x180'}
   quiet: {pg_up: 1x180}

@@ -32,6 +32,7 @@ def test_users_cannot_occupy_the_template(herd):
 
 def test_one_more_user_takes_no_session_in_any_database(herd):
     sessions = "select sessions from pg_stat_database where datname = 'quiet'"
+    wait_for("the look at the collations", lambda: herd.duty("collations")["databases"])
     before = wait_for("the first visit", lambda: int(herd.sql(sessions)))
     add_user(herd, "clerk", writes=["shop"])
     add_user(herd, "second_clerk", reads=["quiet"])

@@ -5,6 +5,7 @@
 #include "steward/backup/verify_duty.h"
 #include "steward/duties/accounts_duty.h"
 #include "steward/duties/certificates_duty.h"
+#include "steward/duties/collations_duty.h"
 #include "steward/duties/disk_duty.h"
 #include "steward/duties/metrics_duty.h"
 #include "steward/duties/restart_duty.h"
@@ -23,6 +24,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(make_pooler_login_duty(tools));
     duties.push_back(make_standby_pooler_duty(tools, pooler_files));
     duties.push_back(std::make_unique<DiskDuty>(tools));
+    duties.push_back(std::make_unique<CollationsDuty>(tools));
     duties.push_back(std::make_unique<MetricsDuty>(tools));
     duties.push_back(std::make_unique<BackupDuty>(tools));
     duties.push_back(std::make_unique<VerifyDuty>(tools));

@@ -1,0 +1,52 @@
+// Notices that the C library or ICU of this member is not the one with which the indexes were built.
+//
+// Each steward looks at its own server, since members differ during a rolling change. A server keeps the
+// libraries with which it was started. So all databases are visited after a start, and then only rarely,
+// unless something is wrong in them. It rebuilds no index itself.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+#include "steward/duties/collations_ledger.h"
+#include "steward/policy/collations.h"
+
+namespace pgherd::steward {
+
+class CollationsDuty : public Duty {
+  public:
+    explicit CollationsDuty(const Tools& tools) : tools_(tools) {}
+
+    std::string_view name() const override { return "collations"; }
+    Async<Report> attend(News& news) override;
+    void show(JsonObject& shown) const override;
+    void show_metrics(Exposition& out) const override;
+
+  private:
+    struct Database {
+        care::DatabaseCollations seen;
+        std::string row;  // what pg_database says of it
+        Instant visit_again;
+    };
+
+    std::string postmaster() const;
+    Async<void> look_around();
+    Async<void> list_databases();
+    void turn_page(int major);
+    Async<void> visit(Database& database);
+    Status keep_files() const;
+    std::string file(std::string_view ending) const;
+
+    const Tools& tools_;
+    std::string postmaster_;  // whose databases these are
+    bool primary_ = false;
+    std::map<std::string, Database> databases_;  // by their percent-encoded names
+    CollationLedger ledger_;
+    Instant former_ends_;  // from then on a standby leaves the former versions to the primary
+    care::CollationVerdict verdict_;
+    Instant look_again_;
+};
+
+}  // namespace pgherd::steward
