@@ -1,4 +1,4 @@
-# The workload image as a rock, for those who have rockcraft; ./dev image builds the same without.
+# The workload image for PostgreSQL 15 as a rock, for those who have rockcraft. It is made of Ubuntu, and has no other version.
 # Build from a checkout in which ./dev build release pgherd has run: cp deploy/image/rockcraft.yaml . && rockcraft pack
 name: pgherd
 base: ubuntu@24.04
@@ -29,6 +29,7 @@ environment:
   PATH: /usr/lib/postgresql/15/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
   LANG: C.UTF-8
   PG_MAJOR: "15"
+  PGHOST: /run/postgresql
   PEBBLE: /run/pgherd
   PATRONICTL_CONFIG_FILE: /run/pgherd/agent.d
 
@@ -40,15 +41,17 @@ parts:
       - ca-certificates
       - locales
       - tzdata
+      - tzdata-legacy
+      - postgresql-common
       - postgresql-15
-      - postgresql-client-15
       - postgresql-15-pgaudit
+      - postgresql-15-pgvector
       - pgbouncer
       - pgbackrest
       - prometheus-postgres-exporter
       - xz-utils
       - zstd
-      - libssl3
+      - libssl3t64
     overlay-script: $CRAFT_PART_SRC/before "$CRAFT_OVERLAY"
     override-prime: |
       craftctl default

@@ -6,7 +6,8 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
-  postgres  every major version of PostgreSQL
+  postgres  every major version of PostgreSQL, and the newest of the other programs
+  images    the workload image for each of them, and two more; pgherd must be built
   drivers   the drivers for Java, Go and Node.js
 
 Without a group it fetches the first four. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
@@ -16,7 +17,7 @@ import os
 import subprocess
 import sys
 
-from . import charm_libraries, conda, drivers, ops, paths, patroni, programs, s3
+from . import charm_libraries, conda, drivers, ops, paths, patroni, programs, s3, workload_images
 
 SKIPPED = 77
 
@@ -35,7 +36,8 @@ GROUPS = {
     "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
     "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian],
-    "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS],
+    "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS] + [programs.newer_debian],
+    "images": workload_images.BUILDS,
 }
 
 

@@ -3,19 +3,22 @@
 $KUBE_AGENT chooses: pgherd (the default), patroni, or patroni-failsafe (with failsafe_mode). Only pgherd is judged; of the others
 the table shows what they do. Patroni's image is the workload image with one more layer: Patroni, and this machine's Python,
 which the workload image has not."""
+import argparse
 import importlib.machinery
 import importlib.util
 import io
 import os
 import subprocess
+import sys
 import tarfile
+import tempfile
 
 from herdtest import patroni
 from pg import QUICKSTART
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.environ.get("KUBE_AGENT", "pgherd")
-POSTGRES = "15"
+POSTGRES = 15
 PYTHON = ("python3-minimal", "python3.11-minimal", "libpython3.11-minimal", "libpython3.11-stdlib",
           "libexpat1", "libffi8", "libuuid1")
 
@@ -45,6 +48,7 @@ def _add_python(tar):
 
 
 def _patroni_image(path):
+    sys.path.append(os.path.join(ROOT, "deploy", "image"))
     loader = importlib.machinery.SourceFileLoader("image_build", os.path.join(ROOT, "deploy", "image", "build"))
     build = importlib.util.module_from_spec(importlib.util.spec_from_loader("image_build", loader))
     loader.exec_module(build)
@@ -53,8 +57,9 @@ def _patroni_image(path):
     with tarfile.open(fileobj=layer, mode="w") as tar:
         _add_python(tar)
         tar.add(packages, "opt/patroni", filter=lambda info: None if "/pip" in info.name or "/setuptools" in info.name else info)
-    with open(path, "wb") as out:
-        config = {"config": {**build.image_config(POSTGRES, patroni.VERSION, 0)["config"], "Entrypoint": None}}
-        build.write_image(out, "docker.io/library/pgherd-patroni:dev", config,
-                          [build.Layer.of_base(build.base(POSTGRES, build.OURS, fresh=False)), build.Layer.of_bytes(layer.getvalue())])
+    with open(path, "wb") as out, tempfile.TemporaryDirectory() as work:
+        usual = argparse.Namespace(postgres=POSTGRES, oldest=None, architecture=build.OURS, package=[], extension=[], fresh=False)
+        layers = build.base_layers(usual, work)
+        config = {"config": {**build.image_config(POSTGRES, patroni.VERSION, 0, build.OURS, layers)["config"], "Entrypoint": None}}
+        build.write_image(out, "docker.io/library/pgherd-patroni:dev", config, [*layers, build.Layer.of_bytes(layer.getvalue())])
     return path

@@ -146,6 +146,10 @@ def test_the_pooler_and_pgbackrest_that_it_brings_work_in_it(kubectl, pooler):
     assert kubectl("exec", "single", "--", "pgbackrest", "version").startswith("pgBackRest ")
 
 
+def test_pgvector_that_was_compiled_for_it_works(kubectl):
+    assert psql(kubectl, "user=admin dbname=postgres", "create extension vector; select '[0,3]'::vector <-> '[4,0]'") == "5"
+
+
 def test_connections_are_encrypted_with_a_certificate_of_its_own(kubectl):
     dsn = r"host=127.0.0.1 user=admin dbname=postgres sslmode=verify-full sslrootcert=/run/pgherd/tls/ca.crt password='it\'s a secret'"
     assert psql(kubectl, dsn, "select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"

@@ -1,0 +1,39 @@
+"""The workload images that the long forms of tests/kube run. They need the network to be built, so herdtest.fetch builds them."""
+import functools
+import os
+import subprocess
+import tempfile
+
+from . import cache, paths, programs
+
+_OF_DEBIAN_12 = "fe997f3"  # release 0.1.0; the image of 0.2 is made of the same packages
+_OPTIONS = {
+    **{major: ["--postgres", major] for major in programs.POSTGRES_MAJORS},
+    "extended": ["--postgres", "17", "--from", "16", "--name", "pgherd:extended", "--extension", "hypopg",
+                 "--extension", os.path.join(paths.ROOT, "tests", "kube", "greeting"), "--package", "postgresql-17-ip4r"],
+}
+
+
+def file(kind):
+    """`kind`: a major version, "extended" or "former"."""
+    return os.path.join(paths.ROOT, "build", "image", f"pgherd-{kind}.tar")
+
+
+def name(kind):
+    return {"15": "pgherd:dev"}.get(kind, f"pgherd:dev-{kind}" if kind.isdigit() else f"pgherd:{kind}")
+
+
+def _build(kind, options, root=paths.ROOT, **variables):
+    subprocess.run([os.path.join(root, "deploy", "image", "build"), "--program", paths.PGHERD, "--output", file(kind), *options],
+                   env={**os.environ, **variables}, check=True)
+
+
+def _build_former():
+    recipe = subprocess.run(["git", "-c", f"safe.directory={os.path.realpath(paths.ROOT)}", "-C", paths.ROOT, "archive", _OF_DEBIAN_12,
+                             "deploy/image", "CMakeLists.txt"], stdout=subprocess.PIPE, check=True).stdout
+    with tempfile.TemporaryDirectory(prefix="pgherd-recipe-") as root:
+        subprocess.run(["tar", "--extract", "--no-same-owner"], input=recipe, cwd=root, check=True)
+        _build("former", ["--name", name("former")], root, XDG_CACHE_HOME=os.path.join(cache.ROOT, "former-image"))
+
+
+BUILDS = [*(functools.partial(_build, kind, options) for kind, options in _OPTIONS.items()), _build_former]

@@ -1,0 +1,7 @@
+# An extension of a user's own, for ./dev image --extension.
+EXTENSION = greeting
+MODULES = greeting
+DATA = greeting--1.sql
+
+PG_CONFIG = pg_config
+include $(shell $(PG_CONFIG) --pgxs)

@@ -1,0 +1,1 @@
+create function greeting() returns text as 'MODULE_PATHNAME' language c;
