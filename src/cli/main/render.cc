@@ -185,11 +185,6 @@ Status render(const RenderOptions& options) {
     PGHERD_TRY(const std::string manifests, render_kubernetes(document, options.kubernetes));
     StandardOutput output;
     output.print(manifests);
-    if (document.postgres != 0 && !options.kubernetes.image.empty())
-        fmt::print(
-            stderr,
-            "pgherd render: the image {} decides the version, so make sure that it has PostgreSQL {}\n",
-            options.kubernetes.image, document.postgres);
     for (const FileOutsideOfPods& file : files_outside_of_pods(document))
         fmt::print(stderr,
                    "pgherd render: the pods have no {}. Put it into the Secret {}, and write {} into the "
@@ -209,7 +204,7 @@ int render_main(const std::vector<std::string>& args) {
     parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
         true;
     parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
-        kUsualImage;
+        fmt::format("{0}, or {0}-MAJOR", kUsualImage);
     parser
         .option("--storage", "SIZE", options.kubernetes.storage,
                 "kubernetes: the size of each member's volume")

@@ -20,6 +20,7 @@
 #include "platform/container/first_database.h"
 #include "platform/container/first_secret.h"
 #include "platform/container/named_files.h"
+#include "platform/container/postgres_versions.h"
 #include "platform/container/rollout_run.h"
 #include "platform/container/settings.h"
 #include "platform/member/files.h"
@@ -171,6 +172,15 @@ Status write_files(Settings& settings) {
     return narrow_data_directory(settings.member.data_dir);
 }
 
+// PG_MAJOR tells that this is the image. Elsewhere PostgreSQL may lie anywhere on the PATH.
+Status choose_postgres(const AgentConfig& config) {
+    Environment environment = current_environment();
+    if (!environment.contains("PG_MAJOR")) return {};
+    PGHERD_TRY(const std::string programs, programs_for_new_cluster(config, kPostgresRoot));
+    if (!programs.empty()) ::setenv("PATH", fmt::format("{}:{}", programs, environment["PATH"]).c_str(), 1);
+    return {};
+}
+
 int failed(const Error& error) {
     fmt::print(stderr, "pgherd container: {}\n", error.message);
     return 1;
@@ -193,7 +203,9 @@ int run(std::string_view version) {
     // and again.
     const std::string agent = settings->run_dir + "/agent.d";
     for (const std::string& name : kUsedUp) ::unsetenv(name.c_str());
-    if (auto config = load_agent_config(agent, current_environment()); !config) return failed(config.error());
+    const auto config = load_agent_config(agent, current_environment());
+    if (!config) return failed(config.error());
+    if (auto chosen = choose_postgres(*config); !chosen) return failed(chosen.error());
     ::setenv("PEBBLE", settings->run_dir.c_str(), 1);
     return supervisor::supervisor_main({"run", "--create-dirs", "--verbose"}, version);
 }

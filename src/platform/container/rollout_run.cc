@@ -138,6 +138,9 @@ class Rollout {
             log_.warning("services", kept.error().message);
         auto facts = co_await gather(cluster);
         if (!facts) co_return std::unexpected(std::move(facts).error());
+        const auto upgrading = co_await is_upgrading();
+        if (!upgrading) co_return std::unexpected(upgrading.error());
+        facts->upgrading = *upgrading;
         const auto configuration = co_await ask("GET", "config", "", kCallLimit);
         if (!configuration) co_return std::unexpected(configuration.error());
         const rollout::Progress noted = rollout::read_progress(*configuration);
@@ -194,6 +197,13 @@ class Rollout {
         co_return facts;
     }
 
+    Async<bool> is_upgrading() {
+        const auto upgrade = co_await ask("GET", "upgrade", "", kCallLimit);
+        if (upgrade) co_return rollout::is_under_way(text_in(*upgrade, "phase"));
+        if (upgrade.error().code == ErrorCode::not_found) co_return false;
+        co_return std::unexpected(upgrade.error());
+    }
+
     Async<bool> note(JsonObject patch) {
         auto done = co_await ask("PATCH", "config", to_text(patch), kCallLimit);
         if (!done)
@@ -229,7 +239,9 @@ class Rollout {
         auto answer = co_await agent_.call(std::move(method), config_.restapi.url(), std::move(endpoint),
                                            std::move(body), clock_.now() + limit);
         if (!answer) co_return std::unexpected(std::move(answer).error());
-        if (answer->status / 100 != 2) co_return fail(fmt::format("{} {}", answer->status, answer->body));
+        if (answer->status / 100 != 2)
+            co_return fail(answer->status == 404 ? ErrorCode::not_found : ErrorCode::failed,
+                           fmt::format("{} {}", answer->status, answer->body));
         auto object = parse_json_object(answer->body);
         co_return object ? std::move(*object) : JsonObject{};
     }

@@ -36,8 +36,10 @@ std::string indented(const std::string& text, std::size_t by) {
 }
 
 // What every agent reads after its own settings.
-std::string settings(const JsonObject& dynamic) {
-    return indented(to_yaml(JsonObject{{"bootstrap", JsonObject{{"dcs", dynamic}}}}), 4);
+std::string settings(const JsonObject& dynamic, int postgres = 0) {
+    JsonObject file{{"bootstrap", JsonObject{{"dcs", dynamic}}}};
+    if (postgres) file["steward"] = JsonObject{{"postgres", postgres}};
+    return indented(to_yaml(file), 4);
 }
 
 // These stand in the manifests without quotes.
@@ -47,13 +49,11 @@ Status check_plain(std::string_view what, const std::string& text) {
     return invalid(fmt::format("\"{}\" is no {}", text, what));
 }
 
-Status check_version(const ClusterDocument& document, const KubernetesChoices& choices) {
-    if (document.postgres == 0 || document.postgres == kPostgresOfUsualImage || !choices.image.empty())
-        return {};
-    return invalid(fmt::format(
-        "the document has `postgres: {0}`, but the image {1} has PostgreSQL {2}; name an image with "
-        "PostgreSQL {0} with --image (`./dev image --postgres {0} --name NAME` builds one)",
-        document.postgres, kUsualImage, kPostgresOfUsualImage));
+// As `./dev image --postgres MAJOR` names it. It has the older versions too, so a cluster whose spec asks for
+// a newer one goes on running until somebody upgrades it.
+std::string usual_image(int postgres) {
+    if (postgres == 0 || postgres == kPostgresOfUsualImage) return kUsualImage;
+    return fmt::format("{}-{}", kUsualImage, postgres);
 }
 
 }  // namespace
@@ -65,8 +65,7 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
             fmt::format("\"{}\" cannot be the name of a cluster on Kubernetes: expected at most {} small "
                         "letters, digits and \"-\", a letter first",
                         name, kLongestScope));
-    PGHERD_CHECK(check_version(document, choices));
-    const std::string image = choices.image.empty() ? kUsualImage : choices.image;
+    const std::string image = choices.image.empty() ? usual_image(document.postgres) : choices.image;
     PGHERD_CHECK(check_plain("name of an image", image));
     PGHERD_CHECK(check_plain("size of a volume, such as 50Gi", choices.storage));
     JsonObject dynamic = apply_document(document, {});
@@ -78,7 +77,7 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
          {"$image", image},
          {"$storage", choices.storage},
          {"$hashes", settings(hashes)},
-         {"$settings", settings(dynamic)}}};
+         {"$settings", settings(dynamic, document.postgres)}}};
     std::string out;
     for (std::string_view rest = kKubernetesManifests; !rest.empty();) {
         const auto gap =

@@ -12,11 +12,11 @@ inline constexpr const char* kUsualImage = "pgherd:dev";
 inline constexpr int kPostgresOfUsualImage = 15;
 
 struct KubernetesChoices {
-    std::string image;            // empty = kUsualImage
+    std::string image;            // empty = kUsualImage, with "-MAJOR" for another version
     std::string storage = "2Gi";  // of each member
 };
 
-// An error says what the document asks for and Kubernetes, or this image, cannot give.
+// An error says what the document asks for and Kubernetes cannot give.
 Result<std::string> render_kubernetes(const ClusterDocument& document, const KubernetesChoices& choices);
 
 // A file for backups that the document names and the manifests do not bring into the pods.

@@ -100,8 +100,9 @@ JsonObject postgresql(const ClusterSpec& cluster, const MemberSpec& member, cons
     return object;
 }
 
-JsonObject steward(const MemberSpec& member, const TlsSettings& tls) {
+JsonObject steward(const ClusterSpec& cluster, const MemberSpec& member, const TlsSettings& tls) {
     JsonObject object{{"directory", member.steward_dir}};
+    if (cluster.postgres) object["postgres"] = cluster.postgres;
     put(object, "supervisor_socket", member.supervisor_socket);
     put(object, "service_prefix", member.service_prefix);
     put(object, "backup_directory", member.backup_dir);
@@ -158,7 +159,7 @@ std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& memb
     if (member.clone_from) document["tags"] = JsonObject{{"clonefrom", true}};
     if (!member.log_dir.empty()) document["log"] = JsonObject{{"dir", member.log_dir}};
     document["postgresql"] = postgresql(cluster, member, tls);
-    if (!member.steward_dir.empty()) document["steward"] = steward(member, tls);
+    if (!member.steward_dir.empty()) document["steward"] = steward(cluster, member, tls);
     JsonObject bootstrap{{"dcs", cluster.dynamic_config}};
     put(bootstrap, "dcs_file", cluster.dynamic_config_file);
     if (!cluster.initdb.empty()) bootstrap["initdb"] = initdb_options(cluster.initdb);

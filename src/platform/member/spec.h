@@ -53,6 +53,7 @@ struct ClusterSpec {
     bool verifies_servers = true;     // false: some member's PostgreSQL shows a certificate of an unknown CA
     std::vector<std::string> initdb;  // arguments, in command line form: "--data-checksums"
     std::string post_bootstrap;       // command that a new cluster's first member runs
+    int postgres = 0;                 // the major version that the cluster spec asks for; 0 = it names none
     std::variant<SqliteStore, EtcdStore, KubernetesStore, StoreOfEnvironment> store;
 };
 

@@ -22,10 +22,16 @@ Step wait(std::string why) {
 
 }  // namespace
 
+bool is_under_way(std::string_view phase) {
+    return !phase.empty() && phase != "checked" && phase != "done" && phase != "failed";
+}
+
 Step next_step(const Facts& facts) {
     if (!last(facts.pods, [](const PodFacts& pod) { return !pod.updated; }))
         return {Nothing{}, "every pod is as it should be", true};
     if (facts.paused) return {Nothing{}, "the cluster is paused", true};
+    // Its members are stopped on purpose, and must not be taken for broken ones.
+    if (facts.upgrading) return wait("a major upgrade is under way");
     if (const PodFacts* pod = last(facts.pods, [](const PodFacts& p) { return p.leaving; }))
         return wait(fmt::format("{} is being replaced", pod->name.text()));
     const bool one_is_away = static_cast<int>(facts.pods.size()) < facts.wanted ||

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct Facts {
     bool paused = false;
     std::vector<PodFacts> pods;  // by name
     std::string revision = {};   // of the template that all pods are to have
+    bool upgrading = false;      // a major upgrade is under way
 };
 
 struct Nothing {
@@ -50,5 +52,8 @@ struct Step {
 };
 
 Step next_step(const Facts& facts);
+
+// Whether a major upgrade has yet to end. `phase`: as GET /upgrade has it; empty if there never was one.
+bool is_under_way(std::string_view phase);
 
 }  // namespace pgherd::rollout

@@ -68,12 +68,13 @@ TEST(RenderKubernetes, PutsHashesIntoASecretAlone) {
     }
 }
 
-TEST(RenderKubernetes, NamesNoImageOfAnotherVersionThanTheDocuments) {
-    const auto refused = render_kubernetes({.postgres = 16}, {});
-    ASSERT_FALSE(refused);
-    EXPECT_TRUE(refused.error().message.contains("--image")) << refused.error().message;
-    EXPECT_TRUE(render_kubernetes({.postgres = 16}, {.image = "pgherd:16"}));
-    EXPECT_TRUE(render_kubernetes({.postgres = 15}, {}));
+TEST(RenderKubernetes, ChoosesTheImageAndTellsTheMembersTheDocumentsVersion) {
+    EXPECT_TRUE(rendered("postgres: 15").contains("image: pgherd:dev\n"));
+    EXPECT_TRUE(rendered("postgres: 18").contains("image: pgherd:dev-18\n"));
+    const std::string own = rendered("postgres: 16", {.image = "registry/pgherd:1"});
+    EXPECT_TRUE(own.contains("image: registry/pgherd:1\n"));
+    EXPECT_TRUE(own.contains("\n    steward:\n      postgres: 16\n")) << own;
+    EXPECT_FALSE(rendered("").contains("steward:"));
 }
 
 TEST(RenderKubernetes, RefusesANameThatNoServiceMayHave) {

@@ -39,6 +39,16 @@ TEST(Rollout, WaitsUntilAReplacedPodIsBackAtFullStrength) {
         next_step({3, false, {standby("pg-0", false), leaving, primary("pg-2", false)}}).what));
 }
 
+TEST(Rollout, LeavesEveryPodAloneDuringAMajorUpgrade) {
+    auto stopped = standby("pg-1", false);
+    stopped.well = false;
+    for (const PodFacts& pod : {stopped, standby("pg-1", false), standby("pg-1", true)}) {
+        const Step step = next_step({.wanted = 2, .pods = {primary("pg-0", false), pod}, .upgrading = true});
+        EXPECT_TRUE(std::holds_alternative<Nothing>(step.what));
+        EXPECT_FALSE(step.finished);
+    }
+}
+
 TEST(Rollout, HandsOverOnceAndReplacesTheOldPrimaryLast) {
     const Step step =
         next_step({3, false, {standby("pg-0", true), standby("pg-1", true), primary("pg-2", false)}});
