@@ -59,6 +59,17 @@ restore:
       type: string
       description: A time with its zone, such as 2026-12-18 10:00:00+00, or latest
 
+upgrade:
+  description: Upgrades the whole cluster to a newer major version of PostgreSQL, which the image must have. It ends when that is done.
+  params:
+    to:
+      type: integer
+      description: The major version, such as 18. Without it, the option postgres names it.
+    check:
+      type: boolean
+      default: false
+      description: Only rehearse the upgrade, and change nothing.
+
 pre-refresh-check:
   description: Tells whether all members are well enough for a refresh, and no backup is being made.
 

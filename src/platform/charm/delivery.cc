@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
 #include "lib/json/fields.h"
+#include "platform/charm/options.h"
 #include "platform/charm/tls.h"
 #include "platform/charm/trust.h"
 #include "platform/member/tls_settings.h"
@@ -213,7 +214,7 @@ std::string wanted_mark(const Facts& facts) {
     if (facts.peers)
         text += value_in(facts.peers->own, "passwords") + value_in(facts.peers->own, "authority");
     for (const File& file : s3_files(facts)) text += file.path + file.text;
-    text += related_authorities(facts) + received_authorities(facts);
+    text += related_authorities(facts) + received_authorities(facts) + Options(facts.config).text("postgres");
     for (const Viewer viewer : kViewers)
         if (const auto issued = issued_certificate(facts, viewer)) text += issued->certificate;
     return derived_password(text, "mark").substr(0, kMarkLength);
@@ -230,6 +231,7 @@ Delivery make_delivery(const Facts& facts, const JsonObject& configuration) {
     JsonObject settings = add_certificates(facts, delivery.files);
     JsonObject steward = object_or_empty(settings, "steward");
     steward["outer_supervisor_socket"] = kPebbleSocket;
+    if (const int postgres = Options(facts.config).postgres()) steward["postgres"] = postgres;
     add_backup_certificate(facts, delivery.files, steward);
     settings["steward"] = std::move(steward);
     // `bootstrap` counts when the cluster is made. Whichever member makes it has the same.

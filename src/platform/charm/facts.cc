@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/text.h"
+
 namespace pgherd::charm {
 
 std::string value_in(const Bag& bag, std::string_view key) {
@@ -13,6 +15,10 @@ std::string value_in(const Bag& bag, std::string_view key) {
 
 std::string Relation::key() const {
     return fmt::format("{}:{}", endpoint, id);
+}
+
+int Cluster::major() const {
+    return static_cast<int>(parse_int(version.substr(0, version.find('.'))).value_or(0));
 }
 
 const Member* Cluster::leader() const {

@@ -55,11 +55,13 @@ struct Cluster {
     std::map<std::string, std::string> troubles;  // what a duty of this unit's steward complains of
     std::string needs_operator;                   // why the agent cannot go on without a person
     std::string ailment;  // why its PostgreSQL runs, but does not serve clients as it should
+    std::string upgrade;  // what a major upgrade is doing; empty = none is under way
     bool serves = false;  // this member takes writes as the leader
     // By this the agent tells later whether anything has changed that a status depends on. Empty: the agent
     // is of an older build and cannot.
     std::string mark;
 
+    int major() const;  // of PostgreSQL; 0 = not known
     const Member* leader() const;
     const Member* find(const std::string& name) const;
 };
@@ -133,6 +135,7 @@ struct Facts {
     std::string watched;             // as in Changes
     bool watch_fails = false;        // the agent answers that question with no
     std::optional<Cluster> cluster;  // nothing: the agent does not answer
+    int lacking_postgres = 0;        // a version that the data or the option needs, and the image has not
 
     // Answers. An empty one: there is no such secret, or this application may not read it.
     std::map<std::string, std::optional<SecretSeen>> secrets;

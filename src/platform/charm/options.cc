@@ -122,6 +122,10 @@ bool Options::is_usual(std::string_view name) const {
     return option != std::end(kOptions) && same_value(*option, text(name), option->usual);
 }
 
+int Options::postgres() const {
+    return static_cast<int>(parse_int(text("postgres")).value_or(0));
+}
+
 Result<std::map<std::string, std::string>> Options::parameters() const {
     std::map<std::string, std::string> parameters{{"max_wal_senders", std::string(kMostSenders)},
                                                   {"max_replication_slots", std::string(kMostSenders)}};

@@ -25,6 +25,7 @@ class Options {
     std::string text(std::string_view name) const;  // empty = not set
     bool flag(std::string_view name) const { return text(name) == "true"; }
     bool is_usual(std::string_view name) const;  // it has its default
+    int postgres() const;                        // the major version that is asked for; 0 = none
 
     // What PostgreSQL gets. A parameter whose value is PostgreSQL's own default is left out. Errors name the
     // option and what would be right.

@@ -34,6 +34,10 @@ inline constexpr Option kOptions[] = {
     {"profile_limit_memory", kNumber, "", "128..9999999", "-", false,
      "How much memory counts for the profile, in megabytes."},
 
+    {"postgres", kNumber, "", "14..18", "-", false,
+     "The major version of PostgreSQL; by default the image's newest. Changing it upgrades nothing: the "
+     "action "
+     "upgrade does."},
     {"pooler_enable", kFlag, "false", "", "-", false,
      "Applications are sent through PgBouncer, which holds them while the primary changes."},
     {"pause-after-unit-refresh", kText, "first", "all|first|none", "-", false,

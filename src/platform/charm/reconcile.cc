@@ -134,6 +134,8 @@ void settle_watch(const Facts& facts, Changes& changes) {
 void settle_configuration(const Facts& facts, const Clients& clients, const JsonObject& first,
                           Changes& changes) {
     if (!facts.cluster || !facts.cluster->leader() || !(facts.leader || facts.has_primary())) return;
+    // The upgrade has been rehearsed with the configuration as it is.
+    if (!facts.cluster->upgrade.empty()) return;
     const JsonObject& live = facts.cluster->configuration;
     auto wanted = facts.leader ? wanted_configuration(facts, clients.wishes, live) : live;
     if (!wanted) return;

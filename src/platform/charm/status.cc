@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "platform/charm/options.h"
 #include "platform/rollout/pause.h"
 
 namespace pgherd::charm {
@@ -25,6 +26,14 @@ std::string trouble_of(const Cluster& cluster) {
     return cluster.needs_operator;
 }
 
+// Why the option `postgres` is not met. Empty = it is.
+std::string version_mismatch(const Facts& facts) {
+    const int asked = Options(facts.config).postgres(), runs = facts.cluster->major();
+    if (asked == 0 || runs == 0 || asked == runs) return {};
+    return fmt::format("The option postgres is {}, and the cluster runs {}: {}", asked, runs,
+                       asked > runs ? "run the action `upgrade`" : fmt::format("set it to {}", runs));
+}
+
 UnitStatus member_status(const Cluster& cluster, const Member& member, int units) {
     if (member.state.empty()) return waiting("awaiting for member to start");
     if (!member.runs()) return waiting(fmt::format("awaiting for member to start: {}", member.state));
@@ -39,6 +48,10 @@ UnitStatus member_status(const Cluster& cluster, const Member& member, int units
 
 }  // namespace
 
+UnitStatus upgrade_status(const std::string& text) {
+    return {"maintenance", "Upgrading PostgreSQL: " + text};
+}
+
 UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std::string& trouble) {
     if (facts.refused)
         return blocked(fmt::format("Insufficient permissions, try: `juju trust {} --scope=cluster`",
@@ -46,7 +59,12 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
     if (!mistake.empty()) return blocked("Configuration Error: " + mistake);
     if (!trouble.empty()) return blocked(trouble);
     if (!facts.mark) return waiting("awaiting for the workload container");
+    if (facts.lacking_postgres)
+        return blocked(
+            fmt::format("The image has no PostgreSQL {}: refresh with a postgresql-image that has it",
+                        facts.lacking_postgres));
     if (!facts.cluster) return waiting("awaiting for cluster to start");
+    if (!facts.cluster->upgrade.empty()) return upgrade_status(facts.cluster->upgrade);
     if (std::string text = trouble_of(*facts.cluster); !text.empty()) return blocked(std::move(text));
     const Member* member = facts.cluster->find(facts.member());
     if (!member) return waiting("awaiting for member to start");
@@ -56,6 +74,8 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
             fmt::format("Refreshing. Check that the refreshed units ({} of {}) are healthy & run "
                         "`resume-refresh` on leader. To rollback, `juju refresh` to the previous revision",
                         pods, facts.units));
+    if (std::string text = version_mismatch(facts); !text.empty() && facts.leader)
+        return blocked(std::move(text));
     return member_status(*facts.cluster, *member, facts.units);
 }
 

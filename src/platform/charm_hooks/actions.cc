@@ -12,6 +12,7 @@
 #include "platform/charm/backup_table.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/options.h"
+#include "platform/charm/status.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
 #include "platform/rollout/pause.h"
@@ -24,6 +25,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLongestBackup = std::chrono::hours(24);
 constexpr Duration kBetweenLooks = 500ms;
 constexpr Duration kStewardSilence = 30s;
+constexpr Duration kAgentSilence = 5min;  // during an upgrade, which outlives a restart of the agent
 
 // What one action has at hand. Each action gives its results, or an error whose text people get.
 struct Call {
@@ -230,6 +232,7 @@ Result<Results> restore(Call& call) {
 
 Result<Results> check_before_refresh(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
+    if (facts.cluster && !facts.cluster->upgrade.empty()) return fail("a major upgrade is under way");
     if (!facts.cluster || !facts.cluster->leader()) return fail("PostgreSQL is not running on 1+ units");
     for (const charm::Member& member : facts.cluster->members)
         if (!member.runs())
@@ -249,6 +252,39 @@ Result<Results> resume_refresh(Call& call) {
         return fail("The refresh is not paused. A unit is being refreshed, or is not healthy yet.");
     PGHERD_CHECK(call.world.configure(rollout::progress_patch(noted, rollout::resume(noted))));
     return Results{{"result", "Refresh resumed"}};
+}
+
+// Gives what GET /upgrade says at the end. No hook runs on this unit meanwhile, so the action sets the
+// status.
+Result<JsonObject> follow_upgrade(Call& call) {
+    std::string told;
+    for (Instant heard = boottime_now(); boottime_now() < heard + kAgentSilence;
+         call.world.wait(kBetweenLooks)) {
+        auto state = call.world.agent().get(fmt::format("{}/upgrade", kAgent));
+        if (!state) continue;
+        if (!rollout::is_under_way(text_in(*state, "phase"))) return state;
+        heard = boottime_now();
+        if (text_in(*state, "text") == told) continue;
+        told = text_in(*state, "text");
+        PGHERD_CHECK(call.tools.run({"action-log", "--", told}));
+        PGHERD_CHECK(call.world.set_status(charm::upgrade_status(told), ""));
+    }
+    return fail("This unit's agent does not answer. The upgrade may go on: see `juju status`.");
+}
+
+Result<Results> upgrade(Call& call) {
+    PGHERD_TRY(const charm::Facts facts, call.world.gather());
+    const std::int64_t to = number_in(call.parameters, "to", charm::Options(facts.config).postgres());
+    if (to == 0) return fail("Name the major version with the parameter to, or with the option postgres.");
+    PGHERD_TRY(const std::string password, agents_password(call));
+    const JsonObject order{{"to", to}, {"check", flag_in(call.parameters, "check")}};
+    PGHERD_CHECK(
+        call.world.agent().call("POST", fmt::format("{}/upgrade", kAgent), to_text(order), password, 60s));
+    const auto end = follow_upgrade(call);
+    call.world.look_again();
+    if (!end) return std::unexpected(end.error());
+    if (text_in(*end, "phase") == "failed") return fail(text_in(*end, "text"));
+    return Results{{"result", text_in(*end, "text")}};
 }
 
 // In clear, or as base64.
@@ -281,7 +317,7 @@ struct Action {
     std::string_view name;
     Result<Results> (*run)(Call& call);
 };
-constexpr std::array<Action, 12> kActions{{{"get-primary", get_primary},
+constexpr std::array<Action, 13> kActions{{{"get-primary", get_primary},
                                            {"get-password", get_password},
                                            {"set-password", set_password},
                                            {"promote-to-primary", promote},
@@ -289,6 +325,7 @@ constexpr std::array<Action, 12> kActions{{{"get-primary", get_primary},
                                            {"create-backup", create_backup},
                                            {"list-backups", list_backups},
                                            {"restore", restore},
+                                           {"upgrade", upgrade},
                                            {"resume-refresh", resume_refresh},
                                            {"resume-upgrade", resume_refresh},
                                            {"pre-refresh-check", check_before_refresh},

@@ -7,6 +7,7 @@
 #include "lib/base/memory_file.h"
 #include "lib/json/fields.h"
 #include "platform/charm_hooks/hook_tools.h"
+#include "platform/rollout/rollout.h"
 
 namespace pgherd::juju {
 namespace {
@@ -61,6 +62,9 @@ std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool wit
     }
     if (auto configuration = get(fmt::format("{}/config", kAgent)))
         cluster.configuration = std::move(*configuration);
+    if (const auto upgrade = get(fmt::format("{}/upgrade", kAgent));
+        upgrade && rollout::is_under_way(text_in(*upgrade, "phase")))
+        cluster.upgrade = text_in(*upgrade, "text");
     const bool leads = cluster.leader() && cluster.leader()->name == member;
     const auto duties = get(fmt::format("{}/steward", kAgent));
     if (duties) read_troubles(*duties, leads, cluster);

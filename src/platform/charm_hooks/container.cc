@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "supervisor/client/files.h"
@@ -38,6 +40,11 @@ std::optional<std::int64_t> Container::memory_limit() {
             return std::nullopt;
     }
     return 0;
+}
+
+bool Container::lacks_postgres(int major) {
+    const auto program = read(fmt::format("/usr/lib/postgresql/{}/bin/pg_controldata", major));
+    return !program && program.error().code == ErrorCode::not_found;
 }
 
 Result<std::string> Container::read(const std::string& path) {

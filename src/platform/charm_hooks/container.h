@@ -18,6 +18,8 @@ class Container {
     std::optional<std::string> mark();
     // In bytes, as its control group has it. 0 = there is none; nothing: it cannot be read now.
     std::optional<std::int64_t> memory_limit();
+    // Whether the image is known to be without this major version.
+    bool lacks_postgres(int major);
     Status deliver(const charm::Delivery& delivery);
     // See platform/charm/changes.h. What is watched, and whether the answer is no.
     Status watch(const std::string& question);

@@ -18,6 +18,7 @@
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
 #include "platform/charm/delivery.h"
+#include "platform/charm/options.h"
 #include "platform/charm/tls.h"
 #include "platform/charm_hooks/chains.h"
 #include "platform/charm_hooks/kubernetes.h"
@@ -66,6 +67,19 @@ bool is_due(const charm::Issued& issued, WallTime now) {
 
 bool is_leaving(const Json& goal) {
     return goal.is_object() && text_in(goal.get_object(), "status") == "dying";
+}
+
+// A member that runs shows that the image has its version, so the container is seldom asked.
+int lacking_postgres(Container& container, const charm::Facts& facts) {
+    if (!facts.cluster) {
+        const std::string text = container.read(fmt::format("{}/PG_VERSION", kData)).value_or("");
+        const auto of_data = static_cast<int>(parse_int(trim(text)).value_or(0));
+        if (of_data && container.lacks_postgres(of_data)) return of_data;
+    }
+    // An option that is older than the cluster has a status of its own.
+    const int asked = charm::Options(facts.config).postgres();
+    return asked > (facts.cluster ? facts.cluster->major() : 0) && container.lacks_postgres(asked) ? asked
+                                                                                                   : 0;
 }
 
 }  // namespace
@@ -134,6 +148,7 @@ Result<charm::Facts> HookWorld::gather() {
         facts.memory_limit = *limit;
         facts.cluster = agent_.cluster(facts.member(), facts.leader);
     }
+    if (facts.mark) facts.lacking_postgres = lacking_postgres(container_, facts);
     PGHERD_CHECK(count_units(facts));
     return facts;
 }

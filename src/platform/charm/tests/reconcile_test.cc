@@ -49,6 +49,7 @@ Cluster read_cluster(const JsonObject& entry) {
     for (const auto& [duty, text] : bag_in(entry, "troubles")) cluster.troubles[duty] = text;
     cluster.needs_operator = text_in(entry, "needs_operator");
     cluster.ailment = text_in(entry, "ailment");
+    cluster.upgrade = text_in(entry, "upgrade");
     cluster.serves = !flag_in(entry, "demoted");
     cluster.mark = flag_in(entry, "older_agent") ? "" : "1f3a";
     return cluster;
