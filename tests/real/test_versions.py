@@ -1,4 +1,6 @@
-"""The newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, each in one short step. PGHERD_PROGRAMS=newest is for any test."""
+"""The newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, each in one short step. PGHERD_PROGRAMS=newest is for any test.
+
+The long form takes the cluster's steps with every major version of PostgreSQL."""
 import glob
 import json
 import os
@@ -10,7 +12,7 @@ import urllib.request
 
 import pytest
 
-from herdtest import processes, programs
+from herdtest import processes, programs, soaks
 from herdtest.cluster import Cluster
 from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
@@ -66,9 +68,14 @@ def test_an_agent_leads_on_the_newest_etcd():
         cluster.close()
 
 
+@pytest.fixture(scope="module", params=soaks.length(["newest"], programs.POSTGRES_MAJORS))
+def postgres(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def herd():
-    with programs.using(**programs.parse("newest")):
+def herd(postgres):
+    with programs.using(**programs.parse(f"newest,postgres={postgres}")):
         herd = LocalHerd()
         try:
             document = pathlib.Path(herd.parent, "cluster.yml")
@@ -91,8 +98,8 @@ def wait_for_the_primary_behind_each_pooler(herd):
         wait_for(f"the pooler of {name}", lambda name=name: herd.psql(herd.dsn("pooler_port", [name]), "select pg_is_in_recovery()") == "f")
 
 
-def test_up_runs_the_newest_postgresql(herd):
-    assert is_version("postgres", "newest", herd.psql(herd.dsn(), "show server_version").split()[0])
+def test_up_runs_that_postgresql(herd, postgres):
+    assert is_version("postgres", postgres, herd.psql(herd.dsn(), "show server_version").split()[0])
 
 
 def test_the_newest_pooler_answers_and_is_started_again_when_it_dies(herd):
@@ -134,3 +141,27 @@ def test_the_newest_pgbackrest_makes_a_backup_that_is_verified(herd):
     [catalog] = glob.glob(os.path.join(herd.directory, "**", "backup.info"), recursive=True)
     assert is_version("pgbackrest", "newest", re.search(r'backrest-version="(.*)"', pathlib.Path(catalog).read_text()).group(1))
     assert "is good" in herd.ctl("verify")
+
+
+def test_a_restore_undoes_a_mistake(herd):
+    primary = herd.dsn(more="target_session_attrs=read-write")
+    for statement in ("create table kept as select generate_series(1, 100)", "select pg_create_restore_point('before')", "drop table kept"):
+        herd.psql(primary, statement)
+    herd.ctl("restore", "--force", "--to", "before")
+    herd.wait_healthy()
+    for name in herd.ports:
+        wait_for(f"the table on {name}", lambda name=name: herd.psql(herd.dsn(members=[name]), "select count(*) from kept") == "100")
+
+
+def test_a_failover_loses_no_write_through_the_pooler(herd):
+    former = herd.wait_healthy()
+    [standby] = set(herd.ports) - {former}
+    wait_for("a synchronous standby", lambda: herd.members()[standby]["Role"] in ("Sync Standby", "Quorum Standby"))
+    wait_for_the_primary_behind_each_pooler(herd)
+    writer = herd.writes(herd.dsn("pooler_port", [standby]))
+    with herd.without(former):
+        wait_for("the standby to lead", lambda: herd.members()[standby]["Role"] == "Leader", 60)
+        writer.wait_for_a_write()
+    assert herd.wait_healthy() == standby
+    report = writer.finish()
+    assert report["lost"] == report["duplicated"] == 0, report
