@@ -2,6 +2,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
 
@@ -13,6 +14,10 @@ constexpr std::size_t kPort = 3;
 constexpr std::size_t kSocketDirectory = 4;
 
 }  // namespace
+
+int Tools::data_major() const {
+    return postgres::data_version(settings.agent.postgres.data_dir).value_or(0).value_or(0);
+}
 
 Result<sql::ConnectionParameters> Tools::server_address() const {
     const auto pid_file = read_file(settings.agent.postgres.data_dir + "/postmaster.pid");

@@ -13,6 +13,10 @@ struct Tools {
     Log& log;
     const Settings& settings;
 
+    // The major version of this member's data, which an upgrade changes while the steward runs. 0 while there
+    // is no data.
+    int data_major() const;
+    bool is_upgraded_from(int major) const { return major != 0 && data_major() > major; }
     // Where this member's own server listens: `host`, which may be a directory, and `port`. Error:
     // unavailable, while it does not run.
     Result<sql::ConnectionParameters> server_address() const;

@@ -11,6 +11,7 @@
 #include "steward/duties/restart_duty.h"
 #include "steward/duties/server_log_duty.h"
 #include "steward/pooler/pooler_duty.h"
+#include "steward/upgrade/upgrade_duty.h"
 
 namespace pgherd::steward {
 
@@ -31,6 +32,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(std::make_unique<StandbyDuty>(tools));
     duties.push_back(std::make_unique<RestartDuty>(tools));
     duties.push_back(std::make_unique<ServerLogDuty>(tools));
+    duties.push_back(std::make_unique<UpgradeDuty>(tools));
     return duties;
 }
 
