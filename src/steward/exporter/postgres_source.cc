@@ -73,6 +73,8 @@ Async<std::string> PostgresSource::read_settings() {
 
 // A probe runs only what has failed before.
 Async<void> PostgresSource::collect(Depth depth, Exposition& out) {
+    // Another version has other collectors.
+    if (std::exchange(major_, session_.major()) != session_.major()) runs_.clear();
     Status all;
     for (const Collector* collector : server_collectors(session_.major())) {
         Run& run = runs_[collector->name];

@@ -39,6 +39,7 @@ class PostgresSource : public Source {
     TableRounds rounds_;
     std::optional<PostgresExporter> settings_;
     std::map<std::string_view, Run> runs_;  // by the collector's name
+    int major_ = 0;                         // of the server on which they have run
     std::uint64_t scrapes_ = 0;
 };
 

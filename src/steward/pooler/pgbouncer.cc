@@ -25,6 +25,7 @@ constexpr Duration kFirstLogins = 300ms;  // until they are under way when it go
 constexpr Duration kArrival = 100ms;      // until it has read what was sent to it
 constexpr Duration kMoment = 2ms;
 constexpr const char* kInForce = ".in-force";  // the stamp of the files that it has read
+constexpr const char* kServers = ".servers";   // their version
 
 // The file is not synced. That would take as long as the checkpoint of a new primary on the same disk, and
 // clients wait meanwhile. What a power failure has left of it is written anew.
@@ -149,6 +150,17 @@ Async<void> PgBouncer::configure(std::string ini) {
     if (same_servers) co_return Status{};
     // Sessions on a former primary end with the transaction that is under way.
     co_return co_await tell("SET server_fast_close = 1");
+}
+
+// The file tells a steward that was down during an upgrade.
+Async<void> PgBouncer::expect_servers_of(int major) {
+    if (major == 0 || major == servers_major_) co_return Status{};
+    const std::string version = std::to_string(major);
+    const std::string known = read_file(file() + kServers).value_or("");
+    if (!known.empty() && known != version) PGHERD_CO_CHECK(co_await tell("RECONNECT"));
+    if (known != version) PGHERD_CO_CHECK(write_quickly(file() + kServers, version));
+    servers_major_ = major;
+    co_return Status{};
 }
 
 // --- the console

@@ -49,6 +49,10 @@ class PgBouncer {
     const std::string& configuration() const { return configuration_; }
     Async<void> configure(std::string ini);
 
+    // PgBouncer greets clients with the version that its first server has told it, and drivers choose their
+    // SQL by that. Afterwards it has forgotten that greeting if the servers have another version by now.
+    Async<void> expect_servers_of(int major);  // 0 = not known
+
     // From now on no transaction begins. Does not wait for those that are under way. `in_order`: the server
     // still lets clients in.
     void pause(bool in_order);
@@ -96,6 +100,7 @@ class PgBouncer {
     std::string configuration_;
     care::PgbouncerVersion version_;
     std::vector<std::string> files_;
+    int servers_major_ = 0;
     std::unique_ptr<sql::Connection> console_;
     State state_ = State::unknown;
     std::uint64_t pauses_ = 0;

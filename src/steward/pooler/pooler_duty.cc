@@ -113,6 +113,7 @@ class PoolerDuty : public Duty {
     // Gives the rule for which nothing more is to be done now.
     Async<std::string_view> lead_clients(const Situation& now, const std::optional<Endpoint>& primary) {
         while (true) {
+            PGHERD_CO_CHECK(co_await pooler_.expect_servers_of(session_.major()));
             const care::PoolerStep step = care::next_step(facts(now, primary));
             switch (step.order) {
                 case PoolerOrder::wait: co_return step.rule;

@@ -1,5 +1,7 @@
 #include "steward/pooler/primary_session.h"
 
+#include "lib/base/text.h"
+
 namespace pgherd::steward {
 namespace {
 
@@ -11,6 +13,9 @@ constexpr Duration kRetryRefused = 200ms;  // … and while they do not
 constexpr Duration kUsualPromotion = 2s;   // as long as it usually takes at most …
 constexpr Duration kQuickLook = 5ms;       // … it is asked that often whether it is over …
 constexpr Duration kSlowLook = 50ms;       // … and so often afterwards
+
+constexpr const char* kPrimaryQuery =
+    "SELECT pg_is_in_recovery() AS standby, current_setting('server_version_num')::int / 10000 AS major";
 
 }  // namespace
 
@@ -66,9 +71,10 @@ asio::awaitable<void> PrimarySession::stay(sql::ConnectionParameters parameters,
 Async<void> PrimarySession::await_promotion(sql::Connection& session, std::uint64_t number) {
     const Instant usual_end = after(kUsualPromotion);
     while (true) {
-        PGHERD_CO_TRY(const sql::Table answer,
-                      co_await session.query("SELECT pg_is_in_recovery() AS standby", after(kLogin)));
-        if (number != number_ || answer.at(0, "standby") == "f") co_return Status{};
+        PGHERD_CO_TRY(const sql::Table answer, co_await session.query(kPrimaryQuery, after(kLogin)));
+        if (number != number_) co_return Status{};
+        major_ = static_cast<int>(parse_int(answer.at(0, "major")).value_or(0));
+        if (answer.at(0, "standby") == "f") co_return Status{};
         trouble_ = "the new primary is still a standby";
         become(State::standby);
         co_await pause_for(boottime_now() < usual_end ? kQuickLook : kSlowLook);

@@ -34,6 +34,8 @@ class PrimarySession {
     // Who gets which signal from the kernel when the server says something or is gone. 0 = nobody.
     void signal(pid_t process, int signal);
     State state() const { return state_; }
+    // The major version of the last server that has answered; 0 = none has.
+    int major() const { return major_; }
     const std::string& trouble() const { return trouble_; }
 
   private:
@@ -47,6 +49,7 @@ class PrimarySession {
     sql::ConnectionParameters parameters_;
     State state_ = State::untried;
     std::string trouble_;
+    int major_ = 0;
     std::uint64_t number_ = 0;  // of the server that is followed
     sql::Connection* watched_ = nullptr;
     pid_t process_ = 0;  // that gets the signal

@@ -52,6 +52,8 @@ class StandbyPoolerDuty : public Duty {
         const PgBouncer::Setup setup = files_->setup(*now, tools_.settings.standby_pooler, places_);
         PGHERD_CO_CHECK(co_await pooler_.run(setup));
         if (pooler_.configuration() != setup.ini) PGHERD_CO_CHECK(co_await pooler_.configure(setup.ini));
+        // The servers that stream have the version of this member's data, or it gets theirs soon.
+        PGHERD_CO_CHECK(co_await pooler_.expect_servers_of(tools_.data_major()));
         probe_.repeat(files_->visit_of(tools_.settings.standby_pooler));
         const bool on_primary = places_.front() == address_of(now->primary_member());
         const bool soon = (on_primary && now->members.size() > 1) || files_->login_is_former();
