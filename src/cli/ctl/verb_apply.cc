@@ -34,20 +34,28 @@ void compare_members(Context& context, const ClusterDocument& document, const Cl
         members, document.members);
 }
 
-// The first member that tells its version speaks for all, since they have copies of the same data.
+// The first member that tells its version speaks for all. The leader comes first, as a standby may be the
+// last one to get a major upgrade.
 Status compare_versions(Context& context, const ClusterDocument& document, const ClusterView& view) {
     if (document.postgres == 0) return {};
-    for (const auto& [name, member] : view.members) {
-        const auto answer = context.remote.call(member, {"GET", "patroni", "", std::chrono::seconds(3)});
+    std::vector<const Member*> members;
+    for (const auto& [name, member] : view.members)
+        members.insert(view.led_by(name) ? members.begin() : members.end(), &member);
+    for (const Member* member : members) {
+        const auto answer = context.remote.call(*member, {"GET", "patroni", "", std::chrono::seconds(3)});
         if (!answer) continue;
         const auto major =
             number_in(parse_json_object(answer->body).value_or(JsonObject{}), "server_version") / 10000;
         if (major == document.postgres) return {};
         if (major == 0) continue;
+        const std::string remedy =
+            document.postgres > major
+                ? fmt::format("Run `pgherd ctl upgrade --to {}` first, and then apply it again",
+                              document.postgres)
+                : fmt::format("No cluster can go back to an older version, so write `postgres: {}`", major);
         return invalid(fmt::format(
-            "nothing was changed: the document has `postgres: {}`, but the cluster runs PostgreSQL {}, "
-            "and pgherd does no major upgrade",
-            document.postgres, major));
+            "nothing was changed: the document has `postgres: {}`, but the cluster runs PostgreSQL {}. {}",
+            document.postgres, major, remedy));
     }
     context.terminal.complain(
         "No member could tell its version of PostgreSQL, so `postgres` was not checked");

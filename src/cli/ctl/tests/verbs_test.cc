@@ -456,7 +456,8 @@ TEST_F(Verbs, ApplyRefusesAnotherVersionOfPostgresThanTheClusters) {
         return answer(200, R"({"server_version":150008})");
     };
     EXPECT_EQ(run({"apply", DocumentFile("postgres: 16").path(), "--force"}), 2);
-    EXPECT_TRUE(terminal.complaints.contains("runs PostgreSQL 15")) << terminal.complaints;
+    EXPECT_TRUE(terminal.complaints.contains("runs PostgreSQL 15. Run `pgherd ctl upgrade --to 16`"))
+        << terminal.complaints;
     EXPECT_EQ(record("config"), before);
     EXPECT_EQ(run({"apply", DocumentFile("postgres: 15").path(), "--force"}), 0);
 }
