@@ -56,7 +56,8 @@ Status backups(Context& context, Format format) {
                  {"Size", true},
                  {"Stored", true},
                  {"Verified"},
-                 {"Outcome"}},
+                 {"Outcome"},
+                 {"PostgreSQL", true}},
                 {}};
     for (const Json& entry : list_in(duty, "backups")) {
         if (!entry.is_object()) continue;
@@ -69,8 +70,8 @@ Status backups(Context& context, Format format) {
         const JsonObject proof = found == proved.end() ? JsonObject() : found->second;
         table.rows.push_back({Json(text_in(backup, "label")), Json(text_in(backup, "type")),
                               Json(text_in(backup, "ended")), Json(number_in(backup, "timeline")),
-                              size("size"), size("stored"), Json(text_in(proof, "at")),
-                              Json(outcome(proof))});
+                              size("size"), size("stored"), Json(text_in(proof, "at")), Json(outcome(proof)),
+                              backup.contains("postgres") ? backup.at("postgres") : Json("")});
     }
     context.terminal.print(render(table, format, true));
     if (!people) return {};

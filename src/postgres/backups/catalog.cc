@@ -76,6 +76,27 @@ void learn_segment_size(Repository& repository, const JsonObject& backup, Lsn be
             std::max<std::uint64_t>(std::bit_floor((begin.value & 0xFFFFFFFF) / file->low), 1U << 20);
 }
 
+// Each major upgrade adds a `database` to the stanza, with an archive and backups of its own.
+void read_database(Repository& repository, const JsonObject& stanza, const JsonObject& database) {
+    const std::int64_t id = number_in(database, "id");
+    repository.system_id = static_cast<std::uint64_t>(number_in(database, "system-id"));
+    repository.major = static_cast<int>(number_in(database, "version"));
+    repository.archive = fmt::format("{}-{}", text_in(database, "version"), id);
+    const auto belongs = [&](const JsonObject& entry) {
+        const JsonObject& its = object_or_empty(entry, "database");
+        return number_in(its, "repo-key", 1) == repository.number && number_in(its, "id") == id;
+    };
+    for (const JsonObject& archive : objects_in(stanza, "archive"))
+        if (belongs(archive)) repository.archive = text_in(archive, "id");
+    for (const JsonObject& backup : objects_in(stanza, "backup")) {
+        if (!belongs(backup)) continue;
+        repository.backups.push_back(read_backup(backup));
+        learn_segment_size(repository, backup, repository.backups.back().begin);
+    }
+    std::ranges::sort(repository.backups, {},
+                      [](const BackupSeen& backup) { return std::pair(backup.ended, backup.end); });
+}
+
 Repository read_repository(const JsonObject& stanza, const JsonObject& object) {
     const JsonObject& status = object_or_empty(object, "status");
     const std::int64_t code = number_in(status, "code");
@@ -83,28 +104,16 @@ Repository read_repository(const JsonObject& stanza, const JsonObject& object) {
                           .has_stanza = code != kMissingStanza && code != kEmptyStanza};
     if (code != 0 && code != kNoBackup && repository.has_stanza)
         repository.trouble = text_in(status, "message");
-    std::int64_t id = 0;
-    for (const JsonObject& database : objects_in(stanza, "db")) {
-        if (number_in(database, "repo-key", 1) != repository.number || number_in(database, "id") < id)
-            continue;
-        id = number_in(database, "id");
-        repository.system_id = static_cast<std::uint64_t>(number_in(database, "system-id"));
-        repository.major = static_cast<int>(number_in(database, "version"));
-        repository.archive = fmt::format("{}-{}", text_in(database, "version"), id);
+    std::map<std::int64_t, JsonObject, std::greater<>> databases;
+    for (const JsonObject& database : objects_in(stanza, "db"))
+        if (number_in(database, "repo-key", 1) == repository.number)
+            databases[number_in(database, "id")] = database;
+    for (const auto& [id, database] : databases) {
+        const bool is_current = id == databases.begin()->first;
+        Repository former{.number = repository.number, .has_stanza = true};
+        read_database(is_current ? repository : former, stanza, database);
+        if (!former.backups.empty()) repository.former.push_back(std::move(former));
     }
-    const auto is_current = [&](const JsonObject& entry) {
-        const JsonObject& database = object_or_empty(entry, "database");
-        return number_in(database, "repo-key", 1) == repository.number && number_in(database, "id") == id;
-    };
-    for (const JsonObject& archive : objects_in(stanza, "archive"))
-        if (is_current(archive)) repository.archive = text_in(archive, "id");
-    for (const JsonObject& backup : objects_in(stanza, "backup")) {
-        if (!is_current(backup)) continue;
-        repository.backups.push_back(read_backup(backup));
-        learn_segment_size(repository, backup, repository.backups.back().begin);
-    }
-    std::ranges::sort(repository.backups, {},
-                      [](const BackupSeen& backup) { return std::pair(backup.ended, backup.end); });
     return repository;
 }
 

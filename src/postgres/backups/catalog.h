@@ -58,7 +58,7 @@ struct Repository {
     int number = 1;           // pgBackRest counts them from 1
     bool has_stanza = false;  // it knows a cluster of this name
     std::string trouble;      // why it cannot be used; empty = it can
-    // Of the cluster that it takes WAL from. What it has of earlier ones is left out.
+    // Of the cluster that it takes WAL from.
     std::uint64_t system_id = 0;
     int major = 0;
     std::string archive;              // the folder of its WAL: "15-1"
@@ -71,6 +71,9 @@ struct Repository {
     WallTime last_archived;                                    // a segment
     bool has_seal = false;
     std::optional<Seal> seal;
+
+    // What it has from before each major upgrade, the latest first, as long as there is a backup of it.
+    std::vector<Repository> former;
 
     // The highest one that any file is named after; unknown if there are none.
     Timeline newest_timeline() const;

@@ -1,5 +1,7 @@
 #include "postgres/backups/ownership.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "postgres/backups/window.h"
@@ -42,12 +44,46 @@ std::string to_second(WallTime time) {
     return to_iso(std::chrono::floor<std::chrono::seconds>(time));
 }
 
+std::string another_copy(const Seal& owner) {
+    return fmt::format("it belongs to another copy of this cluster{}, which last wrote to it at {}",
+                       owner.home.empty() ? "" : " (" + owner.home + ")", to_second(owner.written));
+}
+
+// No waiting helps here: once pgBackRest has gone over to the new version, the owner cannot archive any more.
+// The predecessor's last seal may have been on its way when the upgrade began.
+Verdict judge_after_upgrade(const Repository& repository, const Claimant& cluster, const Predecessor& before,
+                            OwnersHome home) {
+    const Verdict outdated{Verdict::Kind::outdated,
+                           fmt::format("it is not prepared for PostgreSQL {} yet", cluster.major)};
+    if (!repository.seal && repository.segments.empty()) return outdated;
+    const Seal owner = owner_of(repository, cluster);
+    if (home == OwnersHome::there || owner.written > before.ended + kOwnerSilence ||
+        before.as_owner.value_or(owner.founding) != owner.founding)
+        return foreign(another_copy(owner), "delete its backups if nobody needs them");
+    const bool same_home = owner.home == cluster.home;
+    const bool gone = home == OwnersHome::gone;
+    if (before.as_owner ? same_home || gone : same_home && gone) return outdated;
+    return {
+        Verdict::Kind::unproven,
+        fmt::format("it has backups of PostgreSQL {} that may be those of another copy of this cluster, so "
+                    "nothing is written to it. Give this cluster another `path`",
+                    before.major)};
+}
+
 }  // namespace
 
 Verdict judge_ownership(const Repository& repository, const Claimant& cluster, OwnersHome home,
                         WallTime now) {
     constexpr std::string_view kFromThem = "create it from these backups with `backup.origin`";
     if (!repository.has_stanza) return {};
+    for (const Predecessor& before : cluster.predecessors)
+        if (repository.system_id == before.system_id && repository.major == before.major)
+            return judge_after_upgrade(repository, cluster, before, home);
+    if (repository.system_id != cluster.system_id &&
+        std::ranges::count(repository.former, cluster.system_id, &Repository::system_id) > 0)
+        return foreign(fmt::format("it belongs to a copy of this cluster that was upgraded to PostgreSQL {}",
+                                   repository.major),
+                       kFromThem);
     if (repository.system_id != cluster.system_id || repository.major != cluster.major)
         return foreign(
             fmt::format("it belongs to another cluster of this name (PostgreSQL {} with the system "
@@ -59,10 +95,7 @@ Verdict judge_ownership(const Repository& repository, const Claimant& cluster, O
     const Seal owner = owner_of(repository, cluster);
     const bool same = owner.founding == line.founding() && owner.home == cluster.home;
     if (!same && (home == OwnersHome::there || !succeeds(repository, owner, line, cluster)))
-        return foreign(
-            fmt::format("it belongs to another copy of this cluster{}, which last wrote to it at {}",
-                        owner.home.empty() ? "" : " (" + owner.home + ")", to_second(owner.written)),
-            fmt::format("remove the other one and then {}", kFromThem));
+        return foreign(another_copy(owner), fmt::format("remove the other one and then {}", kFromThem));
     if (collides(repository, cluster))
         return foreign(fmt::format("it has the timeline {} of a later state of this cluster, or of a copy",
                                    repository.newest_timeline().value),

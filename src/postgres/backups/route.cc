@@ -54,6 +54,7 @@ class Planner {
     Route route(const Era& era, const BackupSeen& backup) const {
         Route route{.target = target_,
                     .repository = repository_.number,
+                    .archive = repository_.archive,
                     .backup = backup,
                     .timeline = era.line().tip(),
                     .reach = era.reach(backup),

@@ -14,6 +14,7 @@ namespace pgherd::care {
 struct Route {
     Target target;
     int repository = 1;
+    std::string archive;  // tells the versions of PostgreSQL in that repository apart
     BackupSeen backup;
     Timeline timeline;
     // A recovery that runs out of WAL at this position or later has the state at the target. Without it,

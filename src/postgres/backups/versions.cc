@@ -28,6 +28,10 @@ std::array<std::uint64_t, 3> numbers_of(std::string_view version) {
 
 }  // namespace
 
+int newest_known_postgres() {
+    return kNeeds.front().major;
+}
+
 Status check_pgbackrest(std::string_view printed, int major, const BackupWish& wish) {
     const std::string version = split(trim(printed), ' ').back();
     const auto needs = [&](std::string_view least, std::string_view what) -> Status {

@@ -11,5 +11,7 @@ namespace pgherd::care {
 // Fails if this pgBackRest is too old for that major version of PostgreSQL (0 = not known), or for one of the
 // repositories. `printed` is the output of `pgbackrest version`.
 Status check_pgbackrest(std::string_view printed, int major, const BackupWish& wish);
+// The newest major version of PostgreSQL that this table knows.
+int newest_known_postgres();
 
 }  // namespace pgherd::care

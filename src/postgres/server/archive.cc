@@ -52,6 +52,14 @@ Status withdraw_archive_permit(const AgentConfig& agent) {
     return steward_directory(agent).empty() ? Status{} : remove_file(archive_permit(agent));
 }
 
+std::string end_of_wal_note(const AgentConfig& agent, SystemId system) {
+    return fmt::format("{}/pgbackrest/ended-{}", steward_directory(agent), system.value());
+}
+
+std::string unarchived_path(const std::string& data_dir, SystemId system) {
+    return fmt::format("{}.unarchived-{}", data_dir, system.value());
+}
+
 Status remove_pgbackrest_recovery(const Identity& identity, const std::string& data_dir) {
     const std::string file = data_dir + "/postgresql.auto.conf";
     PGHERD_TRY(const std::string text, read_file(file));

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/catalog.h"
+#include "postgres/server/archive.h"
 #include "postgres/server/wal_files.h"
 
 namespace pgherd::postgres {
@@ -23,11 +25,6 @@ constexpr Duration kTroublingWait = std::chrono::seconds(30);
 // pgBackRest archives only what lies in the data directory, so a link leads from there to the kept files. All
 // tools that copy a data directory pass over a name that begins like this.
 constexpr const char* kWayToKeptFiles = "pgsql_tmp.unarchived";
-
-// The WAL of a former cluster in this place must not reach the archive of the present one.
-std::string unarchived_path(const std::string& data_dir, const ControlData& control) {
-    return fmt::format("{}.unarchived-{}", data_dir, control.system_id.value());
-}
 
 std::string status_file(const std::string& directory, const std::string& name, std::string_view status) {
     return fmt::format("{}/archive_status/{}.{}", directory, name, status);
@@ -67,7 +64,7 @@ std::string archive_command_for(std::string_view command, const std::string& dir
 Async<void> Instance::UnarchivedWal::keep_file(std::string name, bool is_complete) {
     PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
     const Identity& identity = server_.identity_;
-    const std::string directory = unarchived_path(server_.data_dir(), control);
+    const std::string directory = unarchived_path(server_.data_dir(), control.system_id);
     PGHERD_CO_CHECK(make_directory(identity, directory));
     PGHERD_CO_CHECK(make_directory(identity, directory + "/archive_status"));
     if (std::exchange(directory_, directory).empty()) waits_since_ = boottime_now();
@@ -129,6 +126,7 @@ Async<void> Instance::UnarchivedWal::archive(Instant deadline) {
     if (::symlink(directory.c_str(), way.c_str()) != 0 && errno != EEXIST)
         co_return fail(fmt::format("cannot create {}: {}", way, std::strerror(errno)));
     while (!archive_is_off) {
+        if (directory_ != directory) co_return Status{};
         PGHERD_CO_TRY(const auto names, ready_files(directory));
         if (names.empty()) break;
         const std::string& name = names.front();
@@ -163,10 +161,17 @@ asio::awaitable<void> Instance::UnarchivedWal::archive_in_background() {
 }
 
 void Instance::UnarchivedWal::look(const PostgresState& state) {
-    if (state.control && !std::exchange(has_looked_, true) && !waits()) {
-        directory_ = unarchived_path(server_.data_dir(), *state.control);
-        waits_since_ = boottime_now();
-    }
+    // After a major upgrade the archive is another one. The steward pushes the former data's files.
+    if (state.control && std::exchange(system_, state.control->system_id) != state.control->system_id)
+        if (std::string own = unarchived_path(server_.data_dir(), state.control->system_id);
+            own != directory_) {
+            if (waits())
+                server_.log_.warning(
+                    "wal-not-archived",
+                    fmt::format("archive_command does not get the WAL of the former data in {}", directory_));
+            directory_ = std::move(own);
+            waits_since_ = boottime_now();
+        }
     // An administrator may have removed it.
     if (waits() && !is_there(directory_).value_or(true)) directory_.clear();
     if (waits() && boottime_now() - waits_since_ >= kTroublingWait)
@@ -180,6 +185,17 @@ void Instance::UnarchivedWal::look(const PostgresState& state) {
         server_.in_background(archive_in_background());
 }
 
+// Without the note, the last moments before a major upgrade are only missing from the recovery window.
+void Instance::UnarchivedWal::note_end(const ControlData& control) const {
+    if (!exists(archive_permit(server_.config_))) return;
+    const WallTime now = wall_now();
+    const care::Seal end{.written = now,
+                         .complete = care::Checkmark{now, {control.timeline, control.checkpoint}}};
+    const Status noted = write_file(server_.identity_, end_of_wal_note(server_.config_, control.system_id),
+                                    care::write_seal(end), 0600, Sync::later);
+    if (!noted) server_.log_.warning("wal-not-archived", noted.error().message);
+}
+
 // PostgreSQL begins a new file for its last checkpoint, and does not archive that one. What is not archived
 // in time is kept for later.
 Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
@@ -189,6 +205,7 @@ Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
         co_return fail(
             ErrorCode::conflict,
             "cannot archive the last WAL file: PostgreSQL was not shut down in order as a primary");
+    note_end(control);
     PGHERD_CO_CHECK(co_await keep_ready_files());
     PGHERD_CO_TRY(std::string last,
                   wal_file_name(server_.data_dir(), {control.timeline, control.checkpoint}));

@@ -6,6 +6,7 @@
 // because pgBackRest and WAL-G look into archive_status. While it exists, PostgreSQL reuses no WAL file.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "postgres/server/instance.h"
@@ -26,13 +27,14 @@ class Instance::UnarchivedWal {
   private:
     Async<void> keep_ready_files();
     Async<void> keep_file(std::string name, bool is_complete);
+    void note_end(const ControlData& control) const;
     Async<std::string> archive_command();
     Async<void> archive(Instant deadline);
     asio::awaitable<void> archive_in_background();
 
     Instance& server_;
-    std::string directory_;  // empty: nothing waits
-    bool has_looked_ = false;
+    std::string directory_;           // empty: nothing waits
+    std::optional<SystemId> system_;  // at the last look
     bool archives_ = false;
     Instant waits_since_;
     std::string failure_;

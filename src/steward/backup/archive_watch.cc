@@ -29,7 +29,8 @@ SELECT pg_current_snapshot() AS snapshot, pg_current_wal_insert_lsn() AS lsn,
        current_setting('archive_mode') AS mode, current_setting('archive_command') AS command,
        coalesce(current_setting('archive_library', true), '') AS library,
        (SELECT setting FROM pg_settings WHERE name = 'archive_timeout') AS timeout,
-       (SELECT extract(epoch FROM now() - last_archived_time)::bigint FROM pg_stat_archiver) AS since_archived
+       (SELECT extract(epoch FROM now() - last_archived_time)::bigint FROM pg_stat_archiver) AS since_archived,
+       (pg_control_system()).system_identifier
  WHERE NOT pg_is_in_recovery())";
 
 // The place on the line from which the repository needs all WAL.
@@ -73,9 +74,11 @@ Async<void> ArchiveWatch::ask_server() {
     };
     PGHERD_CO_TRY(const Lsn lsn, parse_lsn(answer.at(0, "lsn")));
     const Timeline timeline = care::WalFile::named(answer.at(0, "file")).value_or(care::WalFile{}).timeline;
-    if (timeline != server_.position.timeline) forget();
+    const auto system_id = static_cast<std::uint64_t>(number("system_identifier", 0));
+    if (timeline != server_.position.timeline || system_id != server_.system_id) forget();
     const auto size = static_cast<std::uint64_t>(number("segment_size", care::kDefaultSegmentSize));
-    server_ = {.position = {timeline, lsn},
+    server_ = {.system_id = system_id,
+               .position = {timeline, lsn},
                .segment_size = size,
                .mode = answer.at(0, "mode"),
                .command = answer.at(0, "command"),
@@ -264,6 +267,8 @@ Async<bool> ArchiveWatch::look_once(const BackupWish& wish, bool at_once) {
     }
     PGHERD_CO_CHECK(
         co_await repositories_.renew_and_prepare(at_once ? Survey::Depth::whole : Survey::Depth::usual));
+    if (repositories_.cluster().system_id != server_.system_id)
+        co_return fail(ErrorCode::conflict, "PostgreSQL was upgraded meanwhile");
     if (repositories_.has_conflict()) PGHERD_CO_CHECK(permit_archiving(tools_, false));
     if (!repositories_.may_be_written()) co_return false;
     const bool permitted = may_archive(tools_);

@@ -44,6 +44,7 @@ class ArchiveWatch {
 
   private:
     struct Server {
+        std::uint64_t system_id = 0;
         WalPosition position;  // where the next record goes
         std::uint64_t segment_size = care::kDefaultSegmentSize;
         std::string mode, command, library;

@@ -9,7 +9,6 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
-#include "postgres/host/datadir.h"
 #include "steward/backup/backup_report.h"
 #include "steward/backup/backup_run.h"
 #include "steward/backup/restore.h"
@@ -49,10 +48,6 @@ bool is_committed(const JsonObject& wish) {
     return wish.contains("committed");
 }
 
-int major_of(const Tools& tools) {
-    return postgres::data_version(tools.settings.agent.postgres.data_dir).value_or(0).value_or(0);
-}
-
 }  // namespace
 
 BackupDuty::BackupDuty(const Tools& tools)
@@ -62,6 +57,7 @@ BackupDuty::BackupDuty(const Tools& tools)
       source_(tools, agent_),
       repositories_(tools, pgbackrest_),
       watch_(tools, pgbackrest_, repositories_),
+      outlook_(tools.loop),
       orders_(tools, "backup", [this] { on_change(); }),
       tasks_(tools.loop.context()) {}
 
@@ -75,7 +71,9 @@ Async<Report> BackupDuty::attend(News& news) {
     if (!job_ && now->primary && !std::exchange(cleared_, true))
         PGHERD_CO_CHECK(co_await Restore::clear(tools_));
     const BackupWish& wish = now->care.backup;
-    if (wish.repositories.empty() || !now->beside_primary()) {
+    const bool upgraded = notice_upgrade();
+    co_await outlook_.renew(news, major_, wish);
+    if (upgraded || wish.repositories.empty() || !now->beside_primary()) {
         end_job();
         watch_.forget();
         window_.reset();
@@ -99,6 +97,17 @@ Async<Report> BackupDuty::attend(News& news) {
     // The error above is withdrawn at once, because the repositories may take long to answer.
     if (std::exchange(unconfigured_, false)) co_return Report{"checking the repositories", 0s};
     co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(*now);
+}
+
+bool BackupDuty::notice_upgrade() {
+    const int major = tools_.data_major();
+    if (major == 0) return false;
+    const int before = std::exchange(major_, major);
+    if (before == 0 || before == major) return false;
+    pgbackrest_.clear_spool();
+    repositories_.forget();
+    waits_since_.reset();
+    return true;
 }
 
 // A promotion or a configuration may be on its way, but not for long.
@@ -130,7 +139,7 @@ Async<void> BackupDuty::name_repository() {
     if (place.empty() || orders_.next(asks_for_restore))
         co_return fail(ErrorCode::invalid,
                        "the configuration names no repository for backups (pgherd.backup.repositories)");
-    PGHERD_CO_CHECK(co_await pgbackrest_.check_version(major_of(tools_), {}));
+    PGHERD_CO_CHECK(co_await pgbackrest_.check_version(tools_.data_major(), {}));
     PGHERD_CO_CHECK(co_await watch_.check_settings());
     const JsonObject repositories{{"local", JsonObject{{"path", place}}}};
     const JsonObject patch{{"pgherd", JsonObject{{"backup", JsonObject{{"repositories", repositories}}}}}};
@@ -188,7 +197,7 @@ Async<void> BackupDuty::look(const Situation& now, bool at_once) {
     });
     Status looked;
     if (wish_ != now.care.backup || !looked_)
-        looked = co_await pgbackrest_.check_version(major_of(tools_), now.care.backup);
+        looked = co_await pgbackrest_.check_version(tools_.data_major(), now.care.backup);
     wish_ = now.care.backup;
     if (looked) looked = co_await watch_.look(now.care.backup, at_once);
     const Status names = looked ? co_await check_database_names(tools_) : Status{};
@@ -277,12 +286,14 @@ asio::awaitable<void> BackupDuty::run_job(News& news, Async<std::string> work) {
 
 asio::awaitable<std::string> BackupDuty::await_reason_to_stop(News& news) {
     const auto repositories = news.latest()->care.backup.repositories;
+    const int major = tools_.data_major();
     for (;; co_await news.wait(Instant::max())) {
         const SituationPtr now = news.latest();
         orders_.take(*now);
         if (takes_over()) continue;
         if (job_->order && orders_.is_cancelled(*job_->order)) co_return kCancelled;
         if (now->primary && !now->beside_primary()) co_return "it was ended, as another member leads now";
+        if (tools_.is_upgraded_from(major)) co_return "it was ended, as PostgreSQL was upgraded";
         if (!are_same_places(now->care.backup.repositories, repositories))
             co_return "it was ended, as the repositories were changed";
         if (!job_->restores && orders_.next(asks_for_restore))
@@ -359,6 +370,7 @@ Report BackupDuty::report() const {
                   .trouble = !troubles.empty(),
                   .gist = state.substr(0, state.find(", up to")) + join(troubles, "; ")};
     if (care::any_is_usable(repositories_.all()) || window_) troubles.insert(troubles.begin(), state);
+    for (const std::string& former : former_summaries(repositories_.all())) troubles.push_back(former);
     report.text = join(troubles, "; ");
     return report;
 }
@@ -369,6 +381,7 @@ std::string BackupDuty::stuck() const {
 
 void BackupDuty::show(JsonObject& shown) const {
     source_.show(shown);
+    outlook_.show(shown);
     if (job_ && !job_->outcome) shown["work"] = job_->work;
     orders_.show(shown);
     if (!wish_) return;

@@ -13,6 +13,7 @@
 #include "postgres/backups/window.h"
 #include "steward/backup/archive_watch.h"
 #include "steward/backup/backup_source.h"
+#include "steward/backup/upgrade_outlook.h"
 #include "steward/core/agent_api.h"
 #include "steward/core/duty.h"
 #include "steward/core/orders.h"
@@ -49,6 +50,7 @@ class BackupDuty : public Duty {
     Async<void> look(const Situation& now, bool at_once);
     Async<void> name_repository();
     bool will_pass(const Error& why);
+    bool notice_upgrade();
     void end_job();
     Async<void> begin_job(News& news);
     Async<Backups> due_backups(BackupWish wish);
@@ -67,6 +69,7 @@ class BackupDuty : public Duty {
     BackupSource source_;
     Repositories repositories_;
     ArchiveWatch watch_;
+    UpgradeOutlook outlook_;
     Orders orders_;
     Tasks tasks_;
     std::optional<Job> job_;
@@ -81,6 +84,7 @@ class BackupDuty : public Duty {
     Timer overdue_;
     bool stuck_ = false;
     std::optional<Instant> waits_since_;  // for a promotion or a configuration
+    int major_ = 0;                       // of the data that was last seen here
     std::uint64_t failures_ = 0;
     bool cleared_ = false;
     bool unconfigured_ = false;  // the last report said why pgBackRest cannot be configured

@@ -9,17 +9,51 @@ namespace {
 
 struct Placed {
     int repository;
+    int major;
     const care::BackupSeen* backup;
 };
 
 // The oldest first.
-std::vector<Placed> all_backups(const std::vector<care::Repository>& repositories) {
+std::vector<Placed> all_backups(const std::vector<care::Repository>& repositories, bool with_former = false) {
     std::vector<Placed> all;
-    for (const care::Repository& repository : repositories)
-        for (const care::BackupSeen& backup : repository.backups) all.push_back({repository.number, &backup});
+    const auto add = [&](const care::Repository& version) {
+        for (const care::BackupSeen& backup : version.backups)
+            all.push_back({version.number, version.major, &backup});
+    };
+    for (const care::Repository& repository : repositories) {
+        add(repository);
+        if (with_former) std::ranges::for_each(repository.former, add);
+    }
     std::ranges::sort(
         all, {}, [](const Placed& placed) { return std::pair(placed.backup->ended, placed.backup->end); });
     return all;
+}
+
+struct FormerVersion {
+    std::size_t backups = 0;
+    std::optional<care::Window> window;
+};
+
+void take_if_better(std::optional<care::Window>& best, const care::Repository& repository) {
+    const auto window = care::window_of(repository);
+    if (window && (!best || std::pair(window->ends, best->begins) > std::pair(best->ends, window->begins)))
+        best = *window;
+}
+
+// By major version, the latest first.
+std::map<int, FormerVersion, std::greater<>> former_versions(
+    const std::vector<care::Repository>& repositories) {
+    std::map<int, FormerVersion, std::greater<>> versions;
+    for (const care::Repository& repository : repositories)
+        for (const care::Repository& former : repository.former) {
+            versions[former.major].backups += former.backups.size();
+            take_if_better(versions[former.major].window, former);
+        }
+    return versions;
+}
+
+std::string count_of_backups(std::size_t count) {
+    return fmt::format("{} backup{}", count, count == 1 ? "" : "s");
 }
 
 double seconds(WallTime time) {
@@ -34,20 +68,20 @@ bool has_backups(const std::vector<care::Repository>& repositories) {
 
 std::optional<care::Window> best_window(const std::vector<care::Repository>& repositories) {
     std::optional<care::Window> best;
-    for (const care::Repository& repository : repositories) {
-        const auto window = care::window_of(repository);
-        if (window &&
-            (!best || std::pair(window->ends, best->begins) > std::pair(best->ends, window->begins)))
-            best = *window;
-    }
+    for (const care::Repository& repository : repositories) take_if_better(best, repository);
     return best;
 }
 
 std::string summary(const std::vector<care::Repository>& repositories,
                     const std::optional<care::Window>& window) {
     const std::size_t count = all_backups(repositories).size();
+    for (const care::Repository& repository : repositories)
+        if (count == 0 && !repository.former.empty())
+            return fmt::format(
+                "there is no backup of PostgreSQL {} yet, so nothing since the upgrade can be restored",
+                repository.major);
     if (count == 0) return "there is no backup yet";
-    const std::string backups = fmt::format("{} backup{}", count, count == 1 ? "" : "s");
+    const std::string backups = count_of_backups(count);
     if (!window) return backups + ", but no recovery window up to the present";
     const std::string gap =
         window->gap ? fmt::format(" (before that, the WAL file {} is missing)", window->gap->name()) : "";
@@ -56,12 +90,25 @@ std::string summary(const std::vector<care::Repository>& repositories,
                        gap);
 }
 
+std::vector<std::string> former_summaries(const std::vector<care::Repository>& repositories) {
+    std::vector<std::string> texts;
+    for (const auto& [major, version] : former_versions(repositories)) {
+        std::string& text = texts.emplace_back(
+            fmt::format("{} of PostgreSQL {} for a new cluster", count_of_backups(version.backups), major));
+        if (version.window)
+            text += fmt::format(", with each moment from {} to {}", to_iso(version.window->begins),
+                                to_iso(version.window->ends));
+    }
+    return texts;
+}
+
 void show_backups(const std::vector<care::Repository>& repositories,
                   const std::optional<care::Window>& window, JsonObject& shown) {
     boost::json::array backups;
-    for (const auto& [repository, backup] : all_backups(repositories))
+    for (const auto& [repository, major, backup] : all_backups(repositories, true))
         backups.push_back(JsonObject{{"label", backup->label},
                                      {"repository", repository},
+                                     {"postgres", major},
                                      {"type", Json(care::to_string(backup->kind))},
                                      {"began", to_iso(backup->began)},
                                      {"ended", to_iso(backup->ended)},
@@ -73,6 +120,15 @@ void show_backups(const std::vector<care::Repository>& repositories,
     shown["backups"] = std::move(backups);
     if (window)
         shown["window"] = JsonObject{{"begins", to_iso(window->begins)}, {"ends", to_iso(window->ends)}};
+    for (const Placed& placed : all_backups(repositories))
+        if (placed.backup->good()) shown["newest_backup"] = to_iso(placed.backup->ended);
+    boost::json::array former;
+    for (const auto& [major, version] : former_versions(repositories))
+        if (version.window)
+            former.push_back(JsonObject{{"postgres", major},
+                                        {"begins", to_iso(version.window->begins)},
+                                        {"ends", to_iso(version.window->ends)}});
+    if (!former.empty()) shown["former_windows"] = std::move(former);
 }
 
 void show_backups(const std::vector<care::Repository>& repositories,

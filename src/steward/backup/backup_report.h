@@ -18,6 +18,8 @@ std::optional<care::Window> best_window(const std::vector<care::Repository>& rep
 // "3 backups; each moment since … can be restored, up to …"
 std::string summary(const std::vector<care::Repository>& repositories,
                     const std::optional<care::Window>& window);
+// One text for each version from before a major upgrade.
+std::vector<std::string> former_summaries(const std::vector<care::Repository>& repositories);
 void show_backups(const std::vector<care::Repository>& repositories,
                   const std::optional<care::Window>& window, JsonObject& shown);
 void show_backups(const std::vector<care::Repository>& repositories,

@@ -6,6 +6,7 @@
 
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/eventloop/log.h"
+#include "postgres/backups/former_versions.h"
 #include "postgres/backups/versions.h"
 #include "postgres/backups/window.h"
 #include "postgres/host/datadir.h"
@@ -44,6 +45,27 @@ Status record_founding(const Tools& tools, const care::Repository& repository, c
                 {.time = now, .former = former.line().tip(), .former_end = former.complete}));
 }
 
+// Leaves the routes that this member can follow, so that no backup is fetched in vain.
+Status keep_runnable(const Tools& tools, const care::Repository& repository,
+                     std::vector<care::Route>& routes) {
+    const auto check = [&](const care::Route& route) -> Status {
+        const int major = care::version_of(route, repository).major, wanted = tools.settings.postgres;
+        const std::string what = fmt::format("the backup {} is of PostgreSQL {}", route.backup.label, major);
+        if (wanted != 0 && wanted != major)
+            return invalid(
+                fmt::format("{}, and the spec asks for {}: write `postgres: {}`, and run `pgherd ctl "
+                            "upgrade` afterwards if you want a newer one",
+                            what, wanted, major));
+        const auto programs = postgres::find_binaries(tools.settings.agent.postgres, major);
+        if (programs) return {};
+        return invalid(fmt::format("{}, so install that and write `postgres: {}`: {}", what, major,
+                                   programs.error().message));
+    };
+    Status first = check(routes.front());
+    std::erase_if(routes, [&](const care::Route& route) { return !check(route); });
+    return routes.empty() ? first : Status{};
+}
+
 Async<void> fetch_first_data(const Tools& tools, Care care) {
     const BackupWish& cluster = care.backup;
     const OriginWish& origin = cluster.origin;
@@ -62,14 +84,17 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     if (!repository.has_stanza)
         co_return fail(fmt::format("the repository has no backups of a cluster \"{}\"", pgbackrest.stanza()));
     PGHERD_CO_CHECK(co_await pgbackrest.check_version(repository.major, {}));
-    PGHERD_CO_TRY(auto routes, care::routes_to(target, repositories, std::nullopt, now));
+    PGHERD_CO_TRY(auto routes, care::routes_in_any_version(target, repository, now));
+    PGHERD_CO_CHECK(keep_runnable(tools, repository, routes));
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const DynamicConfig dynamic, parse_dynamic_config(settings.agent.bootstrap.dcs));
     // The agent would take a server in the data directory for its own.
     Draft draft(tools, pgbackrest, data + ".restoring", settings.directory + "/origin-recovery.conf");
+    const care::Repository* version = &repository;
     const auto prepare = [&](const care::Route& route) {
+        version = &care::version_of(route, repository);
         return postgres::pass_over_timelines(identity, draft.place(), route.timeline,
-                                             {repository.newest_timeline().value + 1});
+                                             {version->newest_timeline().value + 1});
     };
     std::uint32_t next = 0;
     // The agent makes the other users, or changes them.
@@ -90,7 +115,7 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     const auto recovered = co_await recovery.run(std::move(routes));
     if (!recovered) PGHERD_CO_CHECK(co_await draft.clear(data + ".tablespaces"));
     PGHERD_CO_CHECK(recovered);
-    PGHERD_CO_CHECK(record_founding(tools, repository, draft.place(), next));
+    PGHERD_CO_CHECK(record_founding(tools, *version, draft.place(), next));
     std::error_code error;
     std::filesystem::remove(data, error);  // it is empty
     std::filesystem::rename(draft.place(), data, error);

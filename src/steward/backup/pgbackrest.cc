@@ -194,6 +194,18 @@ Async<void> PgBackRest::push(std::string file) const {
     co_return Status{};
 }
 
+Async<void> PgBackRest::push_former(std::string file) const {
+    PGHERD_CO_CHECK(co_await run({"archive-push", "--no-archive-async", "--reset-archive-push-queue-max",
+                                  "--reset-pg1-path", std::move(file)},
+                                 10min));
+    co_return Status{};
+}
+
+void PgBackRest::clear_spool() const {
+    std::error_code ignored;
+    std::filesystem::remove_all(std::filesystem::path(spool()).parent_path(), ignored);
+}
+
 std::string PgBackRest::spool() const {
     return fmt::format("{}/pgbackrest/spool/archive/{}/out", tools_.settings.directory, stanza_);
 }

@@ -42,6 +42,11 @@ class PgBackRest {
     Async<void> check_version(int major, BackupWish wish) const;
     // Puts a file that is no WAL segment into the archive, in place of one with that name.
     Async<void> push(std::string file) const;
+    // The same for any file from before a major upgrade, which pgBackRest must not compare with the data
+    // directory. It still compares a WAL segment with the archive.
+    Async<void> push_former(std::string file) const;
+    // Removes its notes about archived files, and the files that it has fetched ahead.
+    void clear_spool() const;
     // Why the last attempt to archive WAL has failed; empty = it has not, or there was none.
     std::string archive_trouble() const;
     // Otherwise it would answer from its notes when PostgreSQL asks it to archive this file again.

@@ -23,7 +23,8 @@ class Repositories {
     // Afterwards a repository of another history has that as its `trouble`, and no backups. PostgreSQL must
     // run.
     Async<void> renew(Survey::Depth depth);
-    // The same, and a repository that does not know the cluster yet is prepared for it. Only on the primary.
+    // The same, and a repository that does not know the cluster or its version yet is prepared for it. Only
+    // on the primary.
     Async<void> renew_and_prepare(Survey::Depth depth);
     // Writes pgBackRest's configuration (PgBackRest::configure). Gives whether it names other repositories
     // than at the last call.
@@ -43,12 +44,17 @@ class Repositories {
 
   private:
     Async<void> identify();
+    void judge(care::Repository& repository);
+    Result<PgBackRest> single(int number) const;
+    Async<void> follow_upgrade();
+    Async<void> upgrade_stanza(const care::Repository& repository) const;
 
     const Tools& tools_;
     const PgBackRest& pgbackrest_;
     std::map<std::string, RepositoryWish> configured_;
     Survey survey_;
     std::vector<care::Repository> all_;
+    std::vector<care::Repository> outdated_;  // they still take the WAL of a former version
     care::Claimant cluster_;
     std::optional<care::Verdict::Kind> conflict_;
     bool has_stanza_ = false;

@@ -7,6 +7,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
+#include "postgres/backups/former_versions.h"
 #include "postgres/host/datadir.h"
 #include "steward/backup/wal_queue.h"
 
@@ -32,6 +33,39 @@ std::string tablespaces(const Tools& tools) {
 }
 std::string configuration_file(const Tools& tools) {
     return tools.settings.directory + "/restore.conf";
+}
+
+std::string way_to_former_version(const Tools& tools, const care::Target& target, int major) {
+    const bool is_name = target.kind == care::Target::Kind::name;
+    const std::string timeline = target.timeline.known() ? fmt::format("@{}", target.timeline.value) : "";
+    return fmt::format(
+        "a running cluster cannot go back to PostgreSQL {0}. Create a new cluster with another name, "
+        "`postgres: {0}`, and `backup: {{origin: {{to: {1}, cluster: {2}, repository: …}}}}` with the "
+        "settings "
+        "of this cluster's repository",
+        major, to_text(Json((is_name ? "name:" : "") + target.text + timeline)),
+        to_text(Json(tools.settings.agent.scope)));
+}
+
+// A target that this version does not have may lie before a major upgrade.
+Error explain_absence(const Tools& tools, const care::Target& target,
+                      const std::vector<care::Repository>& repositories, Error why) {
+    if (why.code != ErrorCode::not_found) return why;
+    for (const care::Repository& repository : repositories) {
+        const auto former = care::former_version_with(target, repository);
+        if (!former) return former.error();
+        if (*former)
+            return {ErrorCode::not_found,
+                    fmt::format("{} lies before a major upgrade, and {}", target.text,
+                                way_to_former_version(tools, target, (*former)->major))};
+        if (repository.former.empty() ||
+            (target.kind != care::Target::Kind::name && target.kind != care::Target::Kind::transaction))
+            continue;
+        why.message += ". If it lies before the major upgrade: " +
+                       way_to_former_version(tools, target, repository.former.front().major);
+        break;
+    }
+    return why;
 }
 
 }  // namespace
@@ -82,7 +116,11 @@ Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repo
     const Duration patience = care::trouble_of(repositories.all()).empty() ? kArchived : kArchivedElsewhere;
     PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(patience));
     PGHERD_CO_CHECK(co_await repositories.renew(Survey::Depth::whole));
-    PGHERD_CO_TRY(auto routes, care::routes_to(target, repositories.all(), present, now));
+    const auto explained = [&](Error why) {
+        return explain_absence(tools_, target, repositories.all(), std::move(why));
+    };
+    auto routes = care::routes_to(target, repositories.all(), present, now);
+    if (!routes) co_return std::unexpected(explained(routes.error()));
     PGHERD_CO_TRY(claimed_, co_await claim_timeline());
     PGHERD_CO_TRY(postgres::Parameters settings, co_await settings_of_server(tools_));
     // Standbys begin at the last checkpoint before the restored moment, and find that WAL only here.
@@ -106,7 +144,8 @@ Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repo
                                    },
                                .work = work});
     PGHERD_CO_CHECK(co_await clear(tools_));
-    PGHERD_CO_TRY(const care::Target reached, co_await recovery.run(std::move(routes)));
+    const auto reached = co_await recovery.run(std::move(*routes));
+    if (!reached) co_return std::unexpected(explained(reached.error()));
     PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
     if (begun != claimed_)
         co_return fail(fmt::format(
@@ -144,8 +183,11 @@ bool Restore::has_taken_over() const {
 // A steward before this one may have asked the agent already.
 Async<void> Restore::take_over() {
     progress_("the restored data takes over");
+    const std::string restored = postgres::restored_path(tools_.settings.agent.postgres.data_dir);
     const JsonObject request{{"restored_timeline", claimed_.value}, {"timeout", 120}};
     for (const Instant deadline = after(kTakeover); !has_taken_over();) {
+        if (tools_.is_upgraded_from(postgres::data_version(restored).value_or(0).value_or(0)))
+            co_return fail("nothing was restored, as PostgreSQL was upgraded meanwhile");
         const auto answer = co_await agent_.call("POST", "restart", to_text(request), kTakeover);
         if (answer) break;
         // PostgreSQL is stopped for the exchange, so the agent may also say that it does not lead.

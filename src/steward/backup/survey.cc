@@ -45,11 +45,30 @@ Async<std::vector<care::Repository>> Survey::read(Depth depth, const std::vector
     for (care::Repository& repository : found) {
         if (!repository.trouble.empty() || !repository.has_stanza) continue;
         Status done = co_await read_archive(repository, same_as(repository, known), whole);
+        if (done && depth != Depth::archive)
+            done = co_await read_former(repository, known, depth == Depth::whole);
         if (done && depth != Depth::archive) done = co_await read_backups(repository);
         if (!done) repository.trouble = done.error().message;
     }
     if (whole) next_whole_ = after((boottime_now() - began) * kPartOfTheTime);
     co_return found;
+}
+
+// Nothing is added to the archive of a former version, and only a backup makes some of it expire.
+Async<void> Survey::read_former(care::Repository& repository, const std::vector<care::Repository>& known,
+                                bool whole) {
+    const care::Repository* before = whole ? nullptr : same_as(repository, known);
+    for (care::Repository& former : repository.former) {
+        const care::Repository* same = before ? same_as(former, before->former) : nullptr;
+        if (!same || same->segments.empty()) {
+            PGHERD_CO_CHECK(co_await read_archive(former, nullptr, true));
+            continue;
+        }
+        std::vector<care::BackupSeen> backups = std::move(former.backups);
+        former = *same;
+        former.backups = std::move(backups);
+    }
+    co_return Status{};
 }
 
 // The answer is one JSON object with a flat entry for each file. It is read in pieces, as it may be huge.
@@ -105,19 +124,23 @@ Async<void> Survey::read_archive(care::Repository& repository, const care::Repos
 
 // pgBackRest lists a backup whose files are gone, and one whose manifest it cannot read back.
 Async<void> Survey::read_backups(care::Repository& repository) {
-    if (repository.backups.empty()) co_return Status{};
+    if (repository.backups.empty() && repository.former.empty()) co_return Status{};
     PGHERD_CO_TRY(const std::string names,
                   co_await ask(repository.number, {"repo-ls", "backup/" + pgbackrest_->stanza()}));
     const std::vector<std::string> folders = split(names, '\n');
-    care::mark_missing_backups(repository, {folders.begin(), folders.end()});
-    for (care::BackupSeen& backup : repository.backups) {
-        if (!backup.flaw.empty()) continue;
-        const std::pair key(repository.number, backup.label);
-        if (!manifests_.contains(key)) {
-            PGHERD_CO_TRY(std::string flaw, co_await flaw_of(repository.number, backup.label));
-            manifests_[key] = std::move(flaw);
+    std::vector versions{&repository};
+    for (care::Repository& former : repository.former) versions.push_back(&former);
+    for (care::Repository* version : versions) {
+        care::mark_missing_backups(*version, {folders.begin(), folders.end()});
+        for (care::BackupSeen& backup : version->backups) {
+            if (!backup.flaw.empty()) continue;
+            const std::pair key(repository.number, backup.label);
+            if (!manifests_.contains(key)) {
+                PGHERD_CO_TRY(std::string flaw, co_await flaw_of(repository.number, backup.label));
+                manifests_[key] = std::move(flaw);
+            }
+            backup.flaw = manifests_[key];
         }
-        backup.flaw = manifests_[key];
     }
     co_return Status{};
 }

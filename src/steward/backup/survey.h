@@ -32,6 +32,8 @@ class Survey {
 
   private:
     Async<void> read_archive(care::Repository& repository, const care::Repository* known, bool whole);
+    Async<void> read_former(care::Repository& repository, const std::vector<care::Repository>& known,
+                            bool whole);
     Async<void> list(care::Repository& repository, std::string folder, bool recursively,
                      std::set<std::string>& folders) const;
     Async<void> read_backups(care::Repository& repository);

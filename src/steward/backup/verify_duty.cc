@@ -112,9 +112,11 @@ Async<Report> VerifyDuty::attend_elsewhere(const MemberSeen* verifier) {
 
 asio::awaitable<std::string> VerifyDuty::await_reason_to_stop(News& news) {
     const bool led = news.latest()->beside_primary();
+    const int major = tools_.data_major();
     for (;; co_await news.wait(Instant::max())) {
         orders_.take(*news.latest());
         if (order_ && orders_.is_cancelled(*order_)) co_return kCancelled;
+        if (tools_.is_upgraded_from(major)) co_return "it was ended, as PostgreSQL was upgraded";
         if (!led && news.latest()->beside_primary())
             co_return "this member became the primary, so it has stopped to verify";
     }

@@ -35,12 +35,15 @@ TEST(Repository, IsReadFromWhatPgBackRestPrints) {
     EXPECT_EQ(repository.segment_size, kDefaultSegmentSize);
 }
 
-TEST(Repository, LeavesOutTheBackupsOfAnEarlierCluster) {
+TEST(Repository, KeepsTheBackupsOfAnEarlierVersionApart) {
     const Repository repository =
         from_info(R"("db":[)", R"("db":[{"id":2,"repo-key":1,"system-id":5,"version":"16"},)");
     EXPECT_EQ(repository.system_id, 5U);
     EXPECT_EQ(repository.archive, "16-2");
     EXPECT_TRUE(repository.backups.empty());
+    ASSERT_EQ(repository.former.size(), 1U);
+    EXPECT_EQ(repository.former[0].archive, "15-1");
+    EXPECT_EQ(repository.former[0].backups.size(), 1U);
 }
 
 TEST(Repository, LearnsTheSizeOfSegmentsFromABackup) {

@@ -76,5 +76,51 @@ TEST_F(Ownership, EndsWhereTheRepositoryHasOtherWalUnderTheSameNames) {
     EXPECT_EQ(verdict(), Kind::foreign);
 }
 
+// The cluster was upgraded at 11:51.
+class OwnershipAfterUpgrade : public Ownership {
+  public:
+    OwnershipAfterUpgrade() {
+        cluster = {
+            .system_id = 8,
+            .major = 18,
+            .timeline = {1},
+            .home = "here",
+            .predecessors = {{.system_id = 7, .major = 15, .ended = at("11:51"), .as_owner = Founding{}}}};
+    }
+    Predecessor& before() { return cluster.predecessors.front(); }
+};
+
+TEST_F(OwnershipAfterUpgrade, StaysWithTheOwnerAlsoInAnotherPlace) {
+    EXPECT_EQ(verdict(), Kind::outdated);
+    cluster.home = "elsewhere";
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::outdated);
+}
+
+TEST_F(OwnershipAfterUpgrade, NeverPassesToACopyOfTheFiles) {
+    before().ended = at("11:40");
+    EXPECT_EQ(verdict(), Kind::foreign);
+    before().ended = at("11:51");
+    cluster.home = "elsewhere";
+    EXPECT_EQ(verdict(OwnersHome::there), Kind::foreign);
+    EXPECT_EQ(verdict(OwnersHome::unknown, "23:00"), Kind::unproven);
+}
+
+TEST_F(OwnershipAfterUpgrade, NeverPassesToACopyFromTheBackups) {
+    before().as_owner = Founding{at("11:00"), {5}};
+    EXPECT_EQ(verdict(), Kind::foreign);
+    before().as_owner.reset();
+    EXPECT_EQ(verdict(OwnersHome::unknown, "23:00"), Kind::unproven);
+}
+
+TEST_F(OwnershipAfterUpgrade, NeedsNoProofWhereTheClusterHasTheOwnersVeryDirectory) {
+    before().as_owner.reset();
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::outdated);
+}
+
+TEST_F(OwnershipAfterUpgrade, NeverPassesToAnotherSystem) {
+    before().system_id = 6;
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);
+}
+
 }  // namespace
 }  // namespace pgherd::care
