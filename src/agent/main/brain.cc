@@ -30,7 +30,6 @@
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/assert.h"
 #include "lib/base/files.h"
-#include "lib/base/start_code.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
@@ -157,7 +156,6 @@ int Brain::run() {
     postgres_->ready();
     files_.watch(files_of(config_));
     if (file_stamp(files_of(config_)) != read_) reload();
-    const Timer started = loop_.clock().call_at(loop_.clock().now() + 3s, drop_start_code);
     loop_.run();
     // The server ends before the agent, because its handlers call the agent.
     server_.reset();

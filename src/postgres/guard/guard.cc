@@ -22,7 +22,6 @@
 
 #include "lib/base/assert.h"
 #include "lib/base/service_manager.h"
-#include "lib/base/start_code.h"
 #include "lib/base/write_line.h"
 #include "postgres/guard/brain.h"
 #include "postgres/guard/dead_mans_switch.h"
@@ -151,7 +150,6 @@ int Guard::run() {
         say(prepared.error().message);
         return 1;
     }
-    drop_start_code();
     while (true) {
         // The deadline is looked at first in every round: an order that comes after it must not save the
         // primary.

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "lib/base/service_manager.h"
-#include "lib/base/start_code.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
 #include "lib/eventloop/signals.h"
@@ -26,7 +25,6 @@
 namespace pgherd::supervisor {
 namespace {
 
-constexpr auto kSettled = std::chrono::seconds(3);
 constexpr std::string_view kUsage =
     "usage: pgherd supervisor run [OPTIONS]\n"
     "       pgherd supervisor enter [OPTIONS] [COMMAND…]\n\n"
@@ -111,9 +109,6 @@ Result<int> run(Options options) {
                                         [&] { daemon.shut_down(0, "the command has ended"); });
     const Watchdog watchdog(loop.clock());
     notify_manager(std::getenv("NOTIFY_SOCKET"), "READY=1");
-    // And again when the first services and checks have started.
-    drop_start_code();
-    const Timer later = loop.clock().call_at(loop.clock().now() + kSettled, drop_start_code);
     log.info("started", fmt::format("Started, listening on {}", daemon.options().socket));
     loop.run();
     notify_manager(std::getenv("NOTIFY_SOCKET"), "STOPPING=1");
