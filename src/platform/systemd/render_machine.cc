@@ -13,12 +13,14 @@
 namespace pgherd {
 namespace {
 
-constexpr const char* kProgram = "/usr/local/bin/pgherd";
+// systemd and the supervisor look for it in /usr/local/bin and then in /usr/bin, where the package has it.
+constexpr const char* kProgram = "pgherd";
 constexpr const char* kMachineState = "/var/lib/pgherd";
 constexpr const char* kMachineSocket = "/run/pgherd/supervisor.socket";
 
 constexpr std::string_view kUnit = R"([Unit]
-Description=PostgreSQL with pgherd: member {member} of cluster {cluster}
+Description=PostgreSQL with pgherd: {member}
+Documentation=man:pgherd(1)
 Wants=network-online.target
 After=network-online.target
 
@@ -91,6 +93,11 @@ bool is_host(std::string_view text) {
                std::string::npos;
 }
 
+std::string machine_unit(std::string_view member) {
+    return fmt::format(kUnit, fmt::arg("member", unit_text(member)), fmt::arg("socket", kMachineSocket),
+                       fmt::arg("program", kProgram));
+}
+
 std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
                                        const EtcdStore& etcd) {
     ClusterSpec cluster = cluster_spec(document, etcd);
@@ -102,10 +109,9 @@ std::vector<MemberFile> render_machine(const ClusterDocument& document, const Ma
     auto files =
         member_files(cluster, {.program = kProgram, .layers_dir = "/etc/pgherd/layers", .members = {member}});
     if (!hashes.empty()) files.push_back({cluster.dynamic_config_file, to_yaml(hashes), true});
-    files.push_back({"/etc/systemd/system/pgherd.service",
-                     fmt::format(kUnit, fmt::arg("member", unit_text(machine.name.text())),
-                                 fmt::arg("cluster", unit_text(cluster.scope)),
-                                 fmt::arg("socket", kMachineSocket), fmt::arg("program", kProgram))});
+    files.push_back(
+        {"/etc/systemd/system/pgherd.service",
+         machine_unit(fmt::format("member {} of cluster {}", machine.name.text(), cluster.scope))});
     return files;
 }
 

@@ -25,6 +25,9 @@ inline constexpr const char* kMachineTlsDir = "/etc/pgherd/tls";
 // Whether this has the form of a host name or an address.
 bool is_host(std::string_view text);
 
+// The text of pgherd.service, which is also installed with the program. `member` ends its description.
+std::string machine_unit(std::string_view member);
+
 // `etcd`: where members meet.
 std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
                                        const EtcdStore& etcd);

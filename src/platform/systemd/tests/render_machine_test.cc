@@ -55,10 +55,8 @@ TEST(RenderMachine, RunsTheAgentAndTheStewardUnderOneUnit) {
     const auto all = files();
     const auto layer = supervise::parse_layer(1, "agents", all.at("/etc/pgherd/layers/001-agents.yaml"));
     ASSERT_TRUE(layer) << layer.error().message;
-    EXPECT_EQ(layer->sections.services.at("postgresql").command,
-              "/usr/local/bin/pgherd agent /etc/pgherd/agent.yml");
-    EXPECT_EQ(layer->sections.services.at("steward").command,
-              "/usr/local/bin/pgherd steward /etc/pgherd/agent.yml");
+    EXPECT_EQ(layer->sections.services.at("postgresql").command, "pgherd agent /etc/pgherd/agent.yml");
+    EXPECT_EQ(layer->sections.services.at("steward").command, "pgherd steward /etc/pgherd/agent.yml");
     EXPECT_NE(all.at("/etc/systemd/system/pgherd.service").find("member db1 of cluster shop"),
               std::string::npos);
 }
