@@ -1,4 +1,4 @@
-// Completion scripts for shells, made from the very options that the program understands.
+// Completion scripts for the verbs of `ctl` alone. Those for all commands come from cli/main.
 #pragma once
 
 #include <string>

@@ -14,8 +14,12 @@
 #include "agent/main/agent_main.h"
 #include "cli/ctl/ctl.h"
 #include "cli/main/document_parameters.h"
+#include "cli/main/installed_files.h"
+#include "cli/main/supervisor_outline.h"
 #include "cli/writes/writes.h"
 #include "lib/base/process_info.h"
+#include "lib/base/standard_output.h"
+#include "lib/command_line/completion.h"
 #include "lib/version/version.h"
 #include "platform/container/container.h"
 #include "platform/local/local.h"
@@ -28,6 +32,16 @@
 
 namespace pgherd::app {
 namespace {
+
+constexpr std::string_view kAbout =
+    "pgherd runs PostgreSQL as a herd: one primary, standbys that follow it, and a new primary when it dies.";
+constexpr std::string_view kExamples =
+    "examples:\n"
+    "  pgherd up                          three members on this machine\n"
+    "  pgherd ctl list                    the members, their roles and their lag\n"
+    "  pgherd ctl switchover --force      switch over to a standby\n"
+    "  pgherd agent /etc/pgherd/a.yml     one member, as Patroni would run it\n\n"
+    "`pgherd COMMAND --help` tells more.";
 
 struct Command {
     std::string_view name;
@@ -43,6 +57,17 @@ int print_version(const std::vector<std::string>&) {
 }
 
 int print_help(const std::vector<std::string>&);
+CommandOutline program_outline();
+
+// `ctl completion` is for all commands, and only this file knows them.
+int ctl_or_completion(const std::vector<std::string>& args) {
+    const auto shell = args.size() == 2 && args[0] == "completion" ? shell_named(args[1]) : std::nullopt;
+    if (!shell) return ctl_main(args);
+    StandardOutput output;
+    output.print(completion_script(program_outline(), *shell));
+    if (output.failed()) fmt::print(stderr, "Error: {}\n", output.status().error().message);
+    return output.failed() ? 1 : 0;
+}
 
 // Pebble's command line; `program` is what it calls itself in its texts.
 int pebble(std::string program, std::vector<std::string> words) {
@@ -65,7 +90,7 @@ constexpr std::array kCommands{
     Command{"check", "validate a cluster spec", check_main},
     Command{"render", "print Kubernetes manifests or systemd units for a cluster spec", render_main},
     Command{"ctl", "inspect and manage a cluster: list, switchover, restart, … (patronictl's commands)",
-            [](const std::vector<std::string>& args) { return ctl_main(args); }},
+            ctl_or_completion},
     Command{"agent", "run one member of a cluster from its configuration file", agent_main},
     Command{"steward", "manage a member's databases, users, pooler, certificates and backups",
             steward::steward_main},
@@ -84,6 +109,9 @@ constexpr std::array kCommands{
     Command{"brain", "", brain_main},
     Command{"first-data", "", steward::first_data_main},
     Command{"confine-wal", "", steward::confine_wal_main},
+    Command{
+        "installed-files", "",
+        [](const std::vector<std::string>& args) { return installed_files_main(args, program_outline()); }},
 };
 
 const Command* find(std::string_view name) {
@@ -103,20 +131,31 @@ int print_help(const std::vector<std::string>& args) {
         const bool shown = command && !command->summary.empty();
         return shown ? command->run({"--help"}) : no_such_command(args[0]);
     }
-    fmt::print(
-        "pgherd runs PostgreSQL as a herd: one primary, standbys that follow it, and a new primary when it "
-        "dies.\n\n"
-        "usage: pgherd COMMAND [OPTIONS]\n\n");
+    fmt::print("{}\n\nusage: pgherd COMMAND [OPTIONS]\n\n", kAbout);
     for (const Command& command : kCommands)
         if (!command.summary.empty()) fmt::print("  {:<12}{}\n", command.name, command.summary);
-    fmt::print(
-        "\nexamples:\n"
-        "  pgherd up                          three members on this machine\n"
-        "  pgherd ctl list                    the members, their roles and their lag\n"
-        "  pgherd ctl switchover --force      switch over to a standby\n"
-        "  pgherd agent /etc/pgherd/a.yml     one member, as Patroni would run it\n\n"
-        "`pgherd COMMAND --help` tells more.\n");
+    fmt::print("\n{}\n", kExamples);
     return 0;
+}
+
+CommandOutline program_outline() {
+    CommandOutline program{.name = "pgherd",
+                           .summary = "high availability for PostgreSQL",
+                           .about = std::string(kAbout),
+                           .usage = "COMMAND [OPTIONS]",
+                           .more = std::string(kExamples)};
+    for (const Command& command : kCommands) {
+        if (command.summary.empty()) continue;
+        CommandOutline outline;
+        if (command.name == "supervisor")
+            outline = supervisor_outline();
+        else if (command.name != "help" && command.name != "version")
+            outline = outline_instead_of_help([&] { command.run({"--help"}); });
+        outline.name = command.name;
+        outline.summary = command.summary;
+        program.commands.push_back(std::move(outline));
+    }
+    return program;
 }
 
 // A closed standard stream would give its number to the next file or socket that is opened, and output would

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "lib/command_line/outline.h"
 
 namespace pgherd {
 namespace {
@@ -174,7 +175,7 @@ std::optional<int> ArgumentParser::read(std::span<const std::string> words) {
     const Status parsed = parse(words);
     const ArgumentParser& command = innermost();
     if (help_wanted_) {
-        fmt::print("{}", command.help());
+        if (!give_outline(command)) fmt::print("{}", command.help());
         return 0;
     }
     if (parsed) return std::nullopt;

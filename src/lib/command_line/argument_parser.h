@@ -96,7 +96,9 @@ class ArgumentParser {
 
     const std::string& name() const { return name_; }  // of a subcommand: its own word
     const std::string& about() const { return about_; }
+    const std::string& more() const { return more_; }
     const std::deque<Argument>& options() const { return options_; }
+    const std::deque<Argument>& words() const { return words_; }
     const std::vector<std::unique_ptr<ArgumentParser>>& subcommands() const { return subcommands_; }
 
   private:

@@ -117,6 +117,10 @@ Result<int> run(Options options) {
 
 }  // namespace
 
+std::string_view supervisor_help() {
+    return kUsage;
+}
+
 int supervisor_main(const std::vector<std::string>& words, std::string_view version) {
     keep_heap_small();
     Result<Called> called = parse_options(words);

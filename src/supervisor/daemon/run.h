@@ -11,4 +11,7 @@ namespace pgherd::supervisor {
 // 11 when a check's failure was to end the supervisor, 1 when it could not run; of `enter`, the command's.
 int supervisor_main(const std::vector<std::string>& words, std::string_view version);
 
+// What both print for --help.
+std::string_view supervisor_help();
+
 }  // namespace pgherd::supervisor
