@@ -1,5 +1,13 @@
 # pgherd: one program that runs PostgreSQL as a herd. See ARCHITECTURE.md for the map of src/.
 cmake_minimum_required(VERSION 3.25)
+
+# Without a preset, the defaults build what is installed and nothing else.
+if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 clang++ c++ REQUIRED)
+endif()
+set(CMAKE_BUILD_TYPE Release CACHE STRING "The kind of build")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -ffunction-sections -fdata-sections" CACHE STRING "The compiler's flags for a release")
+
 project(pgherd VERSION 0.2.0 LANGUAGES CXX)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14)
@@ -16,7 +24,8 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(PGHERD_WERROR "Treat warnings as errors" ON)
 set(PGHERD_SANITIZE "" CACHE STRING "Sanitizers, for instance address,undefined or thread")
-option(PGHERD_UNITY "Compile each module as one file: a whole build takes about half the time, a changed file takes longer" OFF)
+option(PGHERD_UNITY "Compile each module as one file: a whole build takes about half the time, a changed file takes longer" ON)
+option(BUILD_TESTING "Also build the tests and the simulator" OFF)
 option(PGHERD_FUZZ "Build the libFuzzer targets in fuzz/" OFF)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
@@ -26,10 +35,9 @@ include(PgherdThirdParty)
 include(PgherdModule)
 
 add_subdirectory(src)
-if(EXISTS ${CMAKE_SOURCE_DIR}/sim/CMakeLists.txt)
+include(PgherdInstall)
+if(BUILD_TESTING)
   add_subdirectory(sim)
-endif()
-if(EXISTS ${CMAKE_SOURCE_DIR}/bench/CMakeLists.txt)
   add_subdirectory(bench)
 endif()
 if(PGHERD_FUZZ)

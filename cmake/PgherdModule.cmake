@@ -88,7 +88,7 @@ endfunction()
 # The program `program` from the tests in `folder`, if there are any. It is the ctest `label`.`name`.
 function(pgherd_add_tests name target program folder label)
   file(GLOB tests CONFIGURE_DEPENDS ${folder}/*_test.cc)
-  if(NOT tests)
+  if(NOT tests OR NOT BUILD_TESTING)
     return()
   endif()
   pgherd_unite(tests ${folder})

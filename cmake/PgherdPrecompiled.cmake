@@ -17,13 +17,15 @@ set(asio <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_con
          <boost/asio/posix/stream_descriptor.hpp> <boost/asio/ssl.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)
 pgherd_precompiled(pgherd_pch_json THIRD_PARTY fmt json HEADERS ${common} <boost/json.hpp>)
 pgherd_precompiled(pgherd_pch_asio THIRD_PARTY fmt json asio HEADERS ${common} <boost/json.hpp> ${asio})
-pgherd_precompiled(pgherd_pch_test THIRD_PARTY fmt json HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h>)
-pgherd_precompiled(pgherd_pch_test_asio THIRD_PARTY fmt json asio
-  HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h> ${asio})
-foreach(header pgherd_pch_test pgherd_pch_test_asio)
-  target_link_libraries(${header} PRIVATE GTest::gtest)
-  target_compile_options(${header} PRIVATE -O0)
-endforeach()
+if(BUILD_TESTING)
+  pgherd_precompiled(pgherd_pch_test THIRD_PARTY fmt json HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h>)
+  pgherd_precompiled(pgherd_pch_test_asio THIRD_PARTY fmt json asio
+    HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h> ${asio})
+  foreach(header pgherd_pch_test pgherd_pch_test_asio)
+    target_link_libraries(${header} PRIVATE GTest::gtest)
+    target_compile_options(${header} PRIVATE -O0)
+  endforeach()
+endif()
 
 # Gives `target` the one that fits the third-party code that it uses (the other arguments), if any.
 function(pgherd_use_precompiled target)

@@ -1,4 +1,4 @@
-// libpq, loaded by the first call of one of its functions.
+// libpq, loaded by the first call of one of its functions. The installed program links it directly instead.
 //
 // Debian's libpq brings some twenty libraries along (LDAP, Kerberos, GnuTLS): several megabytes of private
 // memory and milliseconds of relocation for every process that is linked with it. The guard, the supervisor

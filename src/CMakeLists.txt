@@ -104,12 +104,18 @@ add_dependencies(pgherd_lib_version pgherd_commit)
 target_include_directories(pgherd_lib_version PRIVATE ${CMAKE_BINARY_DIR}/commit)
 target_compile_definitions(pgherd_lib_version PRIVATE PGHERD_VERSION="${PROJECT_VERSION}")
 
+# The program that the tests run and the image holds. cmake/PgherdThirdParty.cmake explains the three ways to link.
 add_executable(pgherd cli/pgherd.cc)
 target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-# The installed program is stripped, whoever asks.
-install(CODE "set(CMAKE_INSTALL_DO_STRIP ON)")
-install(TARGETS pgherd RUNTIME)
+
+# The program that is installed. The libraries that are named here come before those of a preset's -static-libstdc++, and so they win.
+if(NOT CMAKE_CROSSCOMPILING)
+  add_executable(pgherd_shared cli/pgherd.cc)
+  target_link_libraries(pgherd_shared PRIVATE stdc++ gcc_s pgherd::cli_main pgherd_warnings)
+  target_link_options(pgherd_shared PRIVATE LINKER:--gc-sections)
+  set_target_properties(pgherd_shared PROPERTIES OUTPUT_NAME pgherd RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/installed PGHERD_SHARED ON)
+endif()
 
 # The charm's program: static, because the charm's container holds nothing that it could need.
 add_executable(dispatch platform/dispatch.cc)

@@ -52,9 +52,9 @@ def _pytest(lane: str, name: str, files: Sequence[pathlib.Path], *needs: Job, **
 
 
 def _test_files() -> list[pathlib.Path]:
-    """All but those of Kubernetes: the slow ones, and then the largest."""
+    """All but those of Kubernetes and of the package: the slow ones, and then the largest."""
     slow = [pathlib.Path("tests", name) for name in SLOW_FILES]
-    others = [path for path in pathlib.Path("tests").rglob("test_*.py") if path.parts[1] != "kube" and path not in slow]
+    others = [path for path in pathlib.Path("tests").rglob("test_*.py") if path.parts[1] not in ("kube", "package") and path not in slow]
     return slow + sorted(others, key=lambda path: (-path.stat().st_size, path))
 
 
@@ -62,7 +62,8 @@ def _each_file(lane: str, files: Sequence[pathlib.Path], *needs: Job, **environm
     return [_pytest(lane, str(path.relative_to("tests")), [path], *needs, **environment) for path in files]
 
 
-BUILD = Job("build", "pgherd", ("./dev", "build", "release", "pgherd", "dispatch"), "compute")
+BUILD = Job("build", "pgherd", ("./dev", "build", "release", "pgherd", "dispatch", "pgherd_installed"), "compute")
+PACKAGE = Job("build", "package", ("deploy/debian/build",), "fetch", needs=[BUILD])
 CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), "fetch", needs=[BUILD])
 CHROMIUM = Job("fetch", "chromium", ("./dev", "install", "chromium"), "fetch")
 PYPI, S3, NEWEST = map(_fetch, ("pypi", "s3", "newest"))
@@ -98,6 +99,12 @@ def _soaks() -> list[Job]:
     return _each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")
 
 
+def _fresh_debian() -> list[Job]:
+    root = Job("fetch", "debian", ("python3", "-m", "herdtest.fresh_debian"), "fetch", needs=[PACKAGE], environment=PROGRAM)
+    lintian = Job("fetch", "lintian", ("./dev", "install", "lintian"), "fetch")
+    return _each_file("install", [pathlib.Path("tests/package/test_fresh_debian.py")], root, lintian, PGHERD_LONG="1")
+
+
 STATIC = [Job("static", name, ("tools/check", name), "static") for name in ("format", "python", "rules", "paths", "image")]
 SURVIVAL = pathlib.Path("tests/kube/test_survival.py")
 FAULTS = pathlib.Path("tests/real/test_random_faults.py")
@@ -111,6 +118,7 @@ SHORT: Mapping[str, Sequence[Job]] = {
     "unit": _unit("unit", "release", MALLOC_PERTURB_="165"),
     "faults": _each_file("faults", [FAULTS]),
     "real": _each_file("real", REAL),
+    "package": _each_file("package", [pathlib.Path("tests/package/test_contents.py")], PACKAGE),
     "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500), _sweep("sim", 30, members=7)],
     "lint": [_build("lint", "release", "pgherd_link_tests"),
              _compute("lint", "clang-tidy", *IDLE, "tools/check", "clang-tidy", needs=BUILD)],
@@ -118,6 +126,7 @@ SHORT: Mapping[str, Sequence[Job]] = {
 }
 LONG: Mapping[str, Sequence[Job]] = {
     "soak": _soaks(),
+    "install": _fresh_debian(),
     "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
     "asan": _unit("asan", "asan"),
     "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7),
