@@ -126,9 +126,9 @@ class LocalHerd:
         return (f"host={','.join(['127.0.0.1'] * len(ports))} port={','.join(ports)} user=postgres dbname=postgres"
                 f" passfile={self.directory}/pgpass {more}")
 
-    def writes(self, dsn, interval="10ms"):
+    def writes(self, dsn, interval="10ms", patience="30s"):
         # A client of a pooler waits for the next primary.
-        self.writers.append(Writer(Loopback(), dsn, self.parent, len(self.writers), interval, patience="30s"))
+        self.writers.append(Writer(Loopback(), dsn, self.parent, len(self.writers), interval, patience=patience))
         return self.writers[-1].start()
 
     def psql(self, dsn, sql):

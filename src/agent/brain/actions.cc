@@ -8,6 +8,7 @@
 
 #include "agent/brain/agent.h"
 #include "agent/ha/failsafe.h"
+#include "cluster/patroni/record_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
@@ -114,6 +115,18 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::GiveUpLease&) { give_up_lease(); },
             [&](const ha::PutStoreRight& put) { trust_.put_right(known_config(), put); },
             [&](const ha::ForgetCluster&) { trust_.end_doubt(); },
+            [&](const ha::WriteUpgrade& wanted) {
+                write("upgrade", IfRevision{wanted.record.modified}, write_upgrade(wanted.record));
+            },
+            [&](const ha::RecordUpgradedCluster& upgraded) { record_upgraded_cluster(upgraded.id); },
+            [&](const ha::UpgradeData& wanted) {
+                // What the others have answered is about the former data.
+                questions_.forget_answers();
+                upgrades_.run(wanted.step, rule);
+            },
+            [&](const ha::UpgradeBeside& wanted) {
+                wanted.step == UpgradeStep::rehearse ? upgrades_.rehearse() : upgrades_.discard();
+            },
             [&](const ha::EndAgent&) { end_agent(); },
             [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },
             [&](const ha::Exit& exit) { exit_why_ = exit.why; },
@@ -144,6 +157,16 @@ void Agent::write_sync_record(const SyncRecord& record) {
         else if (!sync_attempts_.empty() && sync_attempts_.back().modified == modified)
             sync_attempts_.pop_back();
     });
+}
+
+// The claim is replaced and not deleted, because a member that recalls it would take that for a loss.
+void Agent::record_upgraded_cluster(SystemId id) {
+    const ClusterView& view = *state_.seen.cluster;
+    if (view.claim.timeline > Timeline{1} || view.claim.restored.known())
+        write("timeline", as_seen("timeline"),
+              write_timeline({.timeline = {1}, .member = state_.config.name}));
+    if (!view.history.empty()) write("history", as_seen("history"), std::nullopt);
+    if (view.initialize != id) write("initialize", as_seen("initialize"), std::to_string(id.value()));
 }
 
 // --- questions

@@ -26,7 +26,8 @@ std::optional<SystemId> data_system_id(const PostgresState& pg) {
 Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::string)> on_exit,
              Decide decide)
     : requests_(state_, mirror_, instance_, ports.clock, ports.log, [this] { changed(); }),
-      rest_(state_, requests_),
+      upgrades_(state_, mirror_, instance_, ports.peers, ports.clock, ports.random, ports.log),
+      rest_(state_, requests_, upgrades_),
       ports_(ports),
       on_exit_(std::move(on_exit)),
       decide_(std::move(decide)),
@@ -151,6 +152,7 @@ void Agent::observe() {
     seen.asked.to_end = ending_;
     seen.asked.to_reload = reload_.due(seen.now);
     seen.lease_given_up = lease_.given_up();
+    seen.rehearsal = upgrades_.rehearsal();
     seen.peers = questions_.peers();
     seen.upstream = questions_.upstream();
     observe_self();

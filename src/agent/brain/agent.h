@@ -27,6 +27,7 @@
 #include "agent/brain/store_mirror.h"
 #include "agent/brain/store_trust.h"
 #include "agent/brain/takeover_clock.h"
+#include "agent/brain/upgrades.h"
 #include "agent/syncrep/receivers.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/ports/peers.h"
@@ -103,6 +104,7 @@ class Agent {
     void release_lock();
     void take_initialize();
     void write_sync_record(const SyncRecord& record);
+    void record_upgraded_cluster(SystemId id);
     void ask_peers(const std::vector<MemberName>& members, Duration limit);
     void ask_failsafe(const std::vector<MemberName>& members);
     void ask_upstream(const MemberName& member, Duration limit);
@@ -139,6 +141,7 @@ class Agent {
     AgentState state_;
     PostgresConfig own_postgres_;  // the section of the member's own file
     Requests requests_;
+    Upgrades upgrades_;
     RestApi rest_;
     Ports ports_;
     std::move_only_function<void(std::string)> on_exit_;

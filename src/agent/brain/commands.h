@@ -67,4 +67,20 @@ class Commands {
     virtual void look_anew(Then answer) = 0;
 };
 
+struct UpgradeRequest {
+    int to = 0;
+    std::string bin_dir;
+    bool check_only = false;
+};
+
+class UpgradeCommands {
+  public:
+    virtual ~UpgradeCommands() = default;
+    // Answers when the store has the request. The members go on from there.
+    virtual void begin(UpgradeRequest request, Commands::Answer answer) = 0;
+    virtual void cancel(Commands::Answer answer) = 0;
+    // For a standby. The answer has the bytes as its text.
+    virtual void piece(const std::string& secret, std::size_t number, Commands::Answer answer) = 0;
+};
+
 }  // namespace pgherd::agent

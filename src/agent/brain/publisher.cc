@@ -55,6 +55,7 @@ MemberState member_state(const ha::Observation& seen) {
             case ha::Operation::restart: return MemberState::restarting;
             case ha::Operation::rewind:
             case ha::Operation::archive:
+            case ha::Operation::upgrade:
             case ha::Operation::quarantine: return MemberState::stopped;
             case ha::Operation::promote:
             case ha::Operation::follow:
@@ -146,6 +147,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.leaves_former_leaders = true;
     member.qualifies_names = !config.tags.plain_application_name;
     member.era = seen.cluster ? seen.cluster->era.number : 0;
+    member.upgrade = ha::upgrade_report(seen, memory);
     if (memory.asks_leader) member.asks_leader = ha::question_to_leader(memory);
     if (state.leads())
         for (const auto& [name, other] : seen.cluster->members)

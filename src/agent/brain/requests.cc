@@ -127,7 +127,8 @@ void Requests::pooler_holds(const MemberName& member, Answer answer) {
 // agent has.
 void Requests::forget_poolers() {
     const auto view = mirror_.view();
-    const bool planned = asked_.to_restart || state_.seen.asked.to_end || (view && view->failover);
+    const bool planned =
+        asked_.to_restart || state_.seen.asked.to_end || (view && view->failover) || state_.upgrade_holds();
     if (planned) return;
     std::erase_if(poolers_that_hold_, [&](const auto& entry) { return clock_.now() - entry.second > 2s; });
 }

@@ -10,6 +10,7 @@
 #include "agent/brain/rest_health.h"
 #include "agent/brain/rest_metrics.h"
 #include "agent/brain/rest_routes.h"
+#include "agent/brain/rest_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/json/json.h"
@@ -63,6 +64,7 @@ constexpr std::array kReads{
                      return missing ? text_answer(503, "no steward has reported to this agent")
                                     : json_answer(200, steward_body(state));
                  }},
+    ReadEndpoint{"/upgrade", get_upgrade},
     ReadEndpoint{"/metrics",
                  [](const AgentState& state, const HttpRequest&) {
                      return HttpResponse{200,
@@ -108,6 +110,9 @@ constexpr std::array kWrites{
     WriteEndpoint{"PUT", "/steward", put_steward},
     WriteEndpoint{"POST", "/steward", post_steward},
     WriteEndpoint{"POST", "/timeline", post_timeline},
+    WriteEndpoint{"POST", "/upgrade", post_upgrade},
+    WriteEndpoint{"DELETE", "/upgrade", delete_upgrade},
+    WriteEndpoint{"POST", "/upgrade/piece", post_upgrade_piece, Caller::member},
 };
 
 HttpResponse read(const AgentState& state, const HttpRequest& request) {
@@ -154,7 +159,7 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     if (endpoint == kWrites.end())
         return answer(text_answer(501, "Unsupported method (" + request.method + " " + request.path + ")"));
     if (auto refusal = refuse_access(state_, request, endpoint->caller)) return answer(std::move(*refusal));
-    endpoint->call({request, state_, commands_, std::move(answer)});
+    endpoint->call({request, state_, commands_, upgrades_, std::move(answer)});
 }
 
 }  // namespace pgherd::agent

@@ -10,13 +10,15 @@ namespace pgherd::agent {
 
 class RestApi {
   public:
-    // `state` and `commands` outlive the RestApi.
-    RestApi(const AgentState& state, Commands& commands) : state_(state), commands_(commands) {}
+    // They all outlive the RestApi.
+    RestApi(const AgentState& state, Commands& commands, UpgradeCommands& upgrades)
+        : state_(state), commands_(commands), upgrades_(upgrades) {}
     void handle(HttpRequest request, std::move_only_function<void(HttpResponse)> reply);
 
   private:
     const AgentState& state_;
     Commands& commands_;
+    UpgradeCommands& upgrades_;
 };
 
 }  // namespace pgherd::agent

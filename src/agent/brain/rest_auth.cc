@@ -45,16 +45,6 @@ bool same_prefix(const Address& a, const Address& b, int bits) {
     return true;
 }
 
-// Takes the same time wherever the texts differ.
-bool equal_in_constant_time(std::string_view given, std::string_view expected) {
-    unsigned difference = given.size() == expected.size() ? 0 : 1;
-    for (std::size_t i = 0; i < given.size(); ++i) {
-        char other = expected.empty() ? '\0' : expected[i % expected.size()];
-        difference |= unsigned(static_cast<unsigned char>(given[i]) ^ static_cast<unsigned char>(other));
-    }
-    return difference == 0;
-}
-
 HttpResponse refusal(int status, std::string_view text) {
     HttpResponse response{status, std::string(text), "text/plain; charset=utf-8", {}};
     if (status == 401) response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"Patroni\"");
@@ -129,6 +119,15 @@ bool on_allowlist(const AgentState& state, std::string_view address) {
 }
 
 }  // namespace
+
+bool equal_in_constant_time(std::string_view given, std::string_view expected) {
+    unsigned difference = given.size() == expected.size() ? 0 : 1;
+    for (std::size_t i = 0; i < given.size(); ++i) {
+        char other = expected.empty() ? '\0' : expected[i % expected.size()];
+        difference |= unsigned(static_cast<unsigned char>(given[i]) ^ static_cast<unsigned char>(other));
+    }
+    return difference == 0;
+}
 
 bool in_network(std::string_view address, std::string_view network) {
     if (network == "localhost") return in_network(address, "127.0.0.0/8") || in_network(address, "::1");

@@ -36,4 +36,7 @@ bool is_own_program(const AgentState& state, const HttpRequest& request);
 // ("::ffff:10.0.0.1") are IPv4.
 bool in_network(std::string_view address, std::string_view network);
 
+// Takes the same time wherever the texts differ.
+bool equal_in_constant_time(std::string_view given, std::string_view expected);
+
 }  // namespace pgherd::agent

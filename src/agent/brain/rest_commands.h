@@ -17,6 +17,7 @@ struct WriteCall {
     const HttpRequest& request;
     const AgentState& state;
     Commands& commands;
+    UpgradeCommands& upgrades;
     Reply reply;
 };
 

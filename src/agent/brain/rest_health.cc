@@ -180,6 +180,8 @@ int readiness_status(const AgentState& state, const HttpRequest& request) {
     // A leader stays ready through its promotion and its restarts. The label of its role keeps clients away
     // meanwhile, and Kubernetes would notice only seconds later that it is ready again.
     if (state.serves_as_leader()) return kYes;
+    // All members are down for a major upgrade, and their poolers must stay in their Service to hold clients.
+    if (state.upgrade_holds()) return kYes;
     const bool by_received = request.parameter("mode") == "write";
     if (const auto ailment = own_ailment(state);
         turns_clients_away(ailment) && !(by_received && stops_replay(ailment)))

@@ -81,6 +81,9 @@ struct AgentState {
         const bool only_heir = view.unlocked() && view.sync.standbys == std::vector{config.name};
         return !view.sync.empty() && !view.led_by(config.name) && !only_heir;
     }
+    bool upgrade_holds() const {
+        return seen.cluster && seen.cluster->upgrade && seen.cluster->upgrade->holds();
+    }
     bool standby_cluster() const { return seen.config.standby_cluster.has_value(); }
 };
 

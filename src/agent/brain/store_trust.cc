@@ -11,7 +11,8 @@ namespace pgherd::agent {
 namespace {
 
 // The records that say who leads or may lead.
-constexpr std::array kRecordsOfALeader{"leader", "sync", "timeline", "failover", "failsafe", "status"};
+constexpr std::array kRecordsOfALeader{"leader",   "sync",   "timeline", "failover",
+                                       "failsafe", "status", "upgrade"};
 constexpr Duration kRepairLimit = std::chrono::seconds(2);
 
 }  // namespace
@@ -119,6 +120,7 @@ StoreTrust::View StoreTrust::without_old_records() const {
     auto view = std::make_shared<ClusterView>(*stored_);
     if (view->leader && is_old(view->leader->modified)) view->leader.reset();
     if (view->failover && is_old(view->failover->modified)) view->failover.reset();
+    if (view->upgrade && is_old(view->upgrade->modified)) view->upgrade.reset();
     view->failsafe.clear();
     view->status = {};
     view->sync = known.sync;

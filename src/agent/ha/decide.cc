@@ -29,6 +29,9 @@ void check_action(const Facts& f, const Action& action) {
             "a promotion needs a claimed timeline, the synchronous set, and no other leader");
     if (is_any<Promote, TakeOverLock, WriteSync, ClaimTimeline, Bootstrap>(action))
         PGHERD_ASSERT(!f.seen.doubt, "a store that has lost records is no permission to lead");
+    if (is_any<Promote, AcquireLock, TakeOverLock, Rewind, Clone>(action))
+        PGHERD_ASSERT(!f.upgrade.holds, "nobody takes over during a major upgrade");
+    if (is_any<UpgradeData>(action)) PGHERD_ASSERT(f.down, "the data of a running server is not upgraded");
     if (is_any<AcquireLock>(action))
         PGHERD_ASSERT(f.unlocked && (f.race.answered || f.memory.bootstrapping || f.doubt.settled),
                       "the lock is taken only when it is free and the other members have been asked");
@@ -67,13 +70,14 @@ Decision search_tables(const Facts& f) {
     decision.operation_rule = decision.rule;
     const bool stops =
         std::ranges::any_of(decision.actions, [](const Action& action) { return is_any<Stop>(action); });
-    if (stops || f.ends) return decision;
+    if (stops || f.ends || f.upgrade.holds) return decision;
     const auto perform = [&](const Rule& duty) {
         duty.then(f, decision);
         decision.duties.push_back(duty.name);
     };
-    for (const Rule& duty : duties())
-        if (applies(duty)) perform(duty);
+    for (const auto some : {duties(), upgrade_duties()})
+        for (const Rule& duty : some)
+            if (applies(duty)) perform(duty);
     if (f.busy || std::ranges::any_of(decision.actions, is_operation)) return decision;
     if (const auto due = std::ranges::find_if(upkeep(), applies); due != upkeep().end()) {
         perform(*due);
@@ -89,6 +93,7 @@ std::vector<RuleInfo> describe() {
     };
     for (const Table& table : tables()) std::ranges::for_each(table.rules, add);
     std::ranges::for_each(duties(), add);
+    std::ranges::for_each(upgrade_duties(), add);
     std::ranges::for_each(upkeep(), add);
     return all;
 }
@@ -97,16 +102,21 @@ std::vector<RuleInfo> describe() {
 
 bool is_operation(const Action& action) {
     return is_any<Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind, Quarantine,
-                  Checkpoint, ArchiveRemainingWal, Restart, Reinitialize, CopySlots, Reload>(action);
+                  Checkpoint, ArchiveRemainingWal, Restart, Reinitialize, CopySlots, Reload, UpgradeData>(
+        action);
 }
 
 std::span<const Table> tables() {
     static const Table all[] = {
         {"The right to be a primary", [](const Facts& f) { return f.store_read; }, kAuthorityRules},
+        {"A major upgrade is past its rehearsal", [](const Facts& f) { return f.upgrade.holds && !f.ends; },
+         kUpgradeRules},
         {"A primary that has crashed or hands over", [](const Facts& f) { return f.lock_held; },
          kSuccessionRules},
         {"The agent is told to end", [](const Facts& f) { return f.ends; }, kEndingRules},
         {"An operation is under way", [](const Facts& f) { return f.busy; }, kInFlightRules},
+        {"A major upgrade has ended",
+         [](const Facts& f) { return f.wrong_system && !f.starting && !f.stopping; }, kAfterUpgradeRules},
         {"A user wants a restart or a new copy of the data", any, kUserRules},
         {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},
         // While the lease still runs, a crashed primary is treated as if the store answered.

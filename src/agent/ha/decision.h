@@ -50,6 +50,12 @@ struct PutStoreRight {                    // write the recalled records, and end
     std::uint32_t skipped_timelines = 0;  // which members that have not spoken may have used
 };
 struct ForgetCluster {};  // end the doubt without them
+struct WriteUpgrade {     // replace `upgrade` if it has not changed since record.modified
+    UpgradeRecord record;
+};
+struct RecordUpgradedCluster {  // write `initialize`, and forget the timelines of the former data
+    SystemId id;
+};
 // --- questions
 struct AskPeers {
     std::vector<MemberName> members;
@@ -98,6 +104,12 @@ struct Reload {};        // of the settings
 struct SetSynchronousStandbyNames {
     std::string names;
 };
+struct UpgradeData {
+    UpgradeStep step;
+};
+struct UpgradeBeside {  // a step that is no operation
+    UpgradeStep step;
+};
 // --- answers to users; `Decision::text` tells them why
 struct RefuseRestart {};
 struct RefuseReinitialize {};
@@ -114,7 +126,8 @@ using Action =
                  AskUpstream, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind,
                  Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
                  Restart, Reinitialize, CopySlots, Reload, RefuseRestart, RefuseReinitialize, GiveUpLease,
-                 PutStoreRight, ForgetCluster, EndAgent, Exit>;
+                 PutStoreRight, ForgetCluster, WriteUpgrade, RecordUpgradedCluster, UpgradeData,
+                 UpgradeBeside, EndAgent, Exit>;
 
 // An operation of PostgreSQL takes time, and there is only one at a time.
 bool is_operation(const Action& action);
@@ -137,6 +150,9 @@ Decision decide(const Observation& seen, const Memory& memory);
 std::int64_t question_to_leader(const Memory& memory);
 // The next number that no timeline has, as far as this member knows.
 Timeline unused_timeline(const Observation& seen);
+
+// What this member tells the leader of a major upgrade. Nothing: none is under way.
+std::optional<UpgradeReport> upgrade_report(const Observation& seen, const Memory& memory);
 
 // For the tests, the documentation, and `--without RULE` of the simulator.
 struct RuleInfo {

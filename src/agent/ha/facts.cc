@@ -175,6 +175,7 @@ std::string_view to_string(Operation operation) {
         case Operation::restart: return "restart";
         case Operation::reload: return "reload";
         case Operation::archive: return "archive";
+        case Operation::upgrade: return "upgrade";
         case Operation::checkpoint: return "checkpoint";
     }
     return "operation";
@@ -191,7 +192,9 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_postgres(f);
     derive_restore(f);
     derive_silence(f);
+    note_upgrade(f);
     derive_memory(f);
+    derive_upgrade(f);
     derive_recovery(f);
     derive_race(f);
     derive_takeover(f);

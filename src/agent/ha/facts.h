@@ -150,6 +150,27 @@ struct RejoinFacts {
     MemberName clone_source;
 };
 
+// A major upgrade of PostgreSQL (facts_upgrade.cc).
+struct UpgradeFacts {
+    const UpgradeRecord* record = nullptr;  // null: none is under way
+    bool holds = false;                     // it is past its rehearsal, and the ordinary rules rest
+    bool leads = false;                     // this member is the leader of the record …
+    bool follows = false;                   // … or one of its standbys
+    bool leaderless = false;                // that leader does not have the lock
+    bool interrupted = false;               // this leader's agent was restarted after the rehearsal
+    std::string obstacle;                   // why it is to be given up
+    bool rehearsal_due = false;
+    bool rehearsed = false;
+    bool standbys_are_through = false;  // with their part of this phase
+    bool has_replayed_all = false;      // this standby has the primary's last checkpoint …
+    bool stopped_at_the_end = false;    // … and has stopped there
+    bool ready = false;                 // this member has the upgraded data of this attempt
+    bool recorded = false;              // the other records of the store are those of the upgraded cluster
+    // These two also hold after the end.
+    bool switched = false;  // the data directory is the upgraded one, and the former lies beside it
+    bool missed = false;    // the data is from before an upgrade of this cluster
+};
+
 struct Facts {
     const Observation& seen;
     const ClusterView& view;  // an empty one when the store was never read
@@ -230,6 +251,7 @@ struct Facts {
     TakeoverFacts takeover;
     RequestFacts request;
     RejoinFacts rejoin;
+    UpgradeFacts upgrade;
 
     bool off(std::string_view rule) const {
         for (std::string_view left = without; !left.empty();) {
@@ -246,7 +268,9 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
 
 // The parts of derive(), in this order.
 void derive_silence(Facts& facts);
+void note_upgrade(Facts& facts);
 void derive_memory(Facts& facts);
+void derive_upgrade(Facts& facts);
 void derive_race(Facts& facts);
 void derive_takeover(Facts& facts);
 void derive_request(Facts& facts);

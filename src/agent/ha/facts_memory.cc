@@ -84,6 +84,7 @@ void note_finished(Facts& f) {
             if (finished->ok) m.checkpoint_due = false;
             m.checkpoint_made = finished->at;
             return count_other(*finished, m);
+        case Operation::upgrade:
         case Operation::follow: return count_other(*finished, m);
         case Operation::bootstrap: return count_bootstrap(*finished, m);
         case Operation::archive: m.archived = true; return;
@@ -202,7 +203,7 @@ void note_poolers(Facts& f) {
     Memory& m = f.memory;
     const Asked& asked = f.seen.asked;
     const bool requested = f.view.failover && !f.view.failover->empty();
-    if (!requested && !asked.to_end && !asked.to_restart) {
+    if (!requested && !asked.to_end && !asked.to_restart && !f.upgrade.holds) {
         m.checkpoint_made.reset();
         m.poolers_asked.reset();
         m.poolers_done.reset();

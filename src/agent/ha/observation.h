@@ -33,6 +33,7 @@ enum class Operation {
     restart,
     reload,
     archive,
+    upgrade,
     checkpoint
 };
 std::string_view to_string(Operation operation);
@@ -163,6 +164,13 @@ struct Asked {
     bool to_reload = false;          // settings have changed that PostgreSQL has not read yet
 };
 
+// This agent's rehearsal of the upgrade that has begun at that time.
+struct Rehearsal {
+    WallTime began;
+    bool over = false;
+    std::string refusal;  // empty: none so far
+};
+
 struct Observation {
     Self self;
     Instant now;
@@ -239,9 +247,20 @@ struct Observation {
     Asked asked;
     std::optional<Instant> lease_given_up;  // when the store was told that this agent ends
 
+    std::optional<Rehearsal> rehearsal;
+
     // --- the others
     PeerRound peers;
     std::optional<UpstreamAnswer> upstream;
+};
+
+// Of the major upgrade that was last seen under way.
+struct UpgradeMemory {
+    WallTime began;
+    UpgradePhase phase = UpgradePhase::rehearse;
+    Instant phase_since;
+    std::string failure;  // of this member's part
+    bool operator==(const UpgradeMemory&) const = default;
 };
 
 // What the next decision must know of this one. Only decisions change it; it is lost when the agent ends.
@@ -299,6 +318,7 @@ struct Memory {
     std::optional<Instant> poolers_done;     // … and when that was over
     bool led_until_the_end = false;          // had the lock when this agent gave up its lease
     bool returns_in_pause = false;           // PostgreSQL went down for an operator's request, and comes back
+    UpgradeMemory upgrade;
     bool operator==(const Memory&) const = default;
 };
 

@@ -36,11 +36,15 @@ struct Table {
 std::span<const Table> tables();
 // Rules that add something to the decision. All that are due apply.
 std::span<const Rule> duties();
+// The same for a major upgrade before its first stop and after its end. In between, no duty applies.
+std::span<const Rule> upgrade_duties();
 // Operations that can wait: the first that is due applies, if PostgreSQL has nothing else to do.
 std::span<const Rule> upkeep();
 
 extern const std::span<const Rule> kEndingRules;
 extern const std::span<const Rule> kAuthorityRules;
+extern const std::span<const Rule> kUpgradeRules;
+extern const std::span<const Rule> kAfterUpgradeRules;
 extern const std::span<const Rule> kSuccessionRules;
 extern const std::span<const Rule> kInFlightRules;
 extern const std::span<const Rule> kUserRules;

@@ -9,9 +9,10 @@ namespace {
 constexpr Duration kSuccession =
     std::chrono::seconds(2);  // how long a leader that ends waits for the next one
 
-// That may take hours, and the next agent begins it again anyway.
+// That may take hours, and the next agent begins it again or discards it anyway.
 bool fills_the_directory(const Facts& f) {
     return f.busy && (f.seen.running->operation == Operation::clone ||
+                      f.seen.running->operation == Operation::upgrade ||
                       f.seen.running->operation == Operation::bootstrap);
 }
 

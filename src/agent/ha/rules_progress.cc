@@ -24,6 +24,7 @@ std::string_view what_goes_on(Operation operation) {
         case Operation::restart: return "PostgreSQL is being restarted.";
         case Operation::reload: return "PostgreSQL reads its new settings.";
         case Operation::archive: return "The last WAL files of the former primary are being archived.";
+        case Operation::upgrade: return "The data directory is being upgraded.";
         case Operation::checkpoint: return "PostgreSQL writes a checkpoint.";
     }
     return "An operation of PostgreSQL is under way.";

@@ -39,6 +39,13 @@ Problem not_running(Kind kind, const Member& member) {
                    member.name.text(), to_string(member.state));
 }
 
+std::optional<Problem> holding_upgrade(const ClusterView& view) {
+    if (!view.upgrade || !view.upgrade->holds()) return std::nullopt;
+    const std::string stands = describe(*view.upgrade);
+    if (view.leader_member() != nullptr) return Problem{Kind::no_writes, {}, stands};
+    return problem(Kind::no_writes, {}, "{} It goes on or back as soon as an agent runs.", stands);
+}
+
 // The cluster as its members say it is, and what is wrong with it.
 class Inspection {
   public:
@@ -46,6 +53,8 @@ class Inspection {
         : view_(std::move(view)), config_(config_of(view_)), reports_(reports) {}
 
     std::vector<Problem> run() {
+        // Everybody is down on purpose.
+        if (auto upgrade = holding_upgrade(view_)) return {std::move(*upgrade)};
         for (auto& [name, member] : view_.members) hear(member);
         if (auto found = why_no_writes(view_)) problems_.insert(problems_.begin(), std::move(*found));
         for (const auto& [name, member] : view_.members)
@@ -282,6 +291,7 @@ std::vector<Problem> judge(const ClusterView& view, const Reports& reports) {
 }
 
 std::optional<Problem> why_no_writes(const ClusterView& view) {
+    if (auto upgrade = holding_upgrade(view)) return upgrade;
     if (view.unlocked())
         return problem(Kind::no_writes, {},
                        "The cluster has no leader. If that lasts, the members' logs say what they wait for.");

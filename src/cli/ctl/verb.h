@@ -83,6 +83,7 @@ void add_backups(CommandLine& line);
 void add_verify(CommandLine& line);
 void add_restore(CommandLine& line);
 void add_cancel(CommandLine& line);
+void add_upgrade(CommandLine& line);
 void add_version(CommandLine& line);
 void add_why(CommandLine& line);
 void add_report(CommandLine& line);

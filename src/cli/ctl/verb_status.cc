@@ -86,10 +86,11 @@ std::vector<DutySeen> cluster_rows(const ClusterView& view, const std::string& s
     if (!rows.empty() || !whole) return rows;
     const bool standby_cluster = view.config && view.config->standby_cluster;
     const std::size_t standbys = view.members.size() - 1;
-    return {{leader, kClusterDuty, kWell, "",
-             fmt::format("{} {}, with {} standby{}", leader,
-                         standby_cluster ? "leads a standby cluster" : "takes writes", standbys,
-                         standbys == 1 ? "" : "s")}};
+    std::string text = fmt::format("{} {}, with {} standby{}", leader,
+                                   standby_cluster ? "leads a standby cluster" : "takes writes", standbys,
+                                   standbys == 1 ? "" : "s");
+    if (view.upgrade && !view.upgrade->check_only) text += ". " + describe(*view.upgrade);
+    return {{leader, kClusterDuty, kWell, "", std::move(text)}};
 }
 
 // Clusters without a section `pgherd` in their configuration, such as Patroni's, need no steward. The key

@@ -40,6 +40,17 @@ void HttpPeers::failsafe(const std::string& api_url, FailsafeMessage message, In
     client_.call("POST", api_url, "failsafe", write_failsafe_message(message), deadline, std::move(answered));
 }
 
+void HttpPeers::upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
+                              Instant deadline, Done<std::string> done) {
+    auto answered = [done = std::move(done)](Result<HttpClientResponse> response) mutable {
+        if (!response) return done(std::unexpected(std::move(response).error()));
+        if (response->status != 200) return done(fail(response->body));
+        done(std::move(response->body));
+    };
+    client_.call("POST", api_url, "upgrade/piece", to_text(JsonObject{{"secret", secret}, {"piece", number}}),
+                 deadline, std::move(answered));
+}
+
 std::unique_ptr<Listening> HttpPeers::listen(const std::string& api_url, std::function<void()> heard,
                                              Done<void> ended) {
     auto signs = std::make_unique<Signs>();

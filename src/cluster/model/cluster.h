@@ -8,6 +8,7 @@
 
 #include "cluster/model/dynamic_config.h"
 #include "cluster/model/member.h"
+#include "cluster/model/upgrade.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -98,6 +99,7 @@ struct ClusterView {
     std::vector<HistoryLine> history;
     TimelineClaim claim;
     EraRecord era;
+    std::optional<UpgradeRecord> upgrade;        // the latest attempt, also one that has ended
     std::map<MemberName, std::string> failsafe;  // member -> api_url
 
     bool unlocked() const { return !leader || leader->name.empty(); }

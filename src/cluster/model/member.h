@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/model/upgrade.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -121,7 +122,8 @@ struct Member {
     // pgherd's own key: the number in the record `era` that it has last seen. Absent: it does not notice when
     // the store loses records.
     std::optional<std::int64_t> era;
-    JsonObject unknown;  // keys of a newer or a foreign member
+    std::optional<UpgradeReport> upgrade;  // pgherd's own key, while a major upgrade is under way
+    JsonObject unknown;                    // keys of a newer or a foreign member
 
     bool running() const { return state == MemberState::running; }
     bool takes_writes() const { return running() && role == Role::primary; }

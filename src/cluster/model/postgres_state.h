@@ -11,6 +11,7 @@
 #include "cluster/model/member.h"
 #include "cluster/model/slot_state.h"
 #include "cluster/model/troubles.h"
+#include "cluster/model/upgrade.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -109,8 +110,11 @@ struct PostgresState {
     // This member's bootstrap made it, and its cluster is not known to be in the store yet.
     bool unregistered = false;
     bool half_rewound = false;  // `incomplete` by a rewind: it held an instance before
-    bool crashed = false;       // it ended without being told to
-    bool ours = false;          // the guard is its parent (false for an adopted one)
+    // A major upgrade has made something beside the data directory, …
+    bool has_upgrade_files = false;
+    std::optional<UpgradedData> upgraded;  // … which is a complete instance
+    bool crashed = false;                  // it ended without being told to
+    bool ours = false;                     // the guard is its parent (false for an adopted one)
     // One of the primary's processes has crashed, for which a statement may be to blame. The postmaster then
     // recovers by itself and counts as running meanwhile, or it exits.
     bool process_crashed = false;

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/record_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/text.h"
@@ -212,6 +213,10 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
         member.era = scalar_int(number);
         return member.era.has_value();
     });
+    fields.take("upgrade", [&](const Json& report) {
+        member.upgrade = parse_upgrade_report(report);
+        return member.upgrade.has_value();
+    });
     fields.take("answered", [&](const Json& answers) { return read_answered(answers, member.answered); });
     fields.take("checkpoint_after_promote", [&](const Json& flag) {
         if (flag.is_bool()) member.checkpoint_after_promote = flag.get_bool();
@@ -266,6 +271,7 @@ std::string write_member(const Member& member) {
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);
     if (member.era) object["era"] = *member.era;
+    if (member.upgrade) object["upgrade"] = write_upgrade_report(*member.upgrade);
     for (const auto& [key, value] : member.unknown) object[key] = value;
     return to_text(object);
 }

@@ -3,6 +3,7 @@
 #include "cluster/patroni/records.h"
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/record_upgrade.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -73,6 +74,9 @@ ClusterView parse_cluster(Revision revision, const std::map<std::string, StoredR
         } else if (key == "era") {
             if (auto era = parse_era(record.value)) view.era = *era;
             view.era.modified = record.modified;
+        } else if (key == "upgrade") {
+            if (auto upgrade = parse_upgrade(record.value)) view.upgrade = std::move(*upgrade);
+            if (view.upgrade) view.upgrade->modified = record.modified;
         } else if (key == "failsafe") {
             read_failsafe(view, record);
         }

@@ -25,6 +25,11 @@ class Peers {
     // Succeeds only when the peer has accepted; ErrorCode::conflict: it has refused.
     virtual void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                           Done<FailsafeAnswer> done) = 0;
+    // A piece of the catalogs that the leader of a major upgrade offers.
+    virtual void upgrade_piece(const std::string&, const std::string& /*secret*/, std::size_t, Instant,
+                               Done<std::string> done) {
+        done(fail(ErrorCode::invalid, "these members hand over no catalogs"));
+    }
     // The agent at this address gives four signs of life a second, and `heard` is called for each. `ended` is
     // called once, when there will be no more of them. Errors: unavailable (nobody listens there), invalid
     // (that agent gives no such signs).

@@ -65,6 +65,12 @@ struct LogicalSlot {
     Lsn confirmed;
 };
 
+struct UpgradePlan {
+    UpgradeRecord upgrade;
+    std::vector<std::string> member_slots;  // physical slots that the agents make again afterwards
+    std::function<void(std::size_t, Done<std::string>)> fetch;  // asks the leader's upgrade_piece()
+};
+
 enum class PostgresEvent {
     postmaster_died,  // the postmaster has ended by itself, and none of its processes is left
     guard_fenced,     // the guard has killed the primary because its deadline had passed
@@ -146,8 +152,18 @@ class Postgres {
     // Archives the WAL files that a cleanly stopped primary has left, the one with its last checkpoint too.
     virtual void archive_remaining_wal(Done<void> done) { done(Status{}); }
 
+    // One step of a major upgrade. `rehearse` and `discard` are no operations, and end a step that still
+    // runs. The data directory stays as it is, but for `exchange` and `abandon`.
+    virtual void upgrade(UpgradeStep, UpgradePlan, Progress, Done<void> done) {
+        done(fail(ErrorCode::invalid, "this server cannot be upgraded"));
+    }
+
     // --- beside an operation
 
+    // After `convert`: what the step `copy` of a standby asks for.
+    virtual void upgrade_piece(std::size_t, Done<std::string> done) {
+        done(fail(ErrorCode::invalid, "this server cannot be upgraded"));
+    }
     // Ends whatever holds up the replay of a standby. Done when nothing does, or after about a second.
     virtual void hurry_replay(Done<void> done) { done(Status{}); }
     // Done when every process of the server goes by the new setting. Gives a WAL position noted after that.

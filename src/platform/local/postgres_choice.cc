@@ -1,10 +1,10 @@
 #include "platform/local/postgres_choice.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/files.h"
@@ -13,6 +13,7 @@
 #include "lib/json/yaml.h"
 #include "postgres/host/binaries.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/lineage.h"
 
 namespace pgherd::local {
 
@@ -53,25 +54,6 @@ Result<postgres::Binaries> programs_in(const std::string& bin, std::optional<int
     return postgres::find_binaries(config, major);
 }
 
-// Whether nobody but root can change what this path names.
-bool only_roots(fs::path path) {
-    for (; path.has_relative_path(); path = path.parent_path()) {
-        struct stat info{};
-        if (::lstat(path.c_str(), &info) != 0 || info.st_uid != 0) return false;
-        const bool open = (info.st_mode & S_IWOTH) || ((info.st_mode & S_IWGRP) && info.st_gid != 0);
-        if (open && !S_ISLNK(info.st_mode) && !(info.st_mode & S_ISVTX)) return false;
-    }
-    return true;
-}
-
-// Root runs these programs to learn their version, and the cluster's user may have written where they are.
-bool is_safe_to_run(const fs::path& bin) {
-    if (::geteuid() != 0) return true;
-    std::error_code error;
-    const fs::path asked = bin / "pg_controldata", real = fs::canonical(asked, error);
-    return !error && only_roots(asked) && only_roots(real);
-}
-
 Result<std::string> named_postgres(const std::string& option, int major, std::string_view whose) {
     if (!has_postgres(option))
         return fail(
@@ -89,31 +71,43 @@ Result<std::string> named_postgres(const std::string& option, int major, std::st
 
 FormerPostgres former_postgres(const Directory& directory) {
     const Description description = directory.description().value_or(Description{});
+    FormerPostgres former;
+    // In the middle of an upgrade the members differ, and each has a note of both versions.
     for (const LocalMember& member : description.members) {
-        const int major =
-            postgres::data_version(directory.data(member.name).string()).value_or(0).value_or(0);
-        if (major == 0) continue;
+        const std::string data = directory.data(member.name).string();
+        const int major = postgres::data_version(data).value_or(0).value_or(0);
+        if (major <= former.major) continue;
         const std::string file = directory.agent_file(member.name).string();
         const Json agent = parse_yaml(read_file(file).value_or(""), file).value_or(Json());
-        return {major, agent.is_object()
-                           ? text_in(object_or_empty(agent.get_object(), "postgresql"), "bin_dir")
-                           : ""};
+        former = {.major = major};
+        if (agent.is_object())
+            former.bin = text_in(object_or_empty(agent.get_object(), "postgresql"), "bin_dir");
+        for (const postgres::PastUpgrade& past :
+             postgres::read_lineage(data).value_or(std::vector<postgres::PastUpgrade>()))
+            former.upgraded_from.push_back(past.from);
+        if (former.upgraded_from.empty()) continue;
+        if (const auto programs = postgres::find_binaries({.data_dir = data}, major))
+            former.bin = programs->directory();
     }
-    return {};
+    return former;
 }
 
 Result<std::string> choose_postgres(const std::string& option, int major, const FormerPostgres& former) {
+    if (std::ranges::count(former.upgraded_from, major) > 0) major = former.major;
     if (major != 0 && former.major != 0 && major != former.major)
-        return invalid(
-            fmt::format("the document has `postgres: {0}`, but the cluster's data is of PostgreSQL {1}, and "
-                        "pgherd does no "
-                        "major upgrade; write `postgres: {1}`, or make a new cluster with another --dir",
-                        major, former.major));
+        return invalid(fmt::format(
+            "the document has `postgres: {0}`, but the cluster's data is of PostgreSQL {1}; {2}", major,
+            former.major,
+            major > former.major
+                ? fmt::format("start it with `postgres: {}`, and run `pgherd ctl upgrade --to {}`",
+                              former.major, major)
+                : fmt::format("write `postgres: {}`, or make a new cluster with another --dir",
+                              former.major)));
     const char* whose = former.major != 0 ? "the cluster's data is of" : "the document asks for";
     if (major == 0) major = former.major;
     if (!option.empty()) return named_postgres(option, major, whose);
     if (major == 0) return newest_postgres();
-    if (!former.bin.empty() && is_safe_to_run(former.bin) && programs_in(former.bin, major))
+    if (!former.bin.empty() && postgres::is_safe_to_run(former.bin) && programs_in(former.bin, major))
         return former.bin;
     if (const auto programs = programs_in("", major)) return programs->directory();
     return fail(

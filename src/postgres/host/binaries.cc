@@ -1,5 +1,6 @@
 #include "postgres/host/binaries.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -18,6 +19,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/environment.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/guard/processes.h"
 
@@ -117,9 +119,37 @@ std::string missing_program(const PostgresConfig& config, const std::string& dir
     return {};
 }
 
+// Whether nobody but root can change what this path names.
+bool only_roots(std::filesystem::path path) {
+    for (; path.has_relative_path(); path = path.parent_path()) {
+        struct stat info{};
+        if (::lstat(path.c_str(), &info) != 0 || info.st_uid != 0) return false;
+        const bool open = (info.st_mode & S_IWOTH) || ((info.st_mode & S_IWGRP) && info.st_gid != 0);
+        if (open && !S_ISLNK(info.st_mode) && !(info.st_mode & S_ISVTX)) return false;
+    }
+    return true;
+}
+
+std::string programs_note(const std::string& data_dir) {
+    return data_dir + ".programs";
+}
+
+std::vector<std::string> remembered(const std::string& data_dir) {
+    if (data_dir.empty()) return {};
+    std::vector<std::string> directories = split(read_file(programs_note(data_dir)).value_or(""), '\n');
+    std::erase_if(directories,
+                  [](const std::string& one) { return !one.starts_with('/') || !is_safe_to_run(one); });
+    return directories;
+}
+
 std::vector<std::string> candidates(const PostgresConfig& config, std::optional<int> data_version) {
-    if (!config.bin_dir.empty()) return {config.bin_dir};
-    std::vector<std::string> found;
+    std::vector<std::string> found = remembered(config.data_dir);
+    if (!config.bin_dir.empty()) {
+        // An upgrade overrules the directory that it has found there, but not one that was named since.
+        const bool outdated = std::ranges::count(found, config.bin_dir) > 0 && !data_version;
+        if (!outdated) found.insert(found.begin(), config.bin_dir);
+        return found;
+    }
     if (data_version) found.push_back(fmt::format("{}/{}/bin", kDebianRoot, *data_version));
     if (const char* path = std::getenv("PATH"))
         for (auto& directory : split(path, ':')) found.push_back(std::move(directory));
@@ -133,6 +163,52 @@ std::vector<std::string> candidates(const PostgresConfig& config, std::optional<
 std::string Binaries::path(const std::string& program) const {
     const auto renamed = names_.find(program);
     return directory_ + "/" + (renamed == names_.end() ? program : renamed->second);
+}
+
+bool is_safe_to_run(const std::filesystem::path& directory) {
+    if (::geteuid() != 0) return true;
+    std::error_code error;
+    const std::filesystem::path asked = directory / "pg_controldata",
+                                real = std::filesystem::canonical(asked, error);
+    return !error && only_roots(asked) && only_roots(real);
+}
+
+Status remember_programs(const Identity& identity, const std::string& data_dir,
+                         std::vector<std::string> directories) {
+    for (std::string& directory : remembered(data_dir))
+        if (std::ranges::count(directories, directory) == 0) directories.push_back(std::move(directory));
+    return write_file(identity, programs_note(data_dir), join(directories, "\n") + "\n");
+}
+
+Result<Binaries> find_other_version(const PostgresConfig& config, const Binaries& present, int major,
+                                    const std::string& named) {
+    if (major < kOldest || major > kNewest)
+        return invalid(fmt::format("This pgherd runs PostgreSQL {} to {}, not {}.", kOldest, kNewest, major));
+    const auto programs_in = [&](const std::string& directory) -> Result<Binaries> {
+        if (!executable(directory + "/" + program_name(config, "postgres")))
+            return fail(ErrorCode::not_found, fmt::format("There is no PostgreSQL in {}.", directory));
+        if (!is_safe_to_run(directory))
+            return fail(ErrorCode::denied,
+                        fmt::format("The agent runs as root, and others can change {}.", directory));
+        PGHERD_TRY(Binaries found,
+                   find_binaries({.bin_dir = directory, .bin_name = config.bin_name}, std::nullopt));
+        if (found.major() == major) return found;
+        return invalid(fmt::format("{} has PostgreSQL {}, not {}.", directory, found.major(), major));
+    };
+    if (!named.empty()) return programs_in(named);
+    PostgresConfig anywhere = config;
+    anywhere.bin_dir.clear();
+    if (auto found = find_binaries(anywhere, major)) return found;
+    // Such as /usr/pgsql-15/bin.
+    std::string sibling = present.directory();
+    const std::string number = std::to_string(present.major());
+    if (const auto at = sibling.rfind(number); at != std::string::npos)
+        if (auto found = programs_in(sibling.replace(at, number.size(), std::to_string(major)))) return found;
+    return fail(
+        ErrorCode::not_found,
+        fmt::format("PostgreSQL {0} is not in {1}/{0}/bin. Install it on every member, or name its directory "
+                    "with --postgres-bin.",
+                    major, kDebianRoot));
 }
 
 Result<Binaries> find_binaries(const PostgresConfig& config, std::optional<int> data_version) {

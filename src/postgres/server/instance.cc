@@ -25,6 +25,7 @@
 #include "postgres/server/replay.h"
 #include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
+#include "postgres/server/upgrading.h"
 #include "postgres/server/write_back.h"
 #include "postgres/sql/own_session.h"
 
@@ -84,7 +85,8 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
       logins_(std::make_unique<LoginWatch>(*this)),
       crashes_(std::make_unique<CrashWatch>(*this)),
       unarchived_(std::make_unique<UnarchivedWal>(*this)),
-      installed_(std::make_unique<InstalledVersion>(*this)) {
+      installed_(std::make_unique<InstalledVersion>(*this)),
+      upgrade_(std::make_unique<Upgrade>(*this)) {
     adopting_ = inspect(data_dir()) == DataDirectory::valid && awaits_adoption(config_.postgres);
     callback_ = std::make_unique<Tasks>(loop.context());
     on_reload_ = std::make_unique<Tasks>(loop.context());
@@ -138,6 +140,7 @@ void Instance::await_standbys(std::vector<std::string> slots, Done<void> done) {
 }
 
 asio::awaitable<void> Instance::begin() {
+    co_await upgrade_->recover();
     const auto status = co_await guard_.confirmed(guard_.client().status());
     if (!status) {
         log_.error("guard", fmt::format("cannot ask the guard: {}", status.error().message));

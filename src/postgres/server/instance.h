@@ -49,6 +49,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     class CrashWatch;
     class UnarchivedWal;
     class InstalledVersion;
+    class Upgrade;
 
     // Called first: reads the guard's reports and adopts a server that runs already.
     void open();
@@ -65,7 +66,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void finish_callback(Instant deadline, Then done) override;
 
     // Each operation is a coroutine of the same name, below.
-    void observe(Instant deadline, Done<PostgresState> done) override { run(observe(deadline), done); }
+    void observe(Instant deadline, Done<PostgresState> done) override;
     void arm(Instant deadline, Done<void> done) override { run(arm(deadline), done); }
     void disarm(Done<void> done) override { run(disarm(), done); }
     void start(const StartSpec& spec, Duration timeout, Done<void> done) override {
@@ -110,6 +111,8 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override {
         run(upstream_history(upstream, deadline), done);
     }
+    void upgrade(UpgradeStep step, UpgradePlan plan, Progress progress, Done<void> done) override;
+    void upgrade_piece(std::size_t number, Done<std::string> done) override;
     void pre_promote(Done<void> done) override { run(pre_promote(), done); }
 
   private:
@@ -344,6 +347,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     std::unique_ptr<CrashWatch> crashes_;
     std::unique_ptr<UnarchivedWal> unarchived_;
     std::unique_ptr<InstalledVersion> installed_;
+    std::unique_ptr<Upgrade> upgrade_;
     Troubles troubles_;
 
     InstanceConfig wanted_;

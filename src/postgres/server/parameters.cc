@@ -18,6 +18,7 @@
 #include "postgres/server/archive.h"
 #include "postgres/server/instance.h"
 #include "postgres/server/overruled.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -102,9 +103,7 @@ Result<UserSettings> read_kept(std::string_view text) {
     return settings;
 }
 
-namespace {
-
-// Each round the program names all unknown parameters, or else all wrong values. `file` is for its use.
+// Each round the program names all unknown parameters, or else all wrong values.
 Async<Parameters> refused_by(Identity identity, std::string program, std::string file,
                              Parameters parameters) {
     Parameters refused;
@@ -132,8 +131,6 @@ Async<Parameters> refused_by(Identity identity, std::string program, std::string
     }
 }
 
-}  // namespace
-
 Result<std::map<std::string, std::string>> refused_parameters(EventLoop& loop, const AgentConfig& config,
                                                               const DynamicConfig& dynamic) {
     PGHERD_TRY(const Identity identity, find_identity(config.postgres.run_as));
@@ -145,7 +142,8 @@ Result<std::map<std::string, std::string>> refused_parameters(EventLoop& loop, c
                     -> asio::awaitable<void> {
         into = co_await std::move(question);
     }(refused_by(identity, programs.path("postgres"), fmt::format("/tmp/pgherd-check-{}.conf", ::getpid()),
-                    user_settings(config.postgres, dynamic).parameters),
+                    upgrade::for_version(user_settings(config.postgres, dynamic).parameters,
+                                         programs.major())),
                     answer));
     loop.run_until([&] { return answer.has_value(); }, std::chrono::minutes(1));
     if (!answer) return fail(ErrorCode::timeout, "PostgreSQL's program does not end");
@@ -156,7 +154,7 @@ Async<Parameters> Instance::find_refused(Parameters parameters) {
     PGHERD_CO_TRY(const Binaries programs, binaries());
     co_return co_await refused_by(identity_, programs.path("postgres"),
                                   fmt::format("{}.check-{}.conf", data_dir(), ++checks_),
-                                  std::move(parameters));
+                                  upgrade::for_version(std::move(parameters), programs.major()));
 }
 
 Async<Parameters> Instance::check_parameters(std::map<std::string, std::string> parameters) {

@@ -6,6 +6,8 @@
 #include <string_view>
 
 #include "lib/base/result.h"
+#include "lib/eventloop/async.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/rendering.h"
 
 namespace pgherd::postgres {
@@ -21,5 +23,8 @@ Parameters read_at_start(std::string_view description);
 std::string kept_settings_path(const std::string& data_dir);
 std::string kept_text(const UserSettings& settings);
 Result<UserSettings> read_kept(std::string_view text);
+
+// Those that this program of PostgreSQL refuses, and why. `file` is for its use.
+Async<Parameters> refused_by(Identity identity, std::string program, std::string file, Parameters parameters);
 
 }  // namespace pgherd::postgres

@@ -13,6 +13,7 @@
 #include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/replay.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -49,6 +50,8 @@ Async<void> Instance::write_configuration() {
 
 Status Instance::write_files() {
     RenderInput input = render_input();
+    PGHERD_TRY(const std::optional<int> major, data_version(data_dir()));
+    input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
     input.wal_volume = size_of_volume(data_dir() + "/pg_wal");
     if (names_in_force_ != wanted_.synchronous_standby_names) names_in_force_.reset();
     PGHERD_CHECK(make_directory(identity_, config_dir()));

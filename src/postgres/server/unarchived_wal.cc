@@ -218,6 +218,12 @@ Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
     co_return co_await archive(deadline);
 }
 
+Async<void> Instance::UnarchivedWal::archive_complete_files() {
+    PGHERD_CO_CHECK(co_await keep_ready_files());
+    if (!waits()) co_return Status{};
+    co_return co_await archive(after(kRemainingWal));
+}
+
 void Instance::archive_remaining_wal(Done<void> done) {
     run(unarchived_->archive_with_last_checkpoint(), done);
 }

@@ -90,13 +90,26 @@ inline AgentState replica() {
     return state;
 }
 
-class NotedCommands : public Commands {
+class NotedCommands : public Commands, public UpgradeCommands {
   public:
     std::vector<std::string> calls;
     std::optional<FailoverRequest> handover;
     std::optional<RestartRequest> restarted;
     CommandAnswer next{200, "done"};
     Result<FailsafeAnswer> failsafe_answer = FailsafeAnswer{Lsn{4711}};
+
+    void begin(UpgradeRequest request, Answer answer) override {
+        calls.push_back(fmt::format("upgrade to={} bin_dir={} check={}", request.to, request.bin_dir, request.check_only));
+        answer(next);
+    }
+    void cancel(Answer answer) override {
+        calls.emplace_back("cancel upgrade");
+        answer(next);
+    }
+    void piece(const std::string& secret, std::size_t number, Answer answer) override {
+        calls.push_back(fmt::format("piece {} secret={}", number, secret));
+        answer(next);
+    }
 
     void patch_config(JsonObject patch, Answer answer) override { note("patch " + to_text(patch), answer); }
     void check_config(JsonObject document, Answer answer) override {
@@ -174,7 +187,7 @@ struct Api {
         request.encrypted = encrypted;
         request.client_certificate = certificate;
         std::optional<HttpResponse> answer;
-        RestApi(state, commands).handle(std::move(request), [&](HttpResponse response) {
+        RestApi(state, commands, commands).handle(std::move(request), [&](HttpResponse response) {
             answer = std::move(response);
         });
         return answer.value_or(HttpResponse{0, "no answer", {}, {}});

@@ -1,6 +1,7 @@
 // Decisions as text, for the decision tables in testdata/ and for failing properties.
 #pragma once
 
+#include <array>
 #include <map>
 #include <string>
 #include <variant>
@@ -50,6 +51,11 @@ inline std::string_view show(StopKind kind) {
         case StopKind::standby: return "standby";
     }
     return "?";
+}
+
+inline std::string_view step_name(UpgradeStep step) {
+    constexpr std::array kNames{"rehearse", "convert", "copy", "exchange", "abandon", "discard"};
+    return kNames.at(std::size_t(step));
 }
 
 struct ShowAction {
@@ -115,6 +121,19 @@ struct ShowAction {
         return (a.with_standbys ? "PutStoreRight" : "PutStoreRight(without standbys)") + skips;
     }
     std::string operator()(const ForgetCluster&) const { return "ForgetCluster"; }
+    std::string operator()(const WriteUpgrade& a) const {
+        const UpgradeRecord& to = a.record;
+        return fmt::format("WriteUpgrade({}{}{})", to_string(to.phase), to.why.empty() ? "" : ": ", to.why);
+    }
+    std::string operator()(const RecordUpgradedCluster& a) const {
+        return fmt::format("RecordUpgradedCluster({})", a.id.value());
+    }
+    std::string operator()(const UpgradeData& a) const {
+        return fmt::format("UpgradeData({})", step_name(a.step));
+    }
+    std::string operator()(const UpgradeBeside& a) const {
+        return fmt::format("UpgradeBeside({})", step_name(a.step));
+    }
     std::string operator()(const EndAgent&) const { return "EndAgent"; }
     std::string operator()(const Exit&) const { return "Exit"; }
 };

@@ -1,0 +1,174 @@
+#include "agent/brain/upgrades.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/brain/rest_auth.h"
+#include "cluster/patroni/record_upgrade.h"
+#include "lib/json/fields.h"
+
+namespace pgherd::agent {
+
+namespace {
+
+constexpr const char* kUpgradeKey = "upgrade";
+constexpr Duration kPieceLimit = std::chrono::seconds(20);
+constexpr Duration kDiscardAgain = std::chrono::seconds(30);  // after a failure
+
+// Null if the store has none.
+const UpgradeRecord* upgrade_in(const AgentState& state) {
+    if (!state.seen.cluster) return nullptr;
+    const auto& upgrade = state.seen.cluster->upgrade;
+    return upgrade ? &*upgrade : nullptr;
+}
+
+}  // namespace
+
+std::string upgrade_refusal(const ClusterView& view) {
+    if (view.upgrade && view.upgrade->under_way()) return describe(*view.upgrade);
+    if (view.config && view.config->pause) return "The cluster is paused. Run `pgherd ctl resume` first.";
+    if (view.config && view.config->standby_cluster)
+        return "A standby cluster cannot be upgraded. Upgrade its source, and then create it anew.";
+    const Member* leader = view.leader_member();
+    if (leader == nullptr || !leader->takes_writes()) return "The cluster has no running primary.";
+    for (const auto& [name, member] : view.members) {
+        if (!member.build)
+            return fmt::format("{} runs Patroni or pgherd 0.1. Replace that first.", name.text());
+        if (name != leader->name && member.replication_state != "streaming")
+            return fmt::format("{} does not stream. Repair it, or stop its agent.", name.text());
+    }
+    for (const MemberName& name : view.sync.standbys)
+        if (view.member(name) == nullptr)
+            return fmt::format("The synchronous standby {} is gone. Bring it back first.", name.text());
+    return {};
+}
+
+Upgrades::Upgrades(const AgentState& state, StoreMirror& mirror, Instance& instance, Peers& peers,
+                   Clock& clock, Random& random, Log& log)
+    : state_(state),
+      mirror_(mirror),
+      instance_(instance),
+      peers_(peers),
+      clock_(clock),
+      random_(random),
+      log_(log) {}
+
+// --- requests
+
+void Upgrades::begin(UpgradeRequest request, Commands::Answer answer) {
+    const auto view = mirror_.view();
+    if (!view || !mirror_.ok() || state_.seen.doubt) return answer({503, "The store cannot be used now."});
+    if (std::string why = upgrade_refusal(*view); !why.empty()) return answer({409, std::move(why)});
+    const int from = instance_.state().server_version / 10000;
+    if (from == 0) return answer({503, "PostgreSQL does not answer on this member."});
+    if (request.to <= from)
+        return answer(
+            {400, fmt::format("The cluster runs PostgreSQL {}, so {} is no upgrade.", from, request.to)});
+    UpgradeRecord record{.began = clock_.wall(),
+                         .from = from,
+                         .to = request.to,
+                         .bin_dir = std::move(request.bin_dir),
+                         .check_only = request.check_only,
+                         .leader = view->leader_member()->name,
+                         .secret = fmt::format("{:016x}{:016x}", random_.next(), random_.next())};
+    for (const auto& [name, member] : view->members)
+        if (name != record.leader) record.standbys.push_back(name);
+    if (const auto& former = view->upgrade) record.former_system_ids = former->former_system_ids;
+    write(record, 202, std::move(answer));
+}
+
+void Upgrades::cancel(Commands::Answer answer) {
+    const auto view = mirror_.view();
+    const std::optional<UpgradeRecord> found = view ? view->upgrade : std::nullopt;
+    if (!found || !found->under_way()) return answer({404, "No upgrade is under way."});
+    if (found->phase >= UpgradePhase::switch_over)
+        return answer({409, "It is too late to cancel. " + describe(*found)});
+    UpgradeRecord record = *found;
+    record.phase = UpgradePhase::failed;
+    record.why = "It was cancelled.";
+    write(record, 200, std::move(answer));
+}
+
+void Upgrades::write(const UpgradeRecord& record, int status, Commands::Answer answer) {
+    if (mirror_.writing(kUpgradeKey)) return answer({409, "The upgrade is being changed. Try again."});
+    const Record* stored = mirror_.record(kUpgradeKey);
+    const Expectation as_seen =
+        stored != nullptr ? Expectation(IfRevision{stored->modified}) : Expectation(IfAbsent{});
+    mirror_.write(
+        {kUpgradeKey, as_seen, write_upgrade(record), {}}, kWriteLimit,
+        [status, text = describe(record), answer = std::move(answer)](Result<Revision> result) mutable {
+            if (result) return answer({status, text});
+            if (result.error().code == ErrorCode::conflict)
+                return answer({409, "The upgrade has changed meanwhile. Try again."});
+            answer({502, "The store has not taken it: " + result.error().message});
+        });
+}
+
+void Upgrades::piece(const std::string& secret, std::size_t number, Commands::Answer answer) {
+    const UpgradeRecord* upgrade = upgrade_in(state_);
+    if (upgrade == nullptr || !equal_in_constant_time(secret, upgrade->secret))
+        return answer({403, "this is not the secret of the upgrade"});
+    // A standby may hear of the phase `copy` before this member does.
+    if (!upgrade->holds() || upgrade->phase > UpgradePhase::copy)
+        return answer({409, "the upgrade does not offer its catalogs now"});
+    instance_.port().upgrade_piece(
+        number, scope_.bind([answer = std::move(answer)](Result<std::string> bytes) mutable {
+            answer(bytes ? CommandAnswer{200, std::move(*bytes)} : CommandAnswer{503, bytes.error().message});
+        }));
+}
+
+// --- steps
+
+UpgradePlan Upgrades::plan() {
+    const UpgradeRecord* upgrade = upgrade_in(state_);
+    if (upgrade == nullptr) return {};
+    const Member* leader = state_.seen.cluster->member(upgrade->leader);
+    auto fetch = [this, secret = upgrade->secret, url = leader != nullptr ? leader->api_url : ""](
+                     std::size_t number, Done<std::string> done) {
+        peers_.upgrade_piece(url, secret, number, clock_.now() + kPieceLimit, std::move(done));
+    };
+    return {
+        .upgrade = *upgrade, .member_slots = state_.retained_slots, .fetch = scope_.bind(std::move(fetch))};
+}
+
+void Upgrades::run(UpgradeStep step, std::string_view rule) {
+    instance_.run(ha::Operation::upgrade, rule, [this, step](Postgres& postgres, Done<void> done) {
+        postgres.upgrade(step, plan(), instance_.progress_sink(), std::move(done));
+    });
+}
+
+// The steward knows which versions its pgBackRest can back up.
+std::string Upgrades::backups_refusal(int to) const {
+    const JsonObject& backup = object_or_empty(state_.steward_duties, "backup");
+    return text_in(object_or_empty(backup, "upgrade_to"), std::to_string(to));
+}
+
+void Upgrades::rehearse() {
+    const UpgradeRecord* upgrade = upgrade_in(state_);
+    if (upgrade == nullptr) return;
+    rehearsal_ = {.began = upgrade->began, .over = false, .refusal = backups_refusal(upgrade->to)};
+    if (!rehearsal_->refusal.empty()) return instance_.observe();
+    log_.info("upgrade", describe(*upgrade));
+    instance_.port().upgrade(
+        UpgradeStep::rehearse, plan(), {}, scope_.bind([this, began = upgrade->began](const Status& passed) {
+            if (!rehearsal_ || rehearsal_->began != began) return;
+            rehearsal_ = {.began = began, .over = true, .refusal = passed ? "" : passed.error().message};
+            if (!passed) log_.warning("upgrade", "the rehearsal has failed: " + passed.error().message);
+            instance_.observe();
+        }));
+}
+
+void Upgrades::discard() {
+    if (clock_.now() < next_discard_) return;
+    next_discard_ = Instant::max();
+    instance_.port().upgrade(UpgradeStep::discard, {}, {}, scope_.bind([this](const Status& removed) {
+        if (!removed) log_.warning("upgrade", removed.error().message);
+        // The next decision must not go by a look from before.
+        instance_.observe_anew([this, failed = !removed] {
+            next_discard_ = clock_.now() + (failed ? kDiscardAgain : Duration::zero());
+        });
+    }));
+}
+
+}  // namespace pgherd::agent

@@ -1,0 +1,294 @@
+// A major upgrade of PostgreSQL. Each change of its phase is a compare-and-swap on the record `upgrade`, so
+// going on and going back exclude each other, whoever writes.
+#include <utility>
+
+#include "agent/ha/rule.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+constexpr Duration kLookAgain = std::chrono::milliseconds(20);  // no event tells of replay or of a new stream
+
+bool in_phase(const Facts& f, UpgradePhase phase) {
+    return f.upgrade.record != nullptr && f.upgrade.record->phase == phase;
+}
+
+bool leads_in(const Facts& f, UpgradePhase phase) {
+    return f.upgrade.leads && f.lock_held && in_phase(f, phase);
+}
+
+bool standby_stops_next(const Facts& f) {
+    return f.upgrade.follows && f.standby &&
+           (in_phase(f, UpgradePhase::convert) || in_phase(f, UpgradePhase::copy));
+}
+
+// The leader does what remains, and anybody once it has lost the lock.
+bool opens(const Facts& f) {
+    return in_phase(f, UpgradePhase::open) && (f.upgrade.leads || f.upgrade.leaderless);
+}
+
+UpgradeRecord in_next_phase(const Facts& f, UpgradePhase phase) {
+    UpgradeRecord next = *f.upgrade.record;
+    next.phase = phase;
+    if (phase == UpgradePhase::open && f.view.initialize)
+        next.former_system_ids.push_back(*f.view.initialize);
+    if (phase == UpgradePhase::failed) next.why = f.upgrade.obstacle;
+    return next;
+}
+
+void write_upgrade(const Facts& f, Decision& d, UpgradeRecord next) {
+    keep_lock(f, d);
+    if (f.seen.store_ok) act(d, WriteUpgrade{std::move(next)});
+}
+
+template <UpgradePhase kNext>
+void go_on(const Facts& f, Decision& d) {
+    write_upgrade(f, d, in_next_phase(f, kNext));
+}
+
+template <UpgradeStep kStep>
+void work_on_the_data(const Facts& f, Decision& d) {
+    keep_lock(f, d);
+    if (!f.down)
+        act(d, Stop{f.primary ? StopKind::immediate : StopKind::standby});
+    else if (f.backed_off)
+        wake_at(d, f.memory.retry_after.value_or(f.now));
+    else
+        act(d, UpgradeData{kStep});
+}
+
+void wait_for_the_upgrade(const Facts& f, Decision& d) {
+    d.text = describe(*f.upgrade.record);
+    keep_lock(f, d);
+    if (f.entitled) wake_at(d, f.stop_at);
+    if (in_phase(f, UpgradePhase::open) && (f.primary || f.standby)) wake_at(d, f.now + kLookAgain);
+}
+
+constexpr Rule kUpgrade[] = {
+    {"upgrade-goes-back",
+     "The upgrade cannot go on, and the new version has written nothing. It is given up, and the ordinary "
+     "rules bring the former version back.",
+     "A major upgrade", false, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
+     [](const Facts& f, Decision& d) {
+         say(d, "The upgrade is given up. {}", f.upgrade.obstacle);
+         go_on<UpgradePhase::failed>(f, d);
+     }},
+
+    {"upgrade-cannot-go-back",
+     "The leader has lost the lock or was restarted while it switched to the new version, which may have "
+     "taken writes. The upgrade goes on to its end.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return in_phase(f, UpgradePhase::switch_over) && (f.upgrade.leaderless || f.upgrade.interrupted);
+     },
+     go_on<UpgradePhase::open>},
+
+    {"upgrade-waits-for-postgres", "An upgrade is under way, and so is one of its operations here.",
+     "A major upgrade", false, [](const Facts& f) { return f.busy || f.starting || f.stopping; },
+     wait_for_the_upgrade},
+
+    {"checkpoint-before-upgrade",
+     "The rehearsal has passed. PostgreSQL writes a checkpoint while clients still go on, so that it stops "
+     "quickly afterwards.",
+     "A major upgrade", false,
+     [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && f.checkpoint_first; }, make_checkpoint},
+
+    {"upgrade-waits-for-poolers",
+     "The primary is to stop for an upgrade. First the poolers get a moment to let transactions end and to "
+     "hold their clients.",
+     "A major upgrade", false,
+     [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && f.wait_for_poolers; }, wait_for_poolers},
+
+    {"upgrade-stops-the-primary", "The primary is stopped in order for an upgrade. The lock is kept.",
+     "A major upgrade", false, [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && !f.down; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Stop{StopKind::graceful});
+     }},
+
+    {"upgrade-tells-the-last-checkpoint",
+     "The primary has stopped for an upgrade. The standbys are told where its WAL ends.", "A major upgrade",
+     false, [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && f.clean; },
+     [](const Facts& f, Decision& d) {
+         UpgradeRecord next = in_next_phase(f, UpgradePhase::convert);
+         next.checkpoint = f.seen.pg.control.value_or(ControlData{}).checkpoint;
+         write_upgrade(f, d, std::move(next));
+     }},
+
+    {"upgrade-converts-the-data", "pg_upgrade makes the upgraded data beside that of the stopped primary.",
+     "A major upgrade", false,
+     [](const Facts& f) { return leads_in(f, UpgradePhase::convert) && !f.seen.pg.upgraded; },
+     work_on_the_data<UpgradeStep::convert>},
+
+    {"upgrade-offers-the-catalogs", "The leader has upgraded data. The standbys may fetch its catalogs.",
+     "A major upgrade", false, [](const Facts& f) { return leads_in(f, UpgradePhase::convert); },
+     [](const Facts& f, Decision& d) {
+         UpgradeRecord next = in_next_phase(f, UpgradePhase::copy);
+         next.system_id = f.seen.pg.upgraded.value_or(UpgradedData{}).system_id;
+         write_upgrade(f, d, std::move(next));
+     }},
+
+    {"upgrade-is-ready", "Every member has upgraded data on its disk. The leader may switch to it.",
+     "A major upgrade", false,
+     [](const Facts& f) { return leads_in(f, UpgradePhase::copy) && f.upgrade.standbys_are_through; },
+     go_on<UpgradePhase::switch_over>},
+
+    {"upgrade-exchanges-the-data",
+     "The upgraded data becomes the data directory: on the leader first, and on the standbys once there is "
+     "no way back.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return f.upgrade.ready && !f.upgrade.switched &&
+                (leads_in(f, UpgradePhase::switch_over) || in_phase(f, UpgradePhase::open));
+     },
+     work_on_the_data<UpgradeStep::exchange>},
+
+    {"upgrade-starts-the-primary",
+     "The leader starts the new version. Its commits wait for the same standbys as before.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return leads_in(f, UpgradePhase::switch_over) && f.upgrade.switched && f.down &&
+                f.memory.upgrade.failure.empty() && f.now < f.stop_at;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, StartPrimary{});
+     }},
+
+    {"upgrade-opens", "The new version has run on the leader, so there is no way back.", "A major upgrade",
+     false,
+     [](const Facts& f) {
+         return leads_in(f, UpgradePhase::switch_over) && (f.primary || !f.memory.upgrade.failure.empty());
+     },
+     go_on<UpgradePhase::open>},
+
+    {"upgrade-records-the-new-cluster",
+     "The upgraded data has a new system identifier, and begins with timeline 1. The store is told so.",
+     "A major upgrade", false, [](const Facts& f) { return opens(f) && !f.upgrade.recorded; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.seen.store_ok) act(d, RecordUpgradedCluster{f.upgrade.record->system_id});
+     }},
+
+    {"upgrade-ends",
+     "The standbys stream from the new primary, or waiting for that is of no use. The ordinary rules apply "
+     "again, and the poolers let their clients go on.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return opens(f) && (f.upgrade.leaderless || f.upgrade.standbys_are_through || f.down);
+     },
+     go_on<UpgradePhase::done>},
+
+    {"upgrade-stops-the-standby", "This standby has replayed the primary's last checkpoint. It is stopped.",
+     "A major upgrade", false,
+     [](const Facts& f) { return standby_stops_next(f) && f.upgrade.has_replayed_all; },
+     [](const Facts&, Decision& d) { act(d, Stop{StopKind::standby}); }},
+
+    {"upgrade-awaits-the-replay",
+     "The primary has stopped for an upgrade. This standby replays the rest of its WAL, and what holds that "
+     "up is ended.",
+     "A major upgrade", false, standby_stops_next,
+     [](const Facts& f, Decision& d) {
+         if (f.seen.pg.replay_held || f.seen.pg.replay_paused) act(d, HurryReplay{});
+         wake_at(d, f.now + kLookAgain);
+     }},
+
+    {"upgrade-copies-the-catalogs",
+     "This standby has stopped where the primary has. It makes upgraded data from the leader's catalogs and "
+     "its own tables.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return in_phase(f, UpgradePhase::copy) && f.upgrade.stopped_at_the_end && !f.upgrade.ready &&
+                f.memory.upgrade.failure.empty();
+     },
+     work_on_the_data<UpgradeStep::copy>},
+
+    {"upgrade-starts-the-standby", "This standby starts the new version, and follows the leader.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return in_phase(f, UpgradePhase::open) && f.upgrade.follows && f.upgrade.switched && f.down &&
+                !f.backed_off;
+     },
+     [](const Facts& f, Decision& d) {
+         d.memory.rewind = Memory::Rewind::not_needed;
+         act(d, StartStandby{f.leader});
+     }},
+
+    {"upgrade-waits", "An upgrade is under way. Nothing starts here, and this member does not take over.",
+     "A major upgrade", false, [](const Facts&) { return true; }, wait_for_the_upgrade},
+};
+
+// The system identifier in the store says how an upgrade has ended, also to a member that was away.
+constexpr Rule kAfterUpgrade[] = {
+    {"take-the-upgraded-data",
+     "The cluster was upgraded, and the upgraded data still lies beside the former here. They change places.",
+     "A major upgrade", false,
+     [](const Facts& f) { return f.seen.pg.upgraded && f.view.initialize == f.seen.pg.upgraded->system_id; },
+     work_on_the_data<UpgradeStep::exchange>},
+
+    {"return-to-the-former-data",
+     "An upgrade was given up after this member had switched to data that no server has used. The former "
+     "data takes its place again.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         const auto& upgraded = f.seen.pg.upgraded;
+         return upgraded && f.upgrade.switched && f.down && upgraded->unused &&
+                f.view.initialize == upgraded->former_system_id;
+     },
+     work_on_the_data<UpgradeStep::exchange>},
+
+    {"data-has-missed-an-upgrade",
+     "The cluster was upgraded while this member was away. Once another member leads, the data is moved "
+     "aside and copied anew.",
+     "A major upgrade", false, [](const Facts& f) { return f.upgrade.missed; },
+     [](const Facts& f, Decision& d) {
+         if (!f.down) return work_on_the_data<UpgradeStep::abandon>(f, d);
+         release_lock(f, d);
+         if (!f.seen.self.remove_data_on_divergence)
+             return hold(d, "The data is from before an upgrade of the cluster",
+                         "remove_data_directory_on_diverged_timelines");
+         if (f.another_leads && !f.paused) work_on_the_data<UpgradeStep::abandon>(f, d);
+     }},
+};
+
+constexpr Rule kUpgradeDuties[] = {
+    {"rehearse-the-upgrade", "An upgrade was asked for. This member tries the new version beside its data.",
+     "A major upgrade", false, [](const Facts& f) { return f.upgrade.rehearsal_due && f.seen.pg.running(); },
+     [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::rehearse}); }},
+
+    {"refuse-the-upgrade", "The rehearsal of an upgrade has failed, or the cluster has changed meanwhile.",
+     "A major upgrade", false, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
+     go_on<UpgradePhase::failed>},
+
+    {"end-the-rehearsal",
+     "The rehearsal has passed on every member. The upgrade begins, if it was asked for.", "A major upgrade",
+     false,
+     [](const Facts& f) {
+         return leads_in(f, UpgradePhase::rehearse) && f.upgrade.obstacle.empty() && f.upgrade.rehearsed &&
+                f.upgrade.standbys_are_through && f.primary && !f.busy && !f.memory.poolers_asked;
+     },
+     [](const Facts& f, Decision& d) {
+         const bool ends = f.upgrade.record->check_only;
+         write_upgrade(f, d, in_next_phase(f, ends ? UpgradePhase::checked : UpgradePhase::stop));
+     }},
+
+    {"discard-what-an-upgrade-has-left",
+     "An upgrade has ended, and the data directory is the cluster's. What lies beside it is removed.",
+     "A major upgrade", false,
+     [](const Facts& f) {
+         return f.seen.pg.has_upgrade_files && f.upgrade.record == nullptr && f.registered &&
+                f.seen.store_ok && !f.seen.doubt;
+     },
+     [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::discard}); }},
+};
+
+}  // namespace
+
+constinit const std::span<const Rule> kUpgradeRules = kUpgrade;
+constinit const std::span<const Rule> kAfterUpgradeRules = kAfterUpgrade;
+std::span<const Rule> upgrade_duties() {
+    return kUpgradeDuties;
+}
+
+}  // namespace pgherd::ha

@@ -1,0 +1,268 @@
+#include "postgres/server/upgrading.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/eventloop/wakeup.h"
+#include "postgres/host/conf_file.h"
+#include "postgres/host/datadir.h"
+#include "postgres/server/parameters.h"
+#include "postgres/server/unarchived_wal.h"
+#include "postgres/upgrade/pg_upgrade.h"
+#include "postgres/upgrade/steps.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+constexpr Duration kSurveyLimit = std::chrono::seconds(30);
+constexpr Duration kCancelAgain = std::chrono::milliseconds(200);
+constexpr Duration kPieceLimit = std::chrono::minutes(1);  // the agent's own limit is shorter
+
+Async<std::string> fetch_piece(const UpgradePlan& plan, std::size_t number) {
+    struct Shared {
+        explicit Shared(const asio::any_io_executor& executor) : arrived(executor) {}
+        Wakeup arrived;
+        Result<std::string> bytes = fail(ErrorCode::timeout, "the leader does not answer");
+    };
+    const auto shared = std::make_shared<Shared>(co_await asio::this_coro::executor);
+    plan.fetch(number, [shared](Result<std::string> bytes) {
+        shared->bytes = std::move(bytes);
+        shared->arrived.notify();
+    });
+    co_await shared->arrived.wait_for(kPieceLimit);
+    if (!shared->bytes)
+        co_return std::unexpected(with_context(shared->bytes.error(), "cannot fetch the new catalogs"));
+    co_return std::move(shared->bytes);
+}
+
+ConfFiles read_settings(const std::string& config_dir, const std::string& data_dir) {
+    ConfFiles files;
+    files.read(config_dir + "/postgresql.conf");
+    if (const std::string altered = data_dir + "/postgresql.auto.conf"; exists(altered)) files.read(altered);
+    return files;
+}
+
+}  // namespace
+
+void Instance::observe(Instant deadline, Done<PostgresState> done) {
+    run(upgrade_->observe(deadline), done);
+}
+
+void Instance::upgrade(UpgradeStep step, UpgradePlan plan, Progress progress, Done<void> done) {
+    run(upgrade_->step(step, std::move(plan), std::move(progress)), done);
+}
+
+void Instance::upgrade_piece(std::size_t number, Done<std::string> done) {
+    run(upgrade_->piece(number), done);
+}
+
+asio::awaitable<void> Instance::Upgrade::recover() {
+    if (!exists(workspace_.root())) co_return;
+    Status recovered = co_await end_processes_with(workspace_.mark());
+    if (recovered) recovered = workspace_.restore_control_file();
+    if (!recovered) server_.log_.error("upgrade", recovered.error().message);
+}
+
+Async<PostgresState> Instance::Upgrade::observe(Instant deadline) {
+    if (while_converting_) co_return *while_converting_;
+    PGHERD_CO_TRY(PostgresState state, co_await server_.observe(deadline));
+    state.has_upgrade_files = cancelled_ != nullptr || exists(workspace_.root());
+    state.upgraded.reset();
+    if (state.has_upgrade_files) {
+        PGHERD_CO_TRY(state.upgraded, workspace_.upgraded(state.control));
+    }
+    co_return state;
+}
+
+// A step that still runs belongs to an upgrade that has ended, so it is ended, too.
+Async<void> Instance::Upgrade::step(UpgradeStep step, UpgradePlan plan, Progress progress) {
+    while (cancelled_) {
+        *cancelled_ = true;
+        PGHERD_CO_CHECK(co_await end_processes_with(workspace_.mark()));
+        if (cancelled_) co_await step_ended_.wait(after(kCancelAgain));
+    }
+    cancelled_ = std::make_shared<bool>(false);
+    const Status done = co_await run(step, std::move(plan), std::move(progress));
+    while_converting_.reset();
+    cancelled_.reset();
+    step_ended_.notify();
+    co_return done;
+}
+
+Async<void> Instance::Upgrade::run(UpgradeStep step, UpgradePlan plan, Progress progress) {
+    if (step == UpgradeStep::discard) co_return co_await discard();
+    if (step == UpgradeStep::exchange) co_return exchange();
+    PGHERD_CO_TRY(const upgrade::Job job, job_for(step, plan.upgrade, std::move(progress)));
+    if (step == UpgradeStep::rehearse) co_return co_await rehearse(job, plan);
+    if (step == UpgradeStep::convert) co_return co_await convert(job);
+    if (step == UpgradeStep::copy) co_return co_await copy(job, plan);
+    PGHERD_CO_CHECK(remember_programs(job.identity, server_.data_dir(),
+                                      {job.target.directory(), job.former.directory()}));
+    co_return co_await server_.quarantine();
+}
+
+Result<upgrade::Job> Instance::Upgrade::job_for(UpgradeStep step, const UpgradeRecord& upgrade,
+                                                Progress progress) const {
+    PGHERD_TRY(Binaries former, server_.binaries());
+    // The record may be of a later attempt than the upgrade that this member has missed.
+    const int major =
+        step == UpgradeStep::abandon && upgrade.phase != UpgradePhase::done ? upgrade.from : upgrade.to;
+    PGHERD_TRY(Binaries target, find_other_version(server_.config_.postgres, former, major,
+                                                   major == upgrade.to ? upgrade.bin_dir : ""));
+    return upgrade::Job{.loop = &server_.loop_,
+                        .identity = server_.identity_,
+                        .workspace = workspace_,
+                        .former = std::move(former),
+                        .target = std::move(target),
+                        .superuser = server_.config_.postgres.superuser.username,
+                        .password_file = password_file_path(server_.config_),
+                        .progress = std::move(progress),
+                        .cancelled = cancelled_};
+}
+
+// --- settings
+
+Result<upgrade::Settings> Instance::Upgrade::settings_in_files() const {
+    const ConfFiles files = read_settings(server_.config_dir(), server_.data_dir());
+    if (!files.faults.empty()) return fail(join(files.faults, "; "));
+    upgrade::Settings settings;
+    for (const auto& [name, setting] : files.settings) settings[name] = setting.value;
+    return settings;
+}
+
+Status Instance::Upgrade::write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const {
+    if (sockets.empty()) return fail("cannot make a directory in /tmp");
+    const upgrade::ScratchPlace place{.hba_file = workspace_.path("hba.conf"),
+                                      .ident_file = workspace_.path("ident.conf"),
+                                      .socket_dir = sockets};
+    PGHERD_TRY(const upgrade::Settings settings, settings_in_files());
+    // The former server keeps its archive_mode, and so the WAL that it has not archived.
+    const upgrade::Settings former = upgrade::for_scratch_server(settings, place);
+    upgrade::Settings target = upgrade::for_version(former, job.target.major());
+    target["archive_mode"] = "off";
+    // All of its WAL would go to the standbys.
+    target["wal_keep_size"] = "0";
+    const auto write = [&](const std::string& path, const std::string& text) {
+        return write_file(job.identity, path, text, 0600, Sync::later);
+    };
+    PGHERD_CHECK(write(place.hba_file, "local all all trust\n"));
+    PGHERD_CHECK(write(place.ident_file, "\n"));
+    PGHERD_CHECK(write(workspace_.path(upgrade::kFormerConf), conf_lines(former)));
+    return write(workspace_.path(upgrade::kTargetConf), conf_lines(target));
+}
+
+// pgherd converts what it writes itself, and the files in the data directory. Others belong to their owners.
+Async<void> Instance::Upgrade::check_settings(const upgrade::Job& job) {
+    const ConfFiles files = read_settings(server_.config_dir(), server_.data_dir());
+    const std::string own_file = server_.config_dir() + "/postgresql.conf:";
+    upgrade::Settings converted;
+    upgrade::Settings as_they_are;
+    for (const auto& [name, setting] : files.settings) {
+        const bool converts =
+            setting.place.starts_with(own_file) || setting.place.starts_with(server_.data_dir() + "/");
+        (converts ? converted : as_they_are)[name] = setting.value;
+    }
+    as_they_are.merge(upgrade::for_version(std::move(converted), job.target.major()));
+    as_they_are.erase("data_directory");
+    PGHERD_CO_TRY(const Parameters refused,
+                  co_await refused_by(job.identity, job.target.path("postgres"),
+                                      workspace_.path("check.conf"), std::move(as_they_are)));
+    std::vector<std::string> sentences;
+    for (const auto& [name, why] : refused) {
+        const auto found = files.settings.find(name);
+        const bool in_own_file = found == files.settings.end() || found->second.place.starts_with(own_file);
+        sentences.push_back(fmt::format(
+            "PostgreSQL {} refuses the parameter {}: {}. Change or remove it in {}.", job.target.major(),
+            name, why, in_own_file ? "the cluster's configuration" : found->second.place));
+    }
+    if (!sentences.empty()) co_return fail(join(sentences, " "));
+    co_return Status{};
+}
+
+// --- steps
+
+Async<void> Instance::Upgrade::rehearse(const upgrade::Job& job, const UpgradePlan& plan) {
+    PGHERD_CO_CHECK(co_await discard());
+    upgrade::RunningServer running{.socket_dir = server_.socket_dir(), .port = server_.config_.postgres.port};
+    {
+        PGHERD_CO_TRY(const auto session,
+                      co_await server_.connect_local(after(kSurveyLimit), {{"dbname", "postgres"}}));
+        PGHERD_CO_TRY(running.survey, co_await upgrade::survey(*session, after(kSurveyLimit)));
+    }
+    const auto obstacles = upgrade::obstacles(running.survey, job.former.major(), plan.member_slots);
+    if (!obstacles.empty()) co_return fail(join(obstacles, " "));
+    PGHERD_CO_CHECK(make_directory(job.identity, workspace_.root()));
+    PGHERD_CO_CHECK(co_await check_settings(job));
+    const upgrade::SocketDirectory sockets(job.identity);
+    PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
+    PGHERD_CO_CHECK(co_await upgrade::rehearse(job, std::move(running), sockets.path()));
+    if (plan.upgrade.check_only) co_return Status{};
+    // From now on the agent's file may name either version, whichever this member's data has.
+    co_return remember_programs(job.identity, server_.data_dir(),
+                                {job.former.directory(), job.target.directory()});
+}
+
+Async<void> Instance::Upgrade::convert(const upgrade::Job& job) {
+    PGHERD_CO_TRY(const bool used, server_.in_use());
+    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
+    // Afterwards the repository takes only WAL of the new version.
+    PGHERD_CO_CHECK(co_await server_.unarchived_->archive_complete_files());
+    PGHERD_CO_TRY(while_converting_, co_await observe(after(kSurveyLimit)));
+    const upgrade::SocketDirectory sockets(job.identity);
+    PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
+    PGHERD_CO_TRY(upgrade::Manifest manifest, co_await upgrade::convert(job, sockets.path()));
+    manifest_ = std::make_shared<const upgrade::Manifest>(std::move(manifest));
+    co_return Status{};
+}
+
+Async<void> Instance::Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
+    PGHERD_CO_TRY(const bool used, server_.in_use());
+    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
+    // An agent that was restarted may find half a copy.
+    PGHERD_CO_CHECK(co_await job.with_files([this] { return workspace_.discard(); }));
+    PGHERD_CO_CHECK(make_directory(job.identity, workspace_.root()));
+    co_return co_await upgrade::copy(job, plan.upgrade.system_id,
+                                     [&plan](std::size_t number) { return fetch_piece(plan, number); });
+}
+
+Async<std::string> Instance::Upgrade::piece(std::size_t number) {
+    const auto manifest = manifest_;
+    if (!manifest || number > manifest->pieces()) co_return fail("this member has no such piece");
+    std::string bytes;
+    PGHERD_CO_CHECK(co_await upgrade::with_files(server_.loop_, server_.identity_, [&]() -> Status {
+        PGHERD_TRY(bytes, number == 0 ? upgrade::write_manifest(*manifest)
+                                      : upgrade::read_piece(*manifest, workspace_.beside(), number - 1));
+        return {};
+    }));
+    co_return bytes;
+}
+
+Status Instance::Upgrade::exchange() {
+    PGHERD_TRY(const bool used, server_.in_use());
+    if (used) return fail(ErrorCode::conflict, "cannot exchange the data directory: PostgreSQL runs");
+    PGHERD_TRY(const Binaries present, server_.binaries());
+    PGHERD_TRY(const std::optional<int> major, data_version(workspace_.beside()));
+    if (!major) return fail(fmt::format("there is no instance in {}", workspace_.beside()));
+    PGHERD_TRY(const Binaries next, find_other_version(server_.config_.postgres, present, *major, ""));
+    PGHERD_CHECK(
+        remember_programs(server_.identity_, server_.data_dir(), {next.directory(), present.directory()}));
+    manifest_.reset();
+    server_.control_.reset();
+    server_.checked_.clear();
+    server_.setback_.reset();
+    server_.answer_holds_ = false;
+    return workspace_.exchange();
+}
+
+Async<void> Instance::Upgrade::discard() {
+    manifest_.reset();
+    if (!exists(workspace_.root())) co_return Status{};
+    PGHERD_CO_CHECK(co_await end_processes_with(workspace_.mark()));
+    co_return co_await upgrade::with_files(server_.loop_, server_.identity_,
+                                           [this] { return workspace_.discard(); });
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,70 @@
+#include "postgres/upgrade/job.h"
+
+#include <filesystem>
+#include <utility>
+
+#include <fmt/format.h>
+#include <sys/fsuid.h>
+
+#include "lib/eventloop/call_on.h"
+#include "lib/eventloop/worker.h"
+#include "postgres/host/controldata.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres::upgrade {
+namespace {
+
+// A schema of millions of objects takes hours. Who does not want to wait cancels the upgrade.
+constexpr Duration kLongestStep = std::chrono::hours(24);
+
+}  // namespace
+
+Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status()> work) {
+    Worker worker(loop, "upgrade", 1);
+    auto as_user = [identity = std::move(identity), work = std::move(work)]() -> Status {
+        // Unlike setuid(), these concern the calling thread only.
+        if (identity.change) {
+            static_cast<void>(::setfsgid(identity.gid));
+            static_cast<void>(::setfsuid(identity.uid));
+        }
+        try {
+            return work();
+        } catch (const std::filesystem::filesystem_error& error) {
+            return fail(error.what());
+        }
+    };
+    auto done = co_await call_on(worker, std::move(as_user), kLongestStep);
+    if (!done) co_return fail(ErrorCode::timeout, "the disk does not answer");
+    co_return std::move(*done);
+}
+
+Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how) const {
+    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
+    how.argv = std::move(argv);
+    how.working_directory = workspace.root();
+    how.environment = tool_environment(
+        identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
+                   "PGOPTIONS=" + sql::superuser_settings() + sql::newer_superuser_settings(former.major())});
+    co_return co_await run_child(identity, std::move(how), after(kLongestStep));
+}
+
+Async<void> Job::must_run(std::vector<std::string> argv) const {
+    const std::string name = std::filesystem::path(argv.front()).filename();
+    PGHERD_CO_TRY(const ChildResult result, co_await run(std::move(argv)));
+    if (!result.succeeded()) co_return fail(fmt::format("{} {}", name, result.describe()));
+    co_return Status{};
+}
+
+Async<ControlData> Job::control(const Binaries& programs, std::string directory) const {
+    PGHERD_CO_TRY(const ChildResult result, co_await run({programs.path("pg_controldata"), directory}));
+    if (!result.succeeded())
+        co_return fail(
+            fmt::format("cannot read pg_control in {}: pg_controldata {}", directory, result.describe()));
+    co_return parse_controldata(result.output);
+}
+
+Async<void> Job::with_files(std::function<Status()> work) const {
+    co_return co_await upgrade::with_files(*loop, identity, std::move(work));
+}
+
+}  // namespace pgherd::postgres::upgrade

@@ -1,0 +1,43 @@
+// What every step of an upgrade works with, and the two ways in which it does anything: by a program of
+// PostgreSQL, or with files on a thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/model/postgres_state.h"
+#include "lib/eventloop/async.h"
+#include "lib/eventloop/loop.h"
+#include "postgres/host/binaries.h"
+#include "postgres/host/child.h"
+#include "postgres/host/identity.h"
+#include "postgres/upgrade/workspace.h"
+
+namespace pgherd::postgres::upgrade {
+
+// Calls `work` on a thread with the rights of PostgreSQL's user, so that what it makes is that user's. An
+// error of std::filesystem becomes the result.
+Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status()> work);
+
+struct Job {
+    EventLoop* loop;
+    Identity identity;
+    Workspace workspace;
+    Binaries former;
+    Binaries target;
+    std::string superuser;
+    std::string password_file;
+    std::function<void(std::string)> progress;  // may be empty
+    std::shared_ptr<const bool> cancelled;      // then no further program is started
+
+    // Runs in the workspace, with the settings of pgherd's own sessions. Whatever it exits with is a result.
+    Async<ChildResult> run(std::vector<std::string> argv, ChildSpec how = {}) const;
+    // The same, and it has to succeed.
+    Async<void> must_run(std::vector<std::string> argv) const;
+    Async<ControlData> control(const Binaries& programs, std::string directory) const;
+    Async<void> with_files(std::function<Status()> work) const;
+};
+
+}  // namespace pgherd::postgres::upgrade

@@ -1,0 +1,39 @@
+// What a running server has that an upgrade would lose without a word from pg_upgrade, and what the new
+// instance has to be made with.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "lib/eventloop/async.h"
+#include "postgres/sql/connection.h"
+
+namespace pgherd::postgres::upgrade {
+
+struct Survey {
+    struct Slot {
+        std::string name;
+        bool logical = false;
+        bool active = false;
+    };
+    bool primary = false;
+    std::vector<Slot> slots;  // but temporary ones
+    std::vector<std::string> subscriptions;
+    bool archive_fails = false;
+    std::uint64_t databases = 0;
+    // Options of initdb.
+    std::string encoding;
+    std::string collate;
+    std::string ctype;
+    std::string wal_segment_megabytes;
+    bool checksums = false;
+};
+
+Async<Survey> survey(sql::Connection& session, Instant deadline);
+
+// One or two sentences for each, which say what to do. `member_slots` are those that the agents make anew.
+std::vector<std::string> obstacles(const Survey& server, int from,
+                                   const std::vector<std::string>& member_slots);
+
+}  // namespace pgherd::postgres::upgrade

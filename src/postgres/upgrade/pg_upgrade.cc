@@ -1,0 +1,111 @@
+#include "postgres/upgrade/pg_upgrade.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+
+namespace pgherd::postgres::upgrade {
+namespace {
+
+constexpr std::size_t kMostLines = 6;
+constexpr std::size_t kLongestLine = 300;
+constexpr unsigned kMostJobs = 8;
+
+std::vector<std::string> filled_lines(std::string_view text) {
+    std::vector<std::string> lines;
+    for (const std::string& line : split(text, '\n'))
+        if (!trim(line).empty()) lines.emplace_back(trim(line));
+    return lines;
+}
+
+bool tells_of_error(const std::string& line) {
+    return line.contains("ERROR:") || line.contains("FATAL:") || line.contains("error:") ||
+           line.contains("DETAIL:") || line.contains("Command was:");
+}
+
+// pg_upgrade names a step, and later says on the same line how it has ended.
+std::string last_step(std::string_view output) {
+    const auto lines = filled_lines(output);
+    if (lines.empty()) return {};
+    return lines.back().substr(0, lines.back().find("  "));
+}
+
+Async<void> run_pg_upgrade(const Job& job, std::vector<std::string> options) {
+    std::vector<std::string> argv{job.target.path("pg_upgrade"),
+                                  "--link",
+                                  "--old-bindir=" + job.former.directory(),
+                                  "--new-bindir=" + job.target.directory(),
+                                  "--old-datadir=" + job.workspace.data_dir(),
+                                  "--new-datadir=" + job.workspace.beside(),
+                                  "--username=" + job.superuser,
+                                  fmt::format("--new-port={}", kScratchPort),
+                                  fmt::format("--new-options=-c config_file={}", kTargetConf)};
+    argv.insert(argv.end(), options.begin(), options.end());
+    const auto tell = [&job](std::string_view piece) {
+        if (const std::string step = last_step(piece); job.progress && step.size() > 2) job.progress(step);
+    };
+    PGHERD_CO_TRY(const ChildResult result, co_await job.run(std::move(argv), {.on_output = tell}));
+    if (result.succeeded()) co_return Status{};
+    if (!result.output.contains("Failure, exiting")) co_return fail("pg_upgrade " + result.describe());
+    const auto read = [](const std::string& path) { return read_file(path).value_or(""); };
+    co_return fail("pg_upgrade says: " + complaint_in(result.output, job.workspace.beside(), read));
+}
+
+}  // namespace
+
+std::string gist_of(std::string_view log) {
+    std::vector<std::string> lines = filled_lines(log);
+    if (std::ranges::any_of(lines, tells_of_error)) std::erase_if(lines, std::not_fn(tells_of_error));
+    const bool cut = lines.size() > kMostLines;
+    if (cut) lines.erase(lines.begin(), lines.end() - kMostLines);
+    for (std::string& line : lines) {
+        if (line.size() <= kLongestLine) continue;
+        line.resize(line.rfind(' ', kLongestLine) + 1);  // never inside a character
+        line += "…";
+    }
+    return (cut ? "… " : "") + join(lines, " ");
+}
+
+std::string complaint_in(std::string_view output, const std::string& folder,
+                         const std::function<std::string(const std::string&)>& read) {
+    std::vector<std::string> parts;
+    for (const std::string& line : filled_lines(output)) {
+        const auto path = line.find(folder + "/");
+        const auto end = std::min(line.find(".txt", path), line.find(".log", path));
+        if (line.ends_with(" ok") || line.starts_with("---"))
+            parts.clear();
+        else if (end != std::string::npos)
+            parts.push_back(gist_of(read(line.substr(path, end + 4 - path))));
+        else if (line != "Failure, exiting" && line != "*failure*" &&
+                 line != "the probable cause of the failure.")
+            parts.push_back(line.contains("  ") && line.ends_with("fatal") ? last_step(line) + "." : line);
+    }
+    return join(parts, " ");
+}
+
+Async<void> check_beside_server(const Job& job, std::string socket_dir, std::uint16_t port) {
+    // To find out whether the server runs, pg_upgrade tries to start it. That must not succeed if it has just
+    // crashed.
+    co_return co_await run_pg_upgrade(
+        job, {"--check", "--socketdir=" + socket_dir, fmt::format("--old-port={}", port),
+              "--old-options=-c config_file=absent.conf"});
+}
+
+Async<void> link_stopped_server(const Job& job, std::string socket_dir) {
+    const unsigned jobs = std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs);
+    const Status linked =
+        co_await run_pg_upgrade(job, {"--no-sync", fmt::format("--jobs={}", jobs),
+                                      "--socketdir=" + socket_dir, fmt::format("--old-port={}", kScratchPort),
+                                      fmt::format("--old-options=-c config_file={}", kFormerConf)});
+    const Status ended = linked ? Status{} : co_await end_processes_with(job.workspace.mark());
+    PGHERD_CO_CHECK(job.workspace.restore_control_file());
+    co_return linked ? ended : linked;
+}
+
+}  // namespace pgherd::postgres::upgrade

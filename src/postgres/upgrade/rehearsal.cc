@@ -1,0 +1,122 @@
+// The rehearsal, beside a server that goes on serving.
+#include <cstdlib>
+#include <filesystem>
+#include <utility>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "postgres/upgrade/pg_upgrade.h"
+#include "postgres/upgrade/steps.h"
+
+namespace pgherd::postgres::upgrade {
+namespace {
+
+constexpr int kFirstWithChecksumsByDefault = 18;
+// Bytes for two new instances at a time, and for each database in them.
+constexpr std::uint64_t kRoomForInstances = std::uint64_t{192} << 20;
+constexpr std::uint64_t kRoomForDatabase = std::uint64_t{16} << 20;
+
+Status check_place(const Workspace& workspace, std::uint64_t databases, int to) {
+    namespace fs = std::filesystem;
+    const std::string& data = workspace.data_dir();
+    if (data.find_first_of("\"$`\\") != std::string::npos)
+        return fail(fmt::format(
+            "pg_upgrade passes {} through a shell. Move it to a path without \", $, ` and \\.", data));
+    std::error_code error;
+    fs::create_hard_link(data + "/PG_VERSION", workspace.path("link"), error);
+    if (error || fs::is_symlink(data))
+        return fail(
+            fmt::format("{} is a mount point or a link, so nothing beside it can share its files. Move the "
+                        "data into a directory of that volume, and name it as data_dir.",
+                        data));
+    const std::uint64_t needed = kRoomForInstances + (databases * kRoomForDatabase);
+    if (const std::uint64_t room = fs::space(data).available; room < needed)
+        return fail(fmt::format("The volume of {} has {} MB left, and the upgrade needs {} MB.", data,
+                                room >> 20, needed >> 20));
+    return workspace.check_tablespaces(to);
+}
+
+std::vector<std::string> initdb_command(const Job& job, const Survey& former) {
+    std::vector<std::string> argv{job.target.path("initdb"),
+                                  "--pgdata=" + job.workspace.beside(),
+                                  "--username=" + job.superuser,
+                                  "--encoding=" + former.encoding,
+                                  "--lc-collate=" + former.collate,
+                                  "--lc-ctype=" + former.ctype,
+                                  "--wal-segsize=" + former.wal_segment_megabytes,
+                                  "--auth=reject",
+                                  "--no-sync"};
+    if (former.checksums)
+        argv.emplace_back("--data-checksums");
+    else if (job.target.major() >= kFirstWithChecksumsByDefault)
+        argv.emplace_back("--no-data-checksums");
+    std::error_code unknown;
+    const auto mode = std::filesystem::status(job.workspace.data_dir(), unknown).permissions();
+    if (!unknown && (mode & std::filesystem::perms::group_read) != std::filesystem::perms::none)
+        argv.emplace_back("--allow-group-access");
+    return argv;
+}
+
+// In the mode of pg_upgrade, so that extensions come as they are, and none of their scripts runs.
+Async<void> try_schema(const Job& job, const RunningServer& server, std::string sockets) {
+    const std::string trial = job.workspace.path("trial");
+    const std::string schema = job.workspace.path("schema.sql");
+    PGHERD_CO_CHECK(co_await job.must_run(
+        {job.target.path("pg_dumpall"), "--host=" + server.socket_dir, fmt::format("--port={}", server.port),
+         "--username=" + job.superuser, "--no-password", "--schema-only", "--binary-upgrade",
+         "--quote-all-identifiers", "--no-tablespaces", "--no-subscriptions", "--no-role-passwords",
+         "--lock-wait-timeout=30s", "--no-sync", "--file=" + schema}));
+    PGHERD_CO_CHECK(co_await job.must_run({"/bin/cp", "-a", job.workspace.beside(), trial}));
+    PGHERD_CO_CHECK(co_await job.must_run(
+        {job.target.path("pg_ctl"), "start", "--pgdata=" + trial, "--log=trial.log",
+         fmt::format("--options=-b -p {} -c config_file={} -c fsync=off -c full_page_writes=off -c "
+                     "max_wal_size=64MB -c wal_keep_size=0",
+                     kScratchPort, kTargetConf)}));
+    const auto restored = co_await job.run(
+        {job.target.path("psql"), "--host=" + sockets, fmt::format("--port={}", kScratchPort),
+         "--username=" + job.superuser, "--dbname=postgres", "--no-psqlrc", "--quiet",
+         "--set=ON_ERROR_STOP=1", "--echo-errors", "--output=/dev/null", "--file=schema.sql"});
+    PGHERD_CO_CHECK(
+        co_await job.must_run({job.target.path("pg_ctl"), "stop", "--pgdata=" + trial, "--mode=immediate"}));
+    if (!restored) co_return std::unexpected(restored.error());
+    if (restored->succeeded()) co_return Status{};
+    co_return fail(fmt::format("PostgreSQL {} does not accept the schema. Change or drop this object: {}",
+                               job.target.major(), gist_of(restored->output)));
+}
+
+}  // namespace
+
+SocketDirectory::SocketDirectory(const Identity& identity) : path_("/tmp/pgherd-upgrade-XXXXXX") {
+    if (::mkdtemp(path_.data()) == nullptr ||
+        (identity.change && ::chown(path_.c_str(), identity.uid, identity.gid) != 0))
+        path_.clear();
+}
+
+SocketDirectory::~SocketDirectory() {
+    std::error_code ignored;
+    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
+}
+
+Async<void> rehearse(const Job& job, RunningServer server, std::string sockets) {
+    PGHERD_CO_CHECK(co_await job.with_files(
+        [&] { return check_place(job.workspace, server.survey.databases, job.target.major()); }));
+    PGHERD_CO_CHECK(co_await job.must_run(initdb_command(job, server.survey)));
+    if (Status checked = co_await check_beside_server(job, sockets, server.port); !checked) {
+        if (checked.error().message.contains("pg_hba.conf"))
+            checked.error().message += " Let the superuser in through the local socket.";
+        co_return checked;
+    }
+    if (server.survey.primary) PGHERD_CO_CHECK(co_await try_schema(job, server, std::move(sockets)));
+    co_return co_await job.with_files([&]() -> Status {
+        const std::string trial = job.workspace.path("trial");
+        std::filesystem::remove_all(trial);
+        std::filesystem::remove(job.workspace.path("schema.sql"));
+        // What is flushed now is not flushed while clients wait.
+        if (server.survey.primary) return job.workspace.sync();
+        std::filesystem::remove_all(job.workspace.beside());
+        return {};
+    });
+}
+
+}  // namespace pgherd::postgres::upgrade

@@ -1,0 +1,57 @@
+// The directory `<data_dir>.upgrade`, which has all that an upgrade makes on a member.
+//
+// The upgraded instance is made in it, and shares the files of its tables with the data directory by hard
+// links. Once it is complete and on disk, a note says so. Then the two can change places in one step, and
+// back again as long as no server has run on the upgraded one.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cluster/model/postgres_state.h"
+#include "cluster/model/upgrade.h"
+#include "lib/base/result.h"
+#include "postgres/host/identity.h"
+
+namespace pgherd::postgres::upgrade {
+
+// Functions that take long, and throw std::filesystem's errors, are for with_files() of job.h.
+class Workspace {
+  public:
+    explicit Workspace(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+
+    const std::string& data_dir() const { return data_dir_; }
+    std::string root() const { return data_dir_ + ".upgrade"; }
+    std::string path(std::string_view name) const { return root() + "/" + std::string(name); }
+    // The upgraded instance, and after the exchange the former one.
+    std::string beside() const { return path("data"); }
+    // In the environment of every process that an upgrade starts.
+    std::string mark() const { return "PGHERD_UPGRADES=" + data_dir_; }
+
+    // Nothing: no complete instance lies beside the data. `control` is that of the data directory.
+    Result<std::optional<UpgradedData>> upgraded(const std::optional<ControlData>& control) const;
+    Status note_complete(const Identity& identity, const ControlData& upgraded, SystemId former) const;
+    Status exchange() const;
+    // pg_upgrade takes pg_control from the former instance, so that nobody starts it. Here the agent sees to
+    // that, and needs the way back.
+    Status restore_control_file() const;
+
+    // --- for with_files()
+    // Fails if a tablespace has a directory of the version `to` already, which may be another cluster's.
+    Status check_tablespaces(int to) const;
+    // The same, and from now on discard() removes the directories of the version that the data does not have.
+    Status claim_tablespaces(const Identity& identity, int from, int to) const;
+    // Where pg_wal of the data is a link to another volume, the WAL of the upgraded instance moves there,
+    // too.
+    void place_wal(int to) const;
+    Status sync() const;
+    Status discard() const;
+
+  private:
+    std::string data_dir_;
+};
+
+// Of the directories that this version makes in a tablespace: "PG_18_".
+std::string tablespace_prefix(int major);
+
+}  // namespace pgherd::postgres::upgrade

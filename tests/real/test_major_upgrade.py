@@ -1,0 +1,151 @@
+"""`pgherd ctl upgrade --to`, from the oldest PostgreSQL to the newest. The tests follow one cluster, in their order."""
+import glob
+import json
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from herdtest import programs
+from herdtest.local import LocalHerd, pgherd
+from herdtest.waiting import wait_for
+
+FORMER, NEW = programs.version("postgres", "oldest"), programs.version("postgres", "newest")
+SCHEMA = """
+    CREATE TABLE orders (id serial PRIMARY KEY, note text);
+    INSERT INTO orders (note) SELECT repeat(md5(n::text), n % 100) FROM generate_series(1, 5000) n;
+    CREATE INDEX ON orders USING gin (note gin_trgm_ops);
+    CREATE UNLOGGED TABLE cache (n int PRIMARY KEY);
+    SELECT lo_from_bytea(4242, 'a large object');
+    ANALYZE"""
+CONTENT = "SELECT count(*), md5(string_agg(note, '' ORDER BY id)), encode(lo_get(4242), 'escape') FROM orders"
+
+
+@pytest.fixture(scope="module")
+def herd():
+    herd = LocalHerd()
+    try:
+        pathlib.Path(herd.parent, "password").write_text("sesame\n")
+        document = pathlib.Path(herd.parent, "cluster.yml")
+        document.write_text(json.dumps({
+            "postgres": int(FORMER), "parameters": {"work_mem": "7MB", "force_parallel_mode": "regress"},
+            "databases": {"shop": {"owner": "anna", "extensions": ["pg_trgm"]}}, "users": {"anna": {"password_file": "password"}}}))
+        with programs.using(postgres="oldest"):
+            herd.start(str(document))
+        herd.wait_healthy()
+        wait_for("the database", lambda: sql(herd, "SELECT extname FROM pg_extension WHERE extname = 'pg_trgm'"))
+        sql(herd, SCHEMA)
+        yield herd
+    finally:
+        herd.close()
+
+
+def sql(herd, text, member=None):
+    return herd.psql(herd.dsn(members=[member or herd.wait_healthy()], more="dbname=shop"), text)
+
+
+def upgrade(herd, *words, to=NEW, check=True):
+    return pgherd("ctl", "--dir", herd.directory, "upgrade", "--to", to, "--postgres-bin", programs.postgres_bin(NEW), *words,
+                  check=check, patience=600)
+
+
+def postmasters(herd):
+    return {name: herd.postmaster(name) for name in herd.ports}
+
+
+def refusal(herd, *words, to=NEW):
+    """What an upgrade says that has stopped nothing."""
+    before = postmasters(herd)
+    done = upgrade(herd, *words, to=to, check=False)
+    assert done.returncode != 0, done.stdout
+    assert postmasters(herd) == before
+    return done.stderr
+
+
+def wait_until_tidy(herd):
+    wait_for("nothing beside the data", lambda: not glob.glob(f"{herd.directory}/*/data.upgrade"))
+
+
+def inode(herd, name):
+    return os.stat(os.path.join(herd.directory, name, "data", sql(herd, "SELECT pg_relation_filepath('orders')", name))).st_ino
+
+
+def test_nothing_begins_without_consent_or_with_a_wrong_version(herd):
+    assert "--force" in refusal(herd)
+    assert f"The cluster runs PostgreSQL {FORMER}" in refusal(herd, "--force", to=FORMER)
+    assert f"has PostgreSQL {NEW}, not 17" in refusal(herd, "--force", to="17")
+
+
+def test_the_rehearsal_refuses_a_slot_that_would_be_lost(herd):
+    sql(herd, "SELECT pg_create_physical_replication_slot('barman')")
+    assert 'the physical slot "barman" cannot follow' in refusal(herd, "--force")
+    sql(herd, "SELECT pg_drop_replication_slot('barman')")
+
+
+def test_the_rehearsal_refuses_a_parameter_that_is_gone(herd):
+    herd.configure(postgresql__parameters__vacuum_defer_cleanup_age=5)
+    wait_for("the parameter", lambda: sql(herd, "SHOW vacuum_defer_cleanup_age") == "5")
+    assert f"PostgreSQL {NEW} refuses the parameter vacuum_defer_cleanup_age" in refusal(herd, "--force")
+    herd.configure(postgresql__parameters__vacuum_defer_cleanup_age=None)
+    for name in herd.ports:
+        wait_for("the default", lambda name=name: sql(herd, "SHOW vacuum_defer_cleanup_age", name) == "0")
+
+
+def test_the_rehearsal_refuses_a_view_that_pg_upgrades_own_check_lets_through(herd):
+    sql(herd, "CREATE VIEW checkpoints AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
+    said = refusal(herd, "--force")
+    sql(herd, "DROP VIEW checkpoints")
+    assert "does not accept the schema" in said
+    assert "checkpoints_timed" in said
+    wait_until_tidy(herd)
+
+
+def test_an_upgrade_under_writes_loses_nothing_and_copies_no_table(herd):
+    herd.ctl("switchover", "--force")
+    leader = herd.wait_healthy()
+    sql(herd, "ALTER SYSTEM SET maintenance_work_mem = '88MB'")
+    sql(herd, "INSERT INTO cache VALUES (1)")
+    content, inodes = sql(herd, CONTENT), {name: inode(herd, name) for name in herd.ports}
+    herd.configure(pgherd__pooler__hold="10min")
+    writer = herd.writes(herd.dsn("pooler_port"), patience="10min")
+
+    assert "is done" in upgrade(herd, "--force").stdout
+
+    writer.wait_for_a_write()
+    report = writer.finish()
+    assert (report["lost"], report["unknown"], report["last_error"]) == (0, 0, ""), report
+    assert herd.wait_healthy() == leader
+    for name in herd.ports:
+        assert sql(herd, "SHOW server_version_num", name).startswith(NEW)
+        assert (sql(herd, CONTENT, name), inode(herd, name)) == (content, inodes[name])
+    wait_until_tidy(herd)
+
+
+def test_users_parameters_and_sequences_carry_over(herd):
+    as_anna = herd.dsn("pooler_port", more="dbname=shop user=anna password=sesame")
+    settings = "SELECT " + ", ".join(f"current_setting('{name}')" for name in ("work_mem", "debug_parallel_query", "maintenance_work_mem"))
+    assert herd.psql(as_anna, settings) == "7MB|regress|88MB"
+    assert int(sql(herd, "SELECT nextval('orders_id_seq')")) > 5000
+    assert sql(herd, "SELECT n FROM cache") == "1"
+    wait_for("a good status", lambda: f"to {NEW} is done" in herd.ctl("status"), 120)
+
+
+def test_every_member_is_sound(herd):
+    sql(herd, "CREATE EXTENSION amcheck")
+    for name, ports in herd.ports.items():
+        wait_for("the extension", lambda name=name: sql(herd, "SELECT extname FROM pg_extension WHERE extname = 'amcheck'", name))
+        subprocess.run([os.path.join(programs.postgres_bin(NEW), "pg_amcheck"), "-h", "127.0.0.1", "-p", str(ports["port"]), "-U", "postgres",
+                        "--heapallindexed", "--exclude-table=cache", "shop"], env={"PGPASSFILE": f"{herd.directory}/pgpass"}, check=True)
+
+
+def test_the_upgraded_cluster_switches_over_copies_a_member_and_starts_again(herd):
+    content, former = sql(herd, CONTENT), herd.wait_healthy()
+    herd.ctl("switchover", "--force")
+    wait_for("another leader", lambda: herd.healthy() not in (None, former))
+    herd.ctl("reinit", former, "--force", "--wait")
+    herd.wait_healthy()
+    herd.run("down", "--dir", herd.directory)
+    herd.start()
+    assert [sql(herd, CONTENT, name) for name in herd.ports] == [content] * 3
+    assert sql(herd, "SELECT count(*) FROM cache") == "0"
