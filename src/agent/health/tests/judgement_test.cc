@@ -77,6 +77,10 @@ const Case kCases[] = {
 
     {"no leader", [](World& w) { w.view.leader.reset(); w.member("a").state = MemberState::stopped; },
      "no_writes: member_down:a", "no leader"},
+    {"an upgrade is rehearsed", [](World& w) { w.view.upgrade.emplace(); }, ""},
+    {"an upgrade has stopped everybody",
+     [](World& w) { w.view.upgrade = {.phase = UpgradePhase::convert}; w.member("a").state = w.member("b").state = MemberState::stopped; },
+     "no_writes:", "step 3 of 6"},
     {"no member at all", [](World& w) { w.view = {}; }, "no_writes:"},
     {"a leader without a record", [](World& w) { w.view.members.erase(named("a")); }, "no_writes:a member_gone:"},
     {"the leader starts", [](World& w) { w.member("a").state = MemberState::starting; }, "no_writes:a", "starting"},
