@@ -269,6 +269,11 @@ ConnectionParameters Instance::local_conninfo() const {
         settings().hba.empty() && (postgres.superuser.password.empty() || !users_decide_who_logs_in());
     const bool by_socket = postgres.use_unix_socket || restored_ || own_lines;
     parameters["host"] = by_socket ? socket_dir() : local_host(config_.postgres);
+    // A member's certificate names the address at which others reach it, and seldom the loopback address.
+    if (const auto mode = parameters.find("sslmode");
+        mode != parameters.end() && mode->second == "verify-full" &&
+        (parameters["host"] == "127.0.0.1" || parameters["host"] == "::1"))
+        mode->second = "verify-ca";
     parameters["port"] = std::to_string(postgres.port);
     parameters["user"] = postgres.superuser.username;
     parameters["dbname"] = "postgres";
