@@ -17,7 +17,7 @@ import os
 import subprocess
 import sys
 
-from . import charm_libraries, conda, drivers, ops, paths, patroni, programs, s3, workload_images
+from . import charm_libraries, conda, drivers, minors, ops, paths, patroni, programs, s3, workload_images
 
 SKIPPED = 77
 
@@ -35,7 +35,7 @@ GROUPS = {
     "kube": [_kube],
     "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
-    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian],
+    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian, minors.fetch],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS] + [programs.newer_debian],
     "images": workload_images.BUILDS,
 }

@@ -96,7 +96,9 @@ def _kube() -> list[Job]:
 def _soaks() -> list[Job]:
     files = [path for path in _test_files() if "mark.long" in path.read_text() or "soaks." in path.read_text()]
     release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), "compute", environment=PROGRAM)
-    return _each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")
+    of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py")]
+    return [*_each_file("soak", of_images, KUBERNETES, _fetch("images", BUILD, IMAGE), PGHERD_LONG="1"),
+            *_each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")]
 
 
 def _fresh_debian() -> list[Job]:

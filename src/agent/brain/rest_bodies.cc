@@ -232,6 +232,8 @@ std::string mark_of(const AgentState& state) {
             const Listing listing = list_member(*view, state.seen.config, member);
             shown += fmt::format("{}: {} {}\n", name.text(), view->led_by(name), listing.state);
         }
+    if (const auto& view = state.seen.cluster; view && view->upgrade && view->upgrade->under_way())
+        shown += fmt::format("upgrade: {}\n", to_string(view->upgrade->phase));
     shown += fmt::format("ailment: {}\n", to_string(own_ailment(state)));
     for (const auto& [topic, sentence] : own_troubles(state))
         shown += fmt::format("{}: {}\n", topic, sentence);

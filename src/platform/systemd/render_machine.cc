@@ -65,6 +65,7 @@ ClusterSpec cluster_spec(const ClusterDocument& document, const EtcdStore& etcd)
     cluster.rest_username = "pgherd";
     cluster.dynamic_config = apply_document(document, cluster.dynamic_config);
     cluster.store = etcd;
+    cluster.postgres = document.postgres;
     return cluster;
 }
 

@@ -148,6 +148,9 @@ std::vector<std::string> candidates(const PostgresConfig& config, std::optional<
         // An upgrade overrules the directory that it has found there, but not one that was named since.
         const bool outdated = std::ranges::count(found, config.bin_dir) > 0 && !data_version;
         if (!outdated) found.insert(found.begin(), config.bin_dir);
+        // Files that were rendered for the next version must still run the data until it is upgraded.
+        if (data_version && config.bin_dir.starts_with(kDebianRoot))
+            found.push_back(fmt::format("{}/{}/bin", kDebianRoot, *data_version));
         return found;
     }
     if (data_version) found.push_back(fmt::format("{}/{}/bin", kDebianRoot, *data_version));
