@@ -1,11 +1,17 @@
 """The page of an agent in a real browser."""
+import contextlib
 import os
+import re
+import signal
+import subprocess
 import time
+from datetime import datetime
 
 import pytest
 
 from herdtest.browser import Browser
 from herdtest.cluster import Cluster
+from herdtest.local import LocalHerd
 from herdtest.member import PASSWORDS
 from herdtest.waiting import wait_for
 
@@ -55,8 +61,47 @@ def test_a_failover_is_seen_as_it_happens(cluster, browser):
     wait_for("the page to show that all is well", lambda: browser.run("document.querySelector('#state').dataset.mood") == "good", 10)
     wait_for("the page to know more, as the old primary is back", lambda: f"PostgreSQL of {old.name} were killed" in browser.text("#changes"), 10)
     writer.finish()
-    if PICTURES:
-        browser.picture(os.path.join(PICTURES, "page.png"))
+
+
+def test_dates_have_their_zone_and_versions_lag_and_the_connection_string_are_true(cluster, browser):
+    leader = cluster.wait_healthy()
+    browser.call("Emulation.setTimezoneOverride", timezoneId="Asia/Kolkata")
+    look(browser, leader)
+    shown = wait_for("a time", lambda: browser.text("#decisions time"), 20)
+    exact = browser.run("[...document.querySelectorAll('#decisions time')].find(time => time.textContent == %r).dateTime" % shown)
+    assert shown.endswith(" UTC+05:30")
+    assert datetime.fromisoformat(shown.replace(" UTC", "")) == datetime.fromisoformat(exact).replace(microsecond=0)
+    version = leader.sql("show server_version").split()[0]
+    wait_for("the versions", lambda: f"PostgreSQL {version} · pgherd " in browser.text("#seen-from"), 20)
+    wait_for("the lag of both standbys", lambda: len(re.findall(r"lag \d", browser.text("#members"))) == 2, 20)
+    dsn = f"{browser.text('#dsn')} user=postgres password={PASSWORDS['postgres']}"
+    assert subprocess.check_output(["psql", "-XAtc", "show port", dsn], text=True).strip() == leader.sql("show port")
+    assert "no backups" in browser.text("#backups")
+
+
+@pytest.mark.long
+def test_backups_and_their_trouble_are_above_the_members(browser):
+    with contextlib.closing(LocalHerd()) as herd:
+        herd.start()
+        old = herd.wait_healthy()
+        herd.ctl("backup")
+        wait_for("two voters", lambda: [row["Role"] for row in herd.members().values()].count("Quorum Standby") == 2)
+        herd.ctl("edit-config", "--force", "--set", "primary_start_timeout=0")
+        os.kill(herd.postmaster(old), signal.SIGKILL)
+        new = wait_for("another leader", lambda: (leader := herd.healthy()) != old and leader)
+        browser.open(f"http://127.0.0.1:{herd.ports[old]['rest_port']}/ui")
+        wait_for("a link to the primary", lambda: new in browser.text("#backups a"), 60)
+        browser.open(browser.run("document.querySelector('#backups a').href"))
+        wait_for("the backup", lambda: "Restorable from" in browser.text("#backups"), 120)
+        if PICTURES:
+            wait_for("the failover", lambda: "took over" in browser.text("#changes"))
+            browser.picture(os.path.join(PICTURES, "page.png"))
+        herd.ctl("psql", "-c", "alter system set archive_command = 'true'", "-c", "select pg_reload_conf()")
+        wait_for("the trouble", lambda: f"Backup on {new}" in browser.text("#problems"), 180)
+        tops = browser.run("['problems', 'backups', 'members'].map(id => document.getElementById(id).getBoundingClientRect().top)")
+        assert tops == sorted(tops)
+        if PICTURES:
+            browser.picture(os.path.join(PICTURES, "trouble.png"))
 
 
 def test_a_switchover_by_keyboard_needs_the_password(cluster, browser):

@@ -1,5 +1,5 @@
-// The page of one agent. It follows the agent's events (docs/reference/rest-api.md) and draws what they tell; it
-// polls nothing. Texts of the cluster are only ever set as text, never as HTML.
+// The page of one agent. It follows the agent's events (docs/reference/rest-api.md) and draws what they tell. Only
+// the steward's report is polled. Texts of the cluster are only ever set as text, never as HTML.
 const $ = id => document.getElementById(id);
 const make = (tag, properties = {}, ...children) => {
   const element = Object.assign(document.createElement(tag), properties);
@@ -14,6 +14,7 @@ let without = null;          // since when nobody takes writes
 const lags = new Map();      // name -> [[time, bytes], …] of the last two minutes
 const kWindow = 120e3;
 let here = null;             // the name of the member whose agent has sent this page
+let duties = {};             // the last report of the steward beside it
 const own = () => cluster?.members.find(member => member.name === here) ?? null;
 
 // --- words
@@ -26,14 +27,28 @@ const bytes = value => {
   return `${unit && value < 10 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`;
 };
 const took = seconds => `${seconds < 10 ? seconds.toFixed(2) : seconds.toFixed(1)} s`;
-const clock = time => make('time', {dateTime: time, title: new Date(time).toLocaleString()},
-  Date.now() - new Date(time) < 864e5 ? new Date(time).toLocaleTimeString() : new Date(time).toLocaleString());
+const two = number => String(number).padStart(2, '0');
+// In the browser's time zone: 2026-01-31 04:00:00 UTC+01:00
+function stamp(time) {
+  const east = -new Date(time).getTimezoneOffset(), minutes = Math.abs(east);
+  const zone = east ? `UTC${east < 0 ? '-' : '+'}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}` : 'UTC';
+  return `${new Date(+new Date(time) + east * 60e3).toISOString().slice(0, 19).replace('T', ' ')} ${zone}`;
+}
+const clock = time => make('time', {dateTime: time}, stamp(time));
+const withStamps = text => text.replace(/\d{4}-\d\d-\d\dT[\d:.]{8,}(Z|[+-]\d\d:\d\d)/g, time => isNaN(new Date(time)) ? time : stamp(time));
+const titled = duty => duty[0].toUpperCase() + duty.slice(1).replace('_', ' ');
+const postgresVersion = number => `${Math.floor(number / 1e4)}.${number % 1e4}`;
 const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 
 // --- the state in one sentence
 const follows = member => member.role !== 'leader' && ['streaming', 'in archive recovery'].includes(member.state);
 const healthy = member => !member.ailment && (member.role.includes('leader') ? member.name === cluster.primary : follows(member));
-const attention = () => [...cluster.problems.map(({text}) => text), ...Object.values(cluster.troubles).map(text => `${here ?? 'This member'}: ${text}`)];
+const failing = () => Object.entries(duties).filter(([, {state}]) => state === 'failing');
+const attention = () => [
+  ...cluster.problems.map(({text}) => text),
+  ...Object.values(cluster.troubles).map(text => `${here ?? 'This member'}: ${text}`),
+  ...failing().map(([duty, {text}]) => `${titled(duty)} on ${here ?? 'this member'}: ${text}`),
+].map(withStamps);
 
 function sentence() {
   if (!connected) return ['bad', 'This agent does not answer.', 'The page goes on by itself as soon as it does. Another member may know more.'];
@@ -71,6 +86,43 @@ function drawProblems() {
   if ($('problems').textContent !== texts.join('')) $('problems').replaceChildren(...texts.map(text => make('li', {}, text)));
 }
 
+// --- backups, of which the steward beside the primary knows
+// Members that offer TLS understand HTTP as well, and a browser may not know their authority.
+const pageOf = member => member.api_url?.replace(/[^/]*$/, 'ui').replace(/^https?:/, location.protocol);
+
+function backupLines() {
+  const duty = duties.backup, primary = cluster.members.find(({name}) => name === cluster.primary);
+  if (!Object.keys(cluster.config.pgherd?.backup?.repositories ?? {}).length) return ['none', 'pgherd makes no backups here.', 'No repository is configured.'];
+  if (!duty) return ['none', 'Not known.', 'No steward runs beside this agent.'];
+  const mood = duty.state === 'failing' ? 'bad' : 'none';
+  if (!duty.backups && primary && primary.name !== here) return [mood, 'The primary makes the backups.', make('a', {href: pageOf(primary)}, `See them on the page of ${primary.name}`)];
+  const good = (duty.backups ?? []).filter(({damaged}) => !damaged), newest = good.at(-1), {window: reach} = duty;
+  if (!newest) return [mood === 'bad' ? mood : 'busy', duty.backups ? 'There is no backup yet.' : 'Not known yet.', duty.work ?? withStamps(duty.text ?? '')];
+  return [mood === 'bad' ? mood : reach ? 'good' : 'busy', `The last backup is ${ago(Math.max(0, Date.now() - new Date(newest.ended)) / 1000)} old.`,
+    `${newest.type}, ${bytes(newest.size)}, ${stamp(newest.ended)}; ${good.length} in all`,
+    reach ? `Restorable from ${stamp(reach.begins)} to ${stamp(reach.ends)}` : 'There is no recovery window up to the present.', duty.work];
+}
+
+// What has not changed is left alone, so that a selection or the focus in it stays.
+function redraw(element, children) {
+  if (element.textContent !== children.map(child => child.textContent ?? child).join('')) element.replaceChildren(...children);
+}
+
+function drawBackups() {
+  const [mood, headline, ...details] = backupLines();
+  $('backups').dataset.mood = mood;
+  redraw($('backups'), [make('p', {}, make('span', {className: 'lamp', ariaHidden: 'true'}), headline),
+    ...details.filter(Boolean).map(detail => make('p', {className: 'facts'}, detail))]);
+}
+
+// A member that is away stays in the string, as it may lead again.
+const addresses = new Map();
+function drawConnection() {
+  for (const {name, host, port} of cluster.members) if (host) addresses.set(name, {host, port});
+  const all = [...addresses.keys()].sort().map(name => addresses.get(name));
+  redraw($('dsn'), [`host=${all.map(({host}) => host)} port=${all.map(({port}) => port)} target_session_attrs=read-write connect_timeout=2`]);
+}
+
 // --- the members
 function curve(points) {
   const svg = document.createElementNS('http://www.w3.org/2000/svg', 'svg');
@@ -87,8 +139,7 @@ function curve(points) {
 
 function memberCard(member) {
   const primary = member.name === cluster.primary, leads = member.role.includes('leader');
-  // Members that offer TLS understand HTTP as well, and a browser may not know their authority.
-  const page = member.api_url?.replace(/[^/]*$/, 'ui').replace(/^https?:/, location.protocol);
+  const page = pageOf(member);
   const name = member.name === here || !page ? make('span', {}, member.name) : make('a', {href: page, title: `The page of ${member.name}`}, member.name);
   const source = member.tags?.replicatefrom || cluster.leader;
   const doing = member.ailment ? member.ailment.replaceAll('_', ' ') : primary ? 'takes writes' : follows(member) ? `${member.state === 'streaming' ? 'follows' : 'restores WAL, behind'} ${source ?? 'nobody'}` : member.state;
@@ -99,7 +150,7 @@ function memberCard(member) {
   card.dataset.mood = healthy(member) ? 'good' : member.state === 'running' || /start|creat|init/.test(member.state) ? 'busy' : 'bad';
   if (!leads) {
     const points = lags.get(member.name) ?? [], last = points.at(-1)?.[1];
-    card.append(make('div', {className: 'lag'}, make('span', {className: 'facts'}, last === undefined ? 'lag unknown' : last ? `${bytes(last)} behind` : 'has everything'), curve(points)));
+    card.append(make('div', {className: 'lag'}, make('span', {className: 'facts'}, last === undefined ? 'lag unknown' : `lag ${bytes(last)}`), curve(points)));
   }
   return card;
 }
@@ -151,22 +202,28 @@ async function drawChanges() {
 // --- what the steward beside this agent looks after
 async function drawCare() {
   const answer = await fetch('steward?or=nothing').catch(() => null);
-  const duties = answer?.ok ? Object.entries(await answer.json()).filter(([, {text}]) => text) : [];
-  if (!duties.length) return $('care').replaceChildren(make('div', {className: 'empty'}, 'No steward runs beside this agent.'));
+  duties = answer?.ok ? await answer.json() : {};
+  show();
+  const told = Object.entries(duties).filter(([, {text}]) => text);
+  if (!told.length) return $('care').replaceChildren(make('div', {className: 'empty'}, 'No steward runs beside this agent.'));
   const row = ([duty, {state, text}]) => {
     const lamp = make('span', {className: 'lamp', ariaHidden: 'true'});
-    const entry = make('div', {}, make('dt', {}, lamp, duty[0].toUpperCase() + duty.slice(1).replace('_', ' ')), make('dd', {className: 'quiet'}, state === 'well' ? text : `${state}: ${text}`));
+    const entry = make('div', {}, make('dt', {}, lamp, titled(duty)), make('dd', {className: 'quiet'}, withStamps(state === 'well' ? text : `${state}: ${text}`)));
     entry.dataset.mood = state === 'well' ? 'good' : state === 'failing' ? 'bad' : 'busy';
     return entry;
   };
   const order = ([, {state}]) => state === 'failing' ? 0 : 1;
-  $('care').replaceChildren(...duties.toSorted((a, b) => order(a) - order(b)).map(row));
+  $('care').replaceChildren(...told.toSorted((a, b) => order(a) - order(b)).map(row));
 }
 
 async function whoAnswers() {
   const answer = await fetch('patroni').catch(() => null);
-  here = (await answer?.json())?.patroni.name ?? here;
-  $('seen-from').textContent = `as ${here} sees it`;
+  const status = await answer?.json();
+  here = status?.patroni.name ?? here;
+  const metrics = await fetch('metrics').then(text => text.text(), () => '');
+  const build = metrics.match(/^pgherd_build_info\{.*\bversion="([^"]*)"/m)?.[1];
+  const versions = [status?.server_version && `PostgreSQL ${postgresVersion(status.server_version)}`, build && `pgherd ${build}`];
+  $('seen-from').textContent = [`as ${here} sees it`, ...versions].filter(Boolean).join(' · ');
   show();
 }
 
@@ -186,6 +243,8 @@ function draw() {
     drawState();
     if (!cluster) return;
     drawProblems();
+    drawBackups();
+    drawConnection();
     drawMembers();
   });
 }
@@ -227,6 +286,8 @@ const on = {
     const place = cluster.members.findIndex(known => known.name === member.name);
     // Who is back may know why it was away.
     if (place < 0 || !follows(cluster.members[place]) && follows(member)) setTimeout(drawChanges, 1500);
+    // After a restart, its PostgreSQL may be of another version.
+    if (member.name === here && ['running', 'streaming'].includes(member.state)) whoAnswers();
     cluster.members.splice(place < 0 ? cluster.members.length : place, place < 0 ? 0 : 1, member);
   },
   member_gone(name) { cluster.members = cluster.members.filter(member => member.name !== name); },
@@ -254,7 +315,8 @@ events.onerror = () => {
 };
 // Only a running count of seconds, and the curves, change without an event.
 setInterval(() => { if (cluster && (without || !document.hidden)) show(); }, 1000);
-setInterval(drawCare, 30e3);
+setInterval(() => document.hidden || drawCare(), 5e3);
+setInterval(() => document.hidden && drawCare(), 60e3);
 
 // --- actions, each with a question before
 const actions = {
