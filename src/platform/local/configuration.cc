@@ -5,58 +5,15 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/former_users.h"
-#include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
-#include "lib/eventloop/loop.h"
+#include "platform/local/idle_store.h"
 #include "platform/member/spec.h"
 #include "postgres/scram/document_passwords.h"
 #include "postgres/scram/scram.h"
 
 namespace pgherd::local {
 namespace {
-
-using namespace std::chrono_literals;
-
-constexpr Duration kStorePatience = 10s;  // with a store that nobody else uses
-
-// The store of a cluster whose members do not run.
-class IdleStore {
-  public:
-    static Result<std::unique_ptr<IdleStore>> open(const Directory& directory) {
-        auto idle = std::make_unique<IdleStore>();
-        PGHERD_TRY(idle->store_, open_sqlite_store(idle->loop_, directory.store().string()));
-        return idle;
-    }
-    // Nothing before the cluster has had its first member.
-    Result<std::optional<Record>> config() {
-        PGHERD_TRY(const SnapshotPtr snapshot, wait<SnapshotPtr>([&](Instant deadline, auto done) {
-                       store_->load(deadline, std::move(done));
-                   }));
-        const auto found = snapshot->records.find("config");
-        return found == snapshot->records.end() ? std::nullopt : std::optional(found->second);
-    }
-    Status replace(const Record& before, const JsonObject& config) {
-        Swap swap{.key = "config", .expect = IfRevision{before.modified}, .value = to_text(config)};
-        PGHERD_CHECK(wait<Revision>(
-            [&](Instant deadline, auto done) { store_->swap(std::move(swap), deadline, std::move(done)); }));
-        return {};
-    }
-
-  private:
-    template <class T>
-    Result<T> wait(auto start) {
-        auto answer = std::make_shared<std::optional<Result<T>>>();
-        start(loop_.clock().now() + kStorePatience,
-              Done<T>([answer](Result<T> result) { *answer = std::move(result); }));
-        loop_.run_until([&] { return answer->has_value(); }, kStorePatience + 1s);
-        if (!*answer) return fail(ErrorCode::timeout, store_->describe() + " does not answer");
-        return std::move(**answer);
-    }
-
-    EventLoop loop_;
-    std::unique_ptr<Store> store_;
-};
 
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
@@ -126,7 +83,9 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
     if (!record || before.contains("members")) configuration.document["members"] = members;
     if (record && configuration.document != before) {
         configuration.difference = configuration_difference(before, configuration.document);
-        PGHERD_CHECK(store->replace(*record, configuration.document));
+        PGHERD_CHECK(store->swap({.key = "config",
+                                  .expect = IfRevision{record->modified},
+                                  .value = to_text(configuration.document)}));
     }
     configuration.passwords = known_passwords(directory, read_care(configuration.document).value_or(Care{}));
     return configuration;

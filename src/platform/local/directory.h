@@ -14,6 +14,7 @@
 //     DIR/<member>/steward/     the steward's files, such as PgBouncer's configuration
 //     DIR/<member>/*.log        PostgreSQL's
 //     DIR/log/<member>.log      the agents'
+//     DIR/removed/              the directories of members that were taken out of the cluster
 //     DIR/backups/              backups and archived WAL, once a backup was asked for
 #pragma once
 
@@ -87,6 +88,7 @@ class Directory {
     std::filesystem::path logs() const { return path_ / "log"; }
     std::filesystem::path agent_log(const std::string& name) const { return logs() / (name + ".log"); }
     std::filesystem::path backups() const { return path_ / "backups"; }
+    std::filesystem::path removed_members() const { return path_ / "removed"; }
     std::filesystem::path supervisor_socket() const { return path_ / "supervisor.socket"; }
     std::filesystem::path layers() const { return path_ / "layers"; }
 

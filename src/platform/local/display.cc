@@ -1,7 +1,5 @@
 #include "platform/local/display.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -14,34 +12,27 @@ class TerminalDisplay final : public Display {
     explicit TerminalDisplay(int fd) : fd_(fd) {}
 
     void show(const View& view) override {
-        winsize size{};
-        bool known = ::ioctl(fd_, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
-        std::size_t width = known ? size.ws_col : 80;
-        std::string picture = render(view, width);
+        std::string picture = render(view, screen());
         if (picture == last_) return;
-        // Goes back to the first line of the last picture and clears everything from there on.
-        std::string text = rows_ > 0 ? fmt::format("\033[{}F\033[J", rows_) : "";
-        text += picture;
-        write(text);
+        write(erasure() + picture);
         last_ = std::move(picture);
-        rows_ = rows_of(last_, width);
     }
     void event(const std::string&) override {}
-    void hints(const std::vector<std::string>&) override {}
+    void hints(const std::vector<Hint>&) override {}
+    void clear() override {
+        write(erasure());
+        last_.clear();
+    }
 
   private:
-    // Hints are not cut and may take several rows.
-    static std::size_t rows_of(const std::string& picture, std::size_t width) {
-        std::size_t rows = 0, length = 0;
-        for (char c : picture) {
-            if (c == '\n') {
-                rows += 1 + (length > 0 ? (length - 1) / width : 0);
-                length = 0;
-            } else if ((static_cast<unsigned char>(c) & 0xC0) != 0x80) {
-                ++length;
-            }
-        }
-        return rows;
+    Screen screen() const {
+        winsize size{};
+        const bool known = ::ioctl(fd_, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 && size.ws_row > 0;
+        return known ? Screen{size.ws_col, size.ws_row} : Screen{};
+    }
+    // Goes back to the first line of the last picture and clears everything from there on.
+    std::string erasure() const {
+        return last_.empty() ? "" : fmt::format("\033[{}F\033[J", rows_of(last_, screen().width));
     }
     void write(std::string_view text) {
         while (!text.empty()) {
@@ -52,7 +43,6 @@ class TerminalDisplay final : public Display {
     }
 
     int fd_;
-    std::size_t rows_ = 0;
     std::string last_;
 };
 
@@ -62,7 +52,9 @@ class LineDisplay final : public Display {
 
     void show(const View&) override {}
     void event(const std::string& line) override { write_(line); }
-    void hints(const std::vector<std::string>& lines) override { std::ranges::for_each(lines, write_); }
+    void hints(const std::vector<Hint>& hints) override {
+        for (const Hint& hint : hints) write_(hint.text);
+    }
 
   private:
     std::function<void(const std::string&)> write_;

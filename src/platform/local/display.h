@@ -17,7 +17,9 @@ class Display {
     // Something happened; the view that comes next contains it.
     virtual void event(const std::string& line) = 0;
     // Said once, to be copied: how to connect, where the logs are.
-    virtual void hints(const std::vector<std::string>& lines) = 0;
+    virtual void hints(const std::vector<Hint>& hints) = 0;
+    // Somebody else is about to write to the terminal. The next view appears below that.
+    virtual void clear() {}
 };
 
 std::unique_ptr<Display> terminal_display(int fd);

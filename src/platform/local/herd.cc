@@ -13,7 +13,10 @@
 #include "cluster/patroni/records.h"
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/command_words.h"
+#include "lib/base/text.h"
 #include "lib/version/version.h"
+#include "platform/local/idle_store.h"
+#include "platform/local/leaving.h"
 #include "supervisor/logs/outputs.h"
 
 namespace pgherd::local {
@@ -31,13 +34,6 @@ std::string time_of_day(WallTime time) {
     auto seconds = std::chrono::system_clock::to_time_t(
         std::chrono::time_point_cast<std::chrono::system_clock::duration>(time));
     return fmt::format("{:%H:%M:%S}", fmt::localtime(seconds));
-}
-
-ClusterView parse(const Snapshot& snapshot) {
-    std::map<std::string, StoredRecord> records;
-    for (const auto& [key, record] : snapshot.records)
-        records[key] = {record.value, record.modified, record.lease};
-    return parse_cluster(snapshot.revision, records);
 }
 
 // An agent obeys these variables rather than its file, and here the file counts.
@@ -61,17 +57,20 @@ Herd::Herd(const Plan& plan, Duration timeout, Display& display, Settled settled
       log_("supervisor", LogLevel::warning) {}
 
 int Herd::run() {
-    signals_ =
-        std::make_unique<Signals>(loop_, std::vector{SIGINT, SIGTERM, SIGHUP}, [this](int) { stop(); });
+    signals_ = std::make_unique<Signals>(loop_, std::vector{SIGINT, SIGTERM, SIGHUP, SIGWINCH},
+                                         [this](int number) { handle_signal(number); });
     started_ = loop_.clock().now();
     event(fmt::format("starting {} member{} in {}", plan_.description.members.size(),
                       plan_.description.members.size() == 1 ? "" : "s", plan_.directory.path().string()));
+    if (!plan_.leaving.empty())
+        event("removing " + join(plan_.leaving, ", ") + " as soon as the others can do without");
     if (auto begun = start_members(); !begun) {
         settle(begun.error().message);
         return 1;
     }
     deadline_ = loop_.clock().call_at(started_ + timeout_, [this] {
         if (!was_settled_) settle(pooler_question_ ? "" : why_not_healthy());
+        refresh();
     });
     auto store = open_sqlite_store(loop_, plan_.directory.store().string());
     if (store) {
@@ -96,7 +95,7 @@ Status Herd::start_members() {
     members_run_ = std::make_unique<supervisor::Daemon>(loop_, std::move(options), log_);
     members_run_->services().on_change = [this] { refresh(); };
     members_run_->on_end([this](int) {
-        event("stopped; the data stays in " + plan_.directory.path().string());
+        if (plan_.leaving.empty()) event("stopped; the data stays in " + plan_.directory.path().string());
         refresh();
         loop_.stop();
     });
@@ -109,15 +108,28 @@ Status Herd::start_members() {
 
 void Herd::seen(Result<SnapshotPtr> result) {
     if (!result) return event("the store does not answer: " + result.error().message);
-    cluster_ = parse(**result);
+    Snapshot snapshot = **result;
+    // What the members of a killed `up` have left says nothing about their data now.
+    if (!first_revision_) first_revision_ = snapshot.revision;
+    if (!plan_.leaving.empty())
+        std::erase_if(snapshot.records, [this](const auto& record) {
+            return record.first.starts_with("members/") && record.second.modified <= first_revision_;
+        });
+    cluster_ = view_of(snapshot);
     refresh();
+}
+
+void Herd::handle_signal(int number) {
+    if (number == SIGWINCH) return refresh();
+    stop();
 }
 
 void Herd::refresh() {
     auto before = std::exchange(members_, describe_members(plan_.description, cluster_, troubles()));
     for (const std::string& line : changes(before, members_))
-        if (!before.empty()) event(line);
-    bool healthy = is_healthy(members_);
+        if (!before.empty() && (plan_.leaving.empty() || !stopping_)) event(line);
+    if (!plan_.leaving.empty() && !was_settled_ && !stopping_) hand_over();
+    bool healthy = plan_.leaving.empty() && is_healthy(members_);
     if (healthy && !was_healthy_ && !stopping_)
         event(was_settled_ ? "healthy again"
                            : fmt::format("healthy after {}", to_text(loop_.clock().now() - started_)));
@@ -130,6 +142,24 @@ void Herd::refresh() {
                    members_,
                    {events_.begin(), events_.end()},
                    hints()});
+}
+
+void Herd::hand_over() {
+    const Handover next = next_handover(cluster_, members_, plan_.leaving);
+    if (next.missing.empty()) return settle({});
+    for (const std::string& name : next.to_stop)
+        if (stopped_early_.insert(name).second)
+            loop_.clock().post([this, name] {
+                if (!stopping_ && members_run_->requests().stop({name}))
+                    members_run_->runtime().tasks.settle();
+            });
+    if (!next.request || std::exchange(asks_for_switchover_, true)) return;
+    const auto& pending = cluster_.failover;
+    store_->swap({.key = "failover",
+                  .expect = pending ? Expectation(IfRevision{pending->modified}) : Expectation(IfAbsent{}),
+                  .value = write_failover(*next.request)},
+                 loop_.clock().now() + timeout_,
+                 [this](const Result<Revision>&) { asks_for_switchover_ = false; });
 }
 
 // The hints are printed once, so what they say of the pooler has to be known by then.
@@ -147,7 +177,7 @@ void Herd::settle_healthy() {
 
 void Herd::settle(std::string why_not) {
     if (std::exchange(was_settled_, true)) return;
-    if (why_not.empty()) display_.hints(hints());
+    if (why_not.empty() && plan_.leaving.empty()) display_.hints(hints());
     if (settled_(why_not)) return;
     exit_code_ = 1;
     // Not from inside of a refresh.
@@ -156,7 +186,7 @@ void Herd::settle(std::string why_not) {
 
 std::string Herd::why_not_healthy() {
     std::string why = fmt::format("not healthy after {}: {}", to_text(loop_.clock().now() - started_),
-                                  what_is_missing(members_));
+                                  next_handover(cluster_, members_, plan_.leaving).missing);
     for (const MemberView& member : members_) {
         if (member.state == "streaming" || (member.role == "leader" && member.state == "running")) continue;
         auto log = plan_.directory.agent_log(member.name);
@@ -183,7 +213,9 @@ bool Herd::hopeless() const {
     return std::ranges::any_of(members_run_->services().all(), [this](const auto& service) {
         const auto& members = plan_.description.members;
         const bool member = std::ranges::find(members, service.first, &LocalMember::name) != members.end();
-        return member && service.second.current == "backoff" && service.second.machine.starts() >= kHopeless;
+        const bool stays = std::ranges::find(plan_.leaving, service.first) == plan_.leaving.end();
+        return member && stays && service.second.current == "backoff" &&
+               service.second.machine.starts() >= kHopeless;
     });
 }
 
@@ -220,31 +252,47 @@ std::string Herd::status_text() const {
     return cluster_.config && cluster_.config->pause ? "healthy, paused" : "healthy";
 }
 
-std::vector<std::string> Herd::hints() const {
+std::vector<Hint> Herd::hints() const {
     const auto command = [&](const char* words) {
         return fmt::format("{} {}{}", plan_.program, words, plan_.dir_option);
     };
-    if (stopping_) return {"start again:  " + command("up")};
-    std::vector<std::string> lines{"connect:  " + psql_line(plan_.directory, plan_.description, plan_.login)};
+    if (stopping_) return {{"start again:  " + command("up")}};
+    const Description& description = plan_.description;
+    const auto ports = [&](std::uint16_t LocalMember::* port) {
+        return "127.0.0.1, port " + ports_of(description, port);
+    };
+    std::vector<Hint> hints{{"connect:  " + psql_line(plan_.directory, description, plan_.login),
+                             "connect:  " + command("ctl psql")}};
     if (plan_.pooler)
-        lines.push_back("pooler:   " + pooler_line(plan_.directory, plan_.description, plan_.login));
+        hints.push_back({"pooler:   " + pooler_line(plan_.directory, description, plan_.login),
+                         "pooler:   " + ports(&LocalMember::pooler_port)});
     if (pooler_is_old_)
-        lines.emplace_back(
-            "          This PgBouncer keeps no prepared statements (that needs 1.21), so psycopg 3, asyncpg, "
-            "JDBC and "
-            "pgx should use the direct connection above.");
+        hints.push_back(
+            {"          This PgBouncer keeps no prepared statements (that needs 1.21), so psycopg 3, "
+             "asyncpg, "
+             "JDBC and pgx should use the direct connection above.",
+             "          Drivers with prepared statements need the direct connection."});
     if (plan_.login.tls == ClientTls::unverified)
-        lines.emplace_back(
-            "tls:      PostgreSQL shows your own certificate; add sslmode=verify-full and sslrootcert with "
-            "its CA to verify it.");
-    lines.push_back(
-        fmt::format("page:     http://127.0.0.1:{}/ui  (changes ask for the user {} and the password in {})",
-                    plan_.description.members.front().rest_port, kRestUser,
-                    join_command({plan_.directory.rest_password().string()})));
-    lines.push_back("inspect:  " + command("ctl list"));
-    lines.push_back(fmt::format("logs:     {}/*/*.log", join_command({plan_.directory.path().string()})));
-    lines.push_back((plan_.detached ? "stop:     " : "stop:     Ctrl-C, or ") + command("down"));
-    return lines;
+        hints.push_back(
+            {"tls:      PostgreSQL shows your own certificate; add sslmode=verify-full and sslrootcert with "
+             "its CA to verify it.",
+             "tls:      To verify your own certificate, add sslmode and sslrootcert."});
+    const std::string page =
+        fmt::format("page:     http://127.0.0.1:{}/ui", description.members.front().rest_port);
+    hints.push_back({fmt::format("{}  (changes ask for the user {} and the password in {})", page, kRestUser,
+                                 join_command({plan_.directory.rest_password().string()})),
+                     page});
+    if (!plan_.removed.empty())
+        hints.push_back(
+            {fmt::format("removed:  {}; the data is in {} until you delete it", join(plan_.removed, ", "),
+                         join_command({plan_.directory.removed_members().string()}))});
+    hints.push_back({"inspect:  " + command("ctl list")});
+    hints.push_back({"logs:     " + command("ctl logs")});
+    if (plan_.detached)
+        hints.push_back({"stop:     " + command("down")});
+    else
+        hints.push_back({"stop:     Ctrl-C, or " + command("down"), "stop:     Ctrl-C"});
+    return hints;
 }
 
 }  // namespace pgherd::local

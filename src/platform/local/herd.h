@@ -1,9 +1,10 @@
 // Runs a local cluster until it is told to stop, and shows what the store says of it.
 //
 // The members are services of a supervisor inside this process, the same one and by the same kind of layer as
-// in a container; `pebble` commands reach it at DIR/supervisor.socket. The store is read through its port and
-// never written: the agents elect among themselves. On SIGTERM, SIGINT or SIGHUP the standbys stop first, all
-// at once, and the leader last, so that nobody takes over in between.
+// in a container; `pebble` commands reach it at DIR/supervisor.socket. The store is read through its port,
+// and the agents elect among themselves. Only a plan with members that leave makes it ask for a switchover.
+// On SIGTERM, SIGINT or SIGHUP the standbys stop first, all at once, and the leader last, so that nobody
+// takes over in between.
 #pragma once
 
 #include <deque>
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,6 +41,7 @@ class Herd {
     void seen(Result<SnapshotPtr> result);
     void handle_signal(int number);
     void refresh();
+    void hand_over();
     void settle_healthy();
     void settle(std::string why_not);
     std::string why_not_healthy();
@@ -49,7 +52,7 @@ class Herd {
     void stop_the_rest();
     void event(const std::string& text);
     std::string status_text() const;
-    std::vector<std::string> hints() const;
+    std::vector<Hint> hints() const;
 
     const Plan& plan_;
     Duration timeout_;
@@ -63,6 +66,9 @@ class Herd {
     std::unique_ptr<Watch> watch_;
     std::optional<PoolerQuestion> pooler_question_;
     bool pooler_is_old_ = false;
+    std::optional<Revision> first_revision_;
+    bool asks_for_switchover_ = false;
+    std::set<std::string> stopped_early_;
     ClusterView cluster_;
     std::vector<MemberView> members_;
     std::deque<std::string> events_;

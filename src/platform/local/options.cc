@@ -54,7 +54,8 @@ std::expected<UpOptions, int> read_up_options(std::span<const std::string> args)
         "  pgherd up                            three members, until Ctrl-C\n"
         "  pgherd up shop.yml                   the cluster that a spec describes\n"
         "  pgherd up --detach --dir /srv/herd   in the background, in a directory of your choice\n"
-        "  pgherd up --members 5                five members; a cluster that has three gets two more\n\n"
+        "  pgherd up --members 5                five members; a cluster that has three gets two more\n"
+        "  pgherd up --members 2                two; the data of the others is moved to DIR/removed\n\n"
         "Exit codes: 0 clean shutdown, or (--detach) healthy; 1 it could not be started; 2 wrong usage.");
     const auto members = [&](const std::string& text) { return read_members(text, options.members); };
     const auto ports = [&](const std::string& text) { return read_ports(text, options.ports); };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <span>
 #include <thread>
 #include <utility>
 
@@ -57,22 +58,18 @@ PortWish as_before(const Description& before, std::uint16_t LocalMember::* port,
     return wish;
 }
 
-// A member keeps its name and ports; new ones get the next number.
-Result<Description> plan_members(const UpOptions& options, const Description& before,
-                                 const std::optional<ClusterDocument>& document,
+// A document that says nothing of members takes none away.
+int members_wanted(const UpOptions& options, const std::optional<ClusterDocument>& document, int had) {
+    if (options.members) return *options.members;
+    if (!document) return had > 0 ? had : kUsualMembers;
+    return document->places.places.contains("members") ? document->members : std::max(had, document->members);
+}
+
+// A member keeps its name and ports; new ones get the next number, and the last ones leave first.
+Result<Description> plan_members(const UpOptions& options, Description before, int count,
                                  std::vector<std::string>& remarks) {
-    int had = int(before.members.size());
-    int usual = document ? document->members : had > 0 ? had : kUsualMembers;
-    if (usual < had) {
-        if (!options.members)
-            remarks.push_back(fmt::format("the cluster keeps its {} members: `up` takes none away", had));
-        usual = had;
-    }
-    int count = options.members.value_or(usual);
-    if (count < had)
-        return fail(
-            ErrorCode::invalid,
-            fmt::format("--members: the cluster has {} members already, and `up` takes none away", had));
+    const int had = std::min(count, int(before.members.size()));
+    before.members.resize(std::size_t(had));
     PortWish postgres{"--port", options.ports, {}, kPostgresPort};
     PortWish rest{"--rest-port", options.rest_ports, {}, kRestPort};
     for (const LocalMember& member : before.members) {
@@ -210,7 +207,15 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
         }
     }
     if (plan.document && !plan.document->name.empty()) before.scope = plan.document->name;
-    PGHERD_TRY(plan.description, plan_members(options, before, plan.document, plan.remarks));
+    const int had = int(before.members.size());
+    const int count = members_wanted(options, plan.document, had);
+    PGHERD_TRY(plan.description, plan_members(options, before, count, plan.remarks));
+    if (count < had) {
+        for (const LocalMember& member : std::span(before.members).subspan(std::size_t(count)))
+            plan.leaving.push_back(member.name);
+        std::vector<std::string> of_no_interest;
+        PGHERD_TRY(plan.former, plan_members({}, before, had, of_no_interest));
+    }
     if (!has_pooler())
         plan.remarks.emplace_back(
             "there is no pooler, as PgBouncer is not installed; `apt install pgbouncer` installs it");

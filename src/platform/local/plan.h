@@ -20,6 +20,9 @@ struct Plan {
     Directory directory{""};
     bool fresh = true;  // the directory is still to be made
     Description description;
+    std::vector<std::string> leaving;  // members that the cluster still has, and is to lose (shrink.h)
+    std::vector<std::string> removed;  // the same after that
+    Description former;                // with these members
     User user;
     std::string postgres_bin;
     std::string program;     // what to type to run this program

@@ -12,6 +12,7 @@
 #include "lib/base/text.h"
 #include "platform/local/herd.h"
 #include "platform/local/local.h"
+#include "platform/local/shrink.h"
 
 namespace pgherd::local {
 namespace {
@@ -26,18 +27,24 @@ std::string told(const std::string& changes) {
     return changes.empty() ? "" : "the document changes the cluster's configuration:\n" + changes;
 }
 
+void print_line(const std::string& line) {
+    fmt::print("{}\n", line);
+    std::fflush(stdout);
+}
+
 int run_in_foreground(Plan& plan, const UpOptions& options) {
+    if (auto shrunk = shrink(plan, options.timeout, *line_display(print_line)); !shrunk)
+        return up_failed(shrunk.error());
     const auto changes = carry_out(plan);
     if (!changes) return up_failed(changes.error());
     fmt::print("{}", told(*changes));
     if (auto signed_ = plan.lock.sign(); !signed_) return up_failed(signed_.error());
-    auto display =
-        ::isatty(STDOUT_FILENO) ? terminal_display(STDOUT_FILENO) : line_display([](const std::string& line) {
-            fmt::print("{}\n", line);
-            std::fflush(stdout);
-        });
-    Herd herd(plan, options.timeout, *display, [](const std::string& why_not) {
-        if (!why_not.empty()) fmt::print(stderr, "pgherd up: {}\n(still trying; Ctrl-C stops)\n", why_not);
+    std::fflush(stdout);
+    auto display = ::isatty(STDOUT_FILENO) ? terminal_display(STDOUT_FILENO) : line_display(print_line);
+    Herd herd(plan, options.timeout, *display, [&](const std::string& why_not) {
+        if (why_not.empty()) return true;
+        display->clear();
+        fmt::print(stderr, "pgherd up: {}\n(still trying; Ctrl-C stops)\n", why_not);
         return true;
     });
     return herd.run();
@@ -82,7 +89,9 @@ bool redirect_to(const std::string& log) {
 
 int run_daemon(Plan& plan, const UpOptions& options, Caller& caller) {
     ::setsid();
-    const auto changes = carry_out(plan);
+    const Status shrunk = shrink(plan, options.timeout,
+                                 *line_display([&](const std::string& line) { caller.tell(kLine, line); }));
+    const auto changes = shrunk ? carry_out(plan) : std::unexpected(shrunk.error());
     Status ready = changes ? plan.lock.sign() : std::unexpected(changes.error());
     if (ready && (!redirect_to(plan.directory.log()) || ::chdir("/") != 0))
         ready = fail(fmt::format("cannot write {}: {}", plan.directory.log().string(), std::strerror(errno)));
@@ -93,8 +102,7 @@ int run_daemon(Plan& plan, const UpOptions& options, Caller& caller) {
     if (!changes->empty()) caller.tell(kLine, trim(told(*changes)));
     auto display = line_display([&](const std::string& line) {
         caller.tell(kLine, line);
-        fmt::print("{}\n", line);
-        std::fflush(stdout);
+        print_line(line);
     });
     Herd herd(plan, options.timeout, *display, [&](const std::string& why_not) {
         if (!why_not.empty()) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -54,20 +55,52 @@ std::string cut(std::string line, std::size_t width) {
     return line;
 }
 
+std::size_t characters_in(std::string_view text) {
+    return std::size_t(
+        std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
+}
+
+// The status matters more than the end of a long path.
+std::string headline(const View& view, std::size_t width) {
+    constexpr std::size_t kShortestTitle = 16;
+    const std::string status = " — " + view.status;
+    const std::size_t room = std::max(kShortestTitle, width - std::min(width, characters_in(status)));
+    return (characters_in(view.title) > room ? cut(view.title, room - 1) + "…" : view.title) + status;
+}
+
+// With the last `events` of them.
+std::string picture_of(const View& view, std::size_t events, std::size_t width) {
+    std::vector<std::string> lines{headline(view, width), ""};
+    constexpr const char* row = "  {:<10} {:<15} {:<6} {:<25} {:>3} {:>9}";
+    auto add_row = [&](auto&&... cells) {
+        std::string line = fmt::format(fmt::runtime(row), cells...);
+        lines.emplace_back(line.substr(0, line.find_last_not_of(' ') + 1));
+    };
+    add_row("member", "role", "port", "state", "TL", "lag");
+    for (const MemberView& member : view.members)
+        add_row(member.name, member.role, std::to_string(member.port), member.state, member.timeline,
+                member.lag);
+    const auto latest = std::span(view.events).last(std::min(events, view.events.size()));
+    if (!latest.empty()) lines.emplace_back();
+    for (const std::string& event : latest) lines.push_back("  " + event);
+    if (!view.hints.empty()) lines.emplace_back();
+    std::string text;
+    for (std::string& line : lines) text += cut(std::move(line), width) + "\n";
+    // Hints are there to be copied, so they are not cut.
+    for (const Hint& hint : view.hints) text += hint.text + "\n";
+    return text;
+}
+
 // Without them a client waits for minutes when its server's host vanishes.
 constexpr std::string_view kClientTimeouts =
     "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=2000";
 
 std::string connection_line(const Directory& directory, const Description& description,
                             std::uint16_t LocalMember::* port, const Login& login, std::string_view more) {
-    std::vector<std::string> hosts, ports;
-    for (const LocalMember& member : description.members) {
-        hosts.emplace_back("127.0.0.1");
-        ports.push_back(std::to_string(member.*port));
-    }
-    std::string text =
-        fmt::format("host={} port={} user={} dbname={}{} passfile={}", join(hosts, ","), join(ports, ","),
-                    quoted(login.user), quoted(login.database), more, quoted(directory.passfile().string()));
+    const std::vector<std::string> hosts(description.members.size(), "127.0.0.1");
+    std::string text = fmt::format("host={} port={} user={} dbname={}{} passfile={}", join(hosts, ","),
+                                   ports_of(description, port), quoted(login.user), quoted(login.database),
+                                   more, quoted(directory.passfile().string()));
     if (login.tls == ClientTls::verified)
         text += " sslmode=verify-full sslrootcert=" + quoted(directory.ca_file().string());
     if (login.tls == ClientTls::unverified) text += " sslmode=require";
@@ -155,27 +188,33 @@ std::string pooler_line(const Directory& directory, const Description& descripti
     return connection_line(directory, description, &LocalMember::pooler_port, login, "");
 }
 
-std::string render(const View& view, std::size_t width) {
-    std::vector<std::string> lines;
-    lines.push_back(fmt::format("{} — {}", view.title, view.status));
-    lines.emplace_back();
-    constexpr const char* row = "  {:<12} {:<16} {:<8} {:<22} {:>3} {:>9}";
-    auto add_row = [&](auto&&... cells) {
-        std::string line = fmt::format(fmt::runtime(row), cells...);
-        lines.emplace_back(line.substr(0, line.find_last_not_of(' ') + 1));
+std::string ports_of(const Description& description, std::uint16_t LocalMember::* port) {
+    std::vector<std::string> ports;
+    for (const LocalMember& member : description.members) ports.push_back(std::to_string(member.*port));
+    return join(ports, ",");
+}
+
+std::size_t rows_of(std::string_view lines, std::size_t width) {
+    std::size_t rows = 0;
+    for (std::size_t end = 0; (end = lines.find('\n')) != std::string_view::npos;
+         lines.remove_prefix(end + 1))
+        rows += std::max<std::size_t>(1, (characters_in(lines.substr(0, end)) + width - 1) / width);
+    return rows;
+}
+
+std::string render(const View& view, Screen screen) {
+    constexpr std::size_t kFewEvents = 3;
+    View shown = view;
+    const auto too_high = [&](std::size_t events) {
+        return rows_of(picture_of(shown, events, screen.width), screen.width) >= screen.height;
     };
-    add_row("member", "role", "port", "state", "TL", "lag");
-    for (const MemberView& member : view.members)
-        add_row(member.name, member.role, std::to_string(member.port), member.state, member.timeline,
-                member.lag);
-    if (!view.events.empty()) lines.emplace_back();
-    for (const std::string& event : view.events) lines.push_back("  " + event);
-    if (!view.hints.empty()) lines.emplace_back();
-    std::string text;
-    for (std::string& line : lines) text += cut(std::move(line), width) + "\n";
-    // Hints are there to be copied, so they are not cut.
-    for (const std::string& hint : view.hints) text += hint + "\n";
-    return text;
+    for (auto hint = shown.hints.rbegin(); hint != shown.hints.rend() && too_high(kFewEvents); ++hint)
+        if (!hint->brief.empty()) hint->text = hint->brief;
+    std::size_t events = shown.events.size();
+    while (events > 0 && too_high(events)) --events;
+    while (!shown.hints.empty() && too_high(events)) shown.hints.pop_back();
+    while (!shown.members.empty() && too_high(events)) shown.members.pop_back();
+    return picture_of(shown, events, screen.width);
 }
 
 }  // namespace pgherd::local

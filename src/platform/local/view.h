@@ -37,12 +37,23 @@ struct Login {
 // passfile; without one, the superuser.
 Login usual_login(const Care& care, const Passwords& passwords);
 
+struct Hint {
+    std::string text;
+    std::string brief =
+        {};  // takes its place on a screen without room for it; empty = there is no shorter form
+};
+
+struct Screen {
+    std::size_t width = 80;
+    std::size_t height = 24;
+};
+
 struct View {
     std::string title;   // "local in /x"
     std::string status;  // "starting", "healthy", "member-2 is creating replica", "stopping"
     std::vector<MemberView> members;
     std::vector<std::string> events;  // the last ones, oldest first
-    std::vector<std::string> hints;   // how to connect, where the logs are, how to stop
+    std::vector<Hint> hints;          // how to connect, where the logs are, how to stop
 };
 
 // `down`: what to say of members whose agent does not run ("starting again in 2 s").
@@ -55,8 +66,11 @@ std::string what_is_missing(const std::vector<MemberView>& members);
 // One line for each member of which something other than its lag has changed.
 std::vector<std::string> changes(const std::vector<MemberView>& before, const std::vector<MemberView>& after);
 
-// The whole picture, lines cut to `width` characters.
-std::string render(const View& view, std::size_t width);
+// The whole picture, which leaves the last row of the screen to the cursor. To fit, hints take their brief
+// form, the last one first, and then older events are left out.
+std::string render(const View& view, Screen screen);
+// How many rows these lines take on a screen of this width.
+std::size_t rows_of(std::string_view lines, std::size_t width);
 
 // "0", "16 B", "3.2 MB"
 std::string human_bytes(std::uint64_t bytes);
@@ -64,5 +78,7 @@ std::string human_bytes(std::uint64_t bytes);
 std::string psql_line(const Directory& directory, const Description& description, const Login& login = {});
 // The same through the poolers, each of which leads to the leader.
 std::string pooler_line(const Directory& directory, const Description& description, const Login& login = {});
+// "5432,5433,5434"
+std::string ports_of(const Description& description, std::uint16_t LocalMember::* port);
 
 }  // namespace pgherd::local

@@ -51,7 +51,8 @@ ClusterView healthy_cluster() {
 View view(std::vector<MemberView> members, std::string status) {
     View view{"pgherd: cluster \"local\" in /srv/herd", std::move(status), std::move(members), {}, {}};
     view.events = {"12:00:01 starting 3 members in /srv/herd", "12:00:03 healthy after 2.4 s"};
-    view.hints = {"connect:  " + psql_line(Directory("/srv/herd"), three()), "stop:     Ctrl-C"};
+    view.hints = {{"connect:  " + psql_line(Directory("/srv/herd"), three()), "connect:  pgherd ctl psql"},
+                  {"stop:     Ctrl-C"}};
     return view;
 }
 
@@ -71,7 +72,7 @@ TEST(LocalView, TheLoginToTryIsAUserOfTheDocumentWithAPassword) {
 TEST(LocalView, AHealthyClusterLooksLikeThis) {
     auto members = describe_members(three(), healthy_cluster(), {});
     EXPECT_TRUE(is_healthy(members));
-    expect_golden("healthy", render(view(members, "healthy"), 100));
+    expect_golden("healthy", render(view(members, "healthy"), {100, 50}));
 }
 
 TEST(LocalView, AClusterThatStartsLooksLikeThis) {
@@ -81,11 +82,25 @@ TEST(LocalView, AClusterThatStartsLooksLikeThis) {
                  {"members/member-2", R"({"state":"stopped","role":"uninitialized"})"}}),
         {{"member-3", "its agent ended with exit code 1"}});
     EXPECT_EQ(what_is_missing(members), "there is no leader");
-    expect_golden("starting", render(view(members, "starting: there is no leader"), 100));
+    expect_golden("starting", render(view(members, "starting: there is no leader"), {100, 50}));
 }
 
 TEST(LocalView, LinesAreCutToTheTerminalButWhatIsCopiedIsNot) {
-    expect_golden("narrow", render(view(describe_members(three(), healthy_cluster(), {}), "healthy"), 40));
+    expect_golden("narrow",
+                  render(view(describe_members(three(), healthy_cluster(), {}), "healthy"), {40, 50}));
+}
+
+TEST(LocalView, ThePictureFitsTheScreenAndKeepsTheStatusAndTheLatestEvent) {
+    View crowded = view(std::vector<MemberView>(9, {"member-1", 5432, "leader", "running"}), "healthy");
+    crowded.title += std::string(100, 'x');
+    crowded.events.insert(crowded.events.begin(), 6, "12:00:00 long ago");
+    crowded.hints.insert(crowded.hints.end(), 3, {"inspect:  pgherd ctl list"});
+    for (std::size_t height = 4; height < 40; ++height)
+        EXPECT_LT(rows_of(render(crowded, {80, height}), 80), height);
+    const std::string picture = render(crowded, {80, 24});
+    for (const char* part : {"… — healthy\n", "healthy after", "connect:  pgherd ctl psql\n", "stop:"})
+        EXPECT_TRUE(picture.contains(part)) << part << " in\n" << picture;
+    EXPECT_TRUE(render(crowded, {80, 40}).contains("psql \"host="));
 }
 
 TEST(LocalView, TellsWhatIsMissing) {
