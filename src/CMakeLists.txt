@@ -82,6 +82,7 @@ pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spe
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
   lib/http postgres/host agent/ha)
+pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluster/patroni postgres/host postgres/server platform/local)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
@@ -90,7 +91,7 @@ pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
   cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
-  steward/policy)
+  steward/policy lib/process postgres/host supervisor/client platform/local platform/adopt)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cli/ctl/psql_call.h"
+
 namespace pgherd::ctl {
 namespace {
 
@@ -50,6 +52,10 @@ void VerbLine::text(const std::string& names, std::string& into, const std::stri
 void VerbLine::texts(const std::string& names, std::vector<std::string>& into, const std::string& help,
                      const std::string& type) {
     parser_->option(names, type, into, help);
+}
+
+void VerbLine::words(const std::string& type, std::vector<std::string>& into, const std::string& help) {
+    parser_->word(type, into, help);
 }
 
 template <class Role>
@@ -126,10 +132,30 @@ VerbLine CommandLine::member_verb(const std::string& name, const std::string& ab
     return {parser, verbs_[&parser]};
 }
 
+VerbLine CommandLine::bare_verb(const std::string& name, const std::string& about) {
+    ArgumentParser& parser = parser_.subcommand(name, about);
+    return {parser, verbs_[&parser]};
+}
+
 VerbLine CommandLine::document_verb(const std::string& name, const std::string& about, std::string& file) {
     ArgumentParser& parser = parser_.subcommand(name, about);
     parser.word("DOCUMENT", file, "The cluster spec; - is standard input").required = true;
     return {parser, verbs_[&parser]};
+}
+
+std::optional<int> CommandLine::parse(const std::vector<std::string>& words) {
+    const auto wants_value = [this](const std::string& word) {
+        return std::ranges::any_of(parser_.options(), [&](const ArgumentParser::Argument& option) {
+            return !option.value.empty() && std::ranges::count(option.names, word) > 0;
+        });
+    };
+    std::size_t verb = 0;
+    while (verb < words.size() && words[verb].starts_with('-')) verb += wants_value(words[verb]) ? 2 : 1;
+    if (verb >= words.size() || words[verb] != "psql") return parser_.read(words);
+    const auto after_verb = words.begin() + static_cast<std::ptrdiff_t>(verb) + 1;
+    std::vector<std::string> sorted = with_psql_words_apart({after_verb, words.end()});
+    sorted.insert(sorted.begin(), words.begin(), after_verb);
+    return parser_.read(sorted);
 }
 
 LocationOptions CommandLine::location() const {

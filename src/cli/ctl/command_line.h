@@ -16,10 +16,13 @@
 namespace pgherd::ctl {
 
 struct Context;
+class Terminal;
 
 // Success, or an error whose code gives the exit code: invalid 2; not_found, unavailable, timeout and denied
 // 3; else 1.
 using Verb = std::function<Status(Context&)>;
+// One that opens the store by itself, if it needs it.
+using VerbWithoutStore = std::function<Status(Location&, Terminal&)>;
 
 enum class RoleFilter { any, leader, primary, standby_leader, replica };
 
@@ -27,12 +30,17 @@ enum class RoleFilter { any, leader, primary, standby_leader, replica };
 // long as the command line, so verbs keep their options in a shared_ptr that their function holds.
 class VerbLine {
   public:
-    VerbLine(ArgumentParser& parser, Verb& verb) : parser_(&parser), verb_(&verb) {}
+    struct Work {
+        Verb verb;
+        VerbWithoutStore without_store;
+    };
+    VerbLine(ArgumentParser& parser, Work& work) : parser_(&parser), work_(&work) {}
 
     void flag(const std::string& names, bool& into, const std::string& help);
     void text(const std::string& names, std::string& into, const std::string& help, const std::string& type);
     void texts(const std::string& names, std::vector<std::string>& into, const std::string& help,
                const std::string& type);  // repeated
+    void words(const std::string& type, std::vector<std::string>& into, const std::string& help);
     void role(RoleFilter& into);
     void role(std::optional<RoleFilter>& into);
     void format(const std::string& names, Format& into);
@@ -40,14 +48,15 @@ class VerbLine {
     // At the end of the verb's --help: lines such as "  pgherd ctl list -W    every two seconds".
     void examples(const std::string& lines);
     // What the verb does when it was chosen.
-    void runs(Verb verb) { *verb_ = std::move(verb); }
+    void runs(Verb verb) { work_->verb = std::move(verb); }
+    void runs_without_store(VerbWithoutStore verb) { work_->without_store = std::move(verb); }
 
   private:
     template <class Role>
     void any_role(Role& into);
 
     ArgumentParser* parser_;
-    Verb* verb_;
+    Work* work_;
 };
 
 class CommandLine {
@@ -60,12 +69,16 @@ class CommandLine {
     VerbLine member_verb(const std::string& name, const std::string& about,
                          std::vector<std::string>& members);
 
+    // A verb that says by itself which words it takes.
+    VerbLine bare_verb(const std::string& name, const std::string& about);
     // A verb that needs a file.
     VerbLine document_verb(const std::string& name, const std::string& about, std::string& file);
 
     // Nothing when a verb was chosen; otherwise the exit code, and what there was to say has been said.
-    std::optional<int> parse(const std::vector<std::string>& words) { return parser_.read(words); }
-    const Verb& chosen() const { return verbs_.at(parser_.chosen()); }
+    std::optional<int> parse(const std::vector<std::string>& words);
+    // One of these two is empty.
+    const Verb& chosen() const { return verbs_.at(parser_.chosen()).verb; }
+    const VerbWithoutStore& chosen_without_store() const { return verbs_.at(parser_.chosen()).without_store; }
     // With the cluster's name as the scope, if it was given as an argument.
     LocationOptions location() const;
     // bash, zsh or fish, when a completion script is wanted instead of a verb.
@@ -74,7 +87,7 @@ class CommandLine {
 
   private:
     ArgumentParser parser_;
-    std::map<const ArgumentParser*, Verb> verbs_;
+    std::map<const ArgumentParser*, VerbLine::Work> verbs_;
     LocationOptions location_;
     std::string cluster_;
     std::string shell_;

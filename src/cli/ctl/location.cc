@@ -54,6 +54,7 @@ Result<Location> from_directory(const std::filesystem::path& dir) {
     if (!document) return std::unexpected(wrong(path.string(), document.error().message));
     Location location;
     location.source = path.string();
+    location.directory = dir.string();
     location.scope = text_in(*document, "scope");
     if (auto name = text_in(*document, "namespace"); !name.empty()) location.namespace_ = name;
 

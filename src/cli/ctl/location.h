@@ -26,6 +26,7 @@ struct Location {
     CtlConfig rest;
     Credentials login;                 // for queries; without a username libpq's own defaults apply
     std::optional<AgentConfig> agent;  // if that is what said so
+    std::string directory;             // of `pgherd up`, likewise
 
     std::string key_prefix() const { return "/" + namespace_ + "/" + scope + "/"; }
 };

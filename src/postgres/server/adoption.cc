@@ -49,13 +49,10 @@ std::string last_conf_file(const std::string& data_dir) {
     return apart ? file : "";
 }
 
-// Debian's tools keep the configuration in ROOT/VERSION/NAME.
 std::string debians_conf_file(const std::string& data_dir) {
-    const char* root = std::getenv("PG_CLUSTER_CONF_ROOT");
     const int version = data_version(data_dir).value_or(0).value_or(0);
     std::error_code error;
-    for (std::filesystem::directory_iterator
-             entry(fmt::format("{}/{}", root ? root : "/etc/postgresql", version), error),
+    for (std::filesystem::directory_iterator entry(fmt::format("{}/{}", debians_conf_root(), version), error),
          end;
          !error && entry != end; entry.increment(error)) {
         const std::string file = entry->path() / "postgresql.conf";
@@ -259,6 +256,28 @@ class Inspection {
 };
 
 }  // namespace
+
+std::string debians_conf_root() {
+    const char* root = std::getenv("PG_CLUSTER_CONF_ROOT");
+    return root ? root : "/etc/postgresql";
+}
+
+std::string conf_file_of(const std::string& data_dir) {
+    for (const std::string& file :
+         {last_conf_file(data_dir), debians_conf_file(data_dir), data_dir + "/postgresql.conf"})
+        if (!file.empty() && exists(file)) return file;
+    return "";
+}
+
+bool takes_password(const std::string& rules, const std::string& user, const std::string& host) {
+    const std::vector<std::string> rule = first_rule(rules, user, host);
+    const auto is = [](const std::string& field, const std::string& name) {
+        return field == "all" || field == name;
+    };
+    return rule.size() == 5 && rule[0] == "host" && is(rule[1], "postgres") && is(rule[2], user) &&
+           (rule[3] == "all" || rule[3].contains('/')) && !rules.contains("reject") &&
+           (rule[4] == "scram-sha-256" || rule[4] == "md5" || rule[4] == "password" || rule[4] == "trust");
+}
 
 bool awaits_adoption(const PostgresConfig& config) {
     const std::string& directory = conf_directory(config);

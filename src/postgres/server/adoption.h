@@ -19,4 +19,11 @@ bool awaits_adoption(const PostgresConfig& config);
 // that a new cluster would get. This only reads files.
 std::vector<std::string> obstacles_to_adoption(const AgentConfig& config, const DynamicConfig& first);
 
+// Debian's tools keep the configuration of an instance in ROOT/VERSION/NAME.
+std::string debians_conf_root();
+// The postgresql.conf with which an instance runs, wherever it is. Empty if there is none.
+std::string conf_file_of(const std::string& data_dir);
+// Whether these lines of a pg_hba.conf are sure to let a user with the right password in from this host.
+bool takes_password(const std::string& rules, const std::string& user, const std::string& host);
+
 }  // namespace pgherd::postgres

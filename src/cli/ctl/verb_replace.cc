@@ -1,0 +1,185 @@
+// replace: a member on this machine begins anew under its name, whatever state it is in. Its agent is
+// stopped, its data directory is moved aside, and the agent clones the cluster when it is started again.
+// `reinit` asks the agent instead, and so needs one that works and that accepts the directory as its own.
+#include <algorithm>
+
+#include <boost/json/array.hpp>
+
+#include "cli/ctl/members_here.h"
+#include "cli/ctl/verb.h"
+#include "lib/base/command_words.h"
+#include "platform/local/user.h"
+#include "postgres/host/datadir.h"
+#include "supervisor/client/client.h"
+
+namespace pgherd::ctl {
+namespace {
+
+struct ReplaceOptions {
+    std::vector<std::string> member;
+    bool force = false;
+};
+
+// Without another member that leads, this one may have the only copy of some commits.
+Status check_dispensable(const ClusterView& view, const std::string& name) {
+    if (view.led_by(MemberName(name)))
+        return fail(fmt::format("{} is the leader; run `pgherd ctl switchover` first", name));
+    const Member* leader = view.leader_member();
+    if (!leader || !leader->running() ||
+        (leader->role != Role::standby_leader && (!leader->takes_writes() || leader->replay_lsn)))
+        return fail(
+            fmt::format("no other member runs as the leader, so {} may have commits that all others lack; "
+                        "`pgherd ctl status` says what the cluster waits for",
+                        name));
+    if (view.config && view.config->pause)
+        return fail("the cluster is paused; run `pgherd ctl resume` first");
+    return {};
+}
+
+Status not_here(const Location& location, const std::vector<MemberHere>& here, const std::string& name) {
+    if (!location.directory.empty() && !here.empty())
+        return invalid(fmt::format("\"{}\" is not a member of the cluster in {}", name, location.directory));
+    return invalid(
+        fmt::format("the files of {0} are not here. Run this on its machine, with -c and its agent's file; "
+                    "from here, `pgherd "
+                    "ctl reinit {0}` asks its agent for a new copy. If the machine is lost, start an empty "
+                    "member of that name on another",
+                    join_command({name})));
+}
+
+class Replacement {
+  public:
+    Replacement(Context& context, MemberHere member)
+        : context_(context),
+          member_(std::move(member)),
+          supervisor_(loop_, {.socket = member_.supervisor_socket, .patience = {}}) {}
+
+    Status run(bool force) {
+        PGHERD_TRY(const Loaded loaded, context_.remote.load());
+        PGHERD_CHECK(check_dispensable(loaded.view, member_.name));
+        if (!postgres::exists(member_.agent_file))
+            return fail(
+                fmt::format("{} is missing; `pgherd down` and `pgherd up` write it again, and the member "
+                            "then clones the cluster",
+                            member_.agent_file));
+        const bool supervised = !member_.supervisor_socket.empty() && supervisor_.get("/v1/services");
+        if (!supervised && loaded.view.member(MemberName(member_.name)))
+            return fail(
+                fmt::format("no supervisor can stop the agent of {} from here; stop it, for example with "
+                            "`systemctl stop pgherd`, and run this again",
+                            member_.name));
+        if (!force)
+            PGHERD_CHECK(confirm(
+                context_.terminal,
+                fmt::format(
+                    "Move the data of {} to {}.failed, in place of an older one, and clone the cluster?",
+                    member_.name, member_.data_dir),
+                "the replacement"));
+        if (!supervised) {
+            PGHERD_CHECK(move_data_aside());
+            context_.say("Start the agent of {} now, and it clones the cluster", member_.name);
+            return {};
+        }
+        // Ctrl-C must not leave the member stopped.
+        context_.remote.catch_interrupts();
+        context_.say("Stopping {}", member_.name);
+        PGHERD_CHECK(tell_supervisor("stop"));
+        const Result<Revision> moved = move_data_aside();
+        const Status started = tell_supervisor("start");
+        if (!moved) return std::unexpected(moved.error());
+        PGHERD_CHECK(started);
+        return await_streaming(*moved);
+    }
+
+  private:
+    Status tell_supervisor(const std::string& action) {
+        const auto failed = [&](const std::string& why) {
+            return fail(fmt::format("cannot {} the agent of {}: {}", action, member_.name, why));
+        };
+        const auto answer = supervisor_.post(
+            "/v1/services",
+            JsonObject{{"action", action}, {"services", boost::json::array{Json(member_.agent_service())}}});
+        if (!answer) return failed(answer.error().message);
+        const auto change = supervisor_.wait_change(answer->change);
+        const std::string why = change ? text_in(*change, "err") : change.error().message;
+        return why.empty() ? Status{} : failed(why);
+    }
+
+    // Gives a revision of the store up to which all that it says of the member is about the former data.
+    Result<Revision> move_data_aside() {
+        PGHERD_TRY(const Loaded loaded, context_.remote.load());
+        PGHERD_CHECK(check_dispensable(loaded.view, member_.name));
+        const std::string& data = member_.data_dir;
+        PGHERD_TRY(const local::User owner, local::owner_of(std::filesystem::path(data).parent_path()));
+        const local::ActingAs acting(owner);
+        if (const auto postmaster = postgres::running_postmaster(data).value_or(std::nullopt))
+            return fail(
+                fmt::format("PostgreSQL still runs in {} as process {}; stop it first", data, *postmaster));
+        const bool kept = postgres::exists(data) && postgres::interrupted_operation(data) != "clone";
+        PGHERD_CHECK(postgres::move_aside(data));
+        if (kept)
+            context_.say("Its former data is in {}.failed; delete that when you no longer need it", data);
+        return loaded.view.revision;
+    }
+
+    // A clone may take any time. Only the seconds in which the member does nothing are limited.
+    Status await_streaming(Revision former) {
+        constexpr int kIdleLooks = 120;
+        std::string told;
+        for (int idle = 0; idle < kIdleLooks; context_.remote.sleep(std::chrono::milliseconds(500))) {
+            if (context_.remote.interrupts() > 0)
+                return fail(ErrorCode::cancelled,
+                            fmt::format("{} goes on cloning; `pgherd ctl list` shows it", member_.name));
+            PGHERD_TRY(const Loaded loaded, context_.remote.load());
+            const Record* record = loaded.record("members/" + member_.name);
+            const Member* member =
+                record && record->modified > former ? loaded.view.member(MemberName(member_.name)) : nullptr;
+            if (member && member->running() &&
+                (member->replication_state == "streaming" || member->tags.nostream)) {
+                context_.say("{} is replaced, and follows the leader", member_.name);
+                return {};
+            }
+            const bool works =
+                member && (member->state == MemberState::creating_replica ||
+                           member->state == MemberState::starting || !member->replication_state.empty());
+            if (works && std::exchange(told, to_string(member->state)) != to_string(member->state))
+                context_.say("{} is {}", member_.name, told);
+            if (!works) ++idle;
+        }
+        return fail(fmt::format("{} does not follow the leader yet; `pgherd ctl logs {}` says why",
+                                member_.name, join_command({member_.name})));
+    }
+
+    Context& context_;
+    MemberHere member_;
+    EventLoop loop_;
+    pebble::Client supervisor_;
+};
+
+Status replace_member(Location& location, Terminal& terminal, const ReplaceOptions& options) {
+    if (options.member.size() != 1) return invalid("name one member to replace");
+    const std::vector<MemberHere> here = members_here(location);
+    const auto member = std::ranges::find(here, options.member.front(), &MemberHere::name);
+    if (member == here.end()) return not_here(location, here, options.member.front());
+    PGHERD_TRY(const auto remote, connect(location));
+    Context context{*remote, terminal, location.scope};
+    return Replacement(context, *member).run(options.force);
+}
+
+}  // namespace
+
+void add_replace(CommandLine& line) {
+    auto options = std::make_shared<ReplaceOptions>();
+    VerbLine verb = line.bare_verb(
+        "replace", "Replace a broken member on this machine with a new clone; its data is moved aside");
+    verb.words("MEMBER", options->member, "A member other than the leader");
+    verb.flag("--force", options->force, "Do not ask for confirmation");
+    verb.examples(
+        "  pgherd ctl replace member-2                       in a cluster of `pgherd up`\n"
+        "  pgherd ctl -c /etc/pgherd/agent.yml replace db2   on the machine of db2\n");
+    verb.runs_without_store([options](Location& location, Terminal& terminal) {
+        return replace_member(location, terminal, *options);
+    });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,205 @@
+#include "platform/adopt/adopt.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
+#include <boost/json/array.hpp>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include "cluster/patroni/dynamic_config.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
+#include "platform/local/user.h"
+#include "postgres/host/binaries.h"
+#include "postgres/host/datadir.h"
+#include "postgres/server/adoption.h"
+
+namespace pgherd::adopt {
+namespace {
+
+using Path = std::filesystem::path;
+
+constexpr std::string_view kFormerFile = ".before-pgherd";
+constexpr std::string_view kStartConf =
+    "# This instance belongs to pgherd. Started from here, it could be a second primary.\ndisabled\n";
+
+// The mount that has this path, or would have it.
+std::uint64_t mount_of(Path path) {
+    struct statx info{};
+    while (::statx(AT_FDCWD, path.c_str(), 0, STATX_MNT_ID, &info) != 0 && path.has_relative_path())
+        path = path.parent_path();
+    return info.stx_mnt_id;
+}
+
+void check_place(Plan& plan, const std::string& target) {
+    const std::string& source = plan.instance.data_dir;
+    std::error_code error;
+    plan.moves = !std::filesystem::equivalent(source, target, error);
+    if (!plan.moves) return;
+    const std::uint64_t mount = mount_of(source);
+    if (postgres::exists(target) && !std::filesystem::is_empty(target, error))
+        plan.obstacles.push_back(fmt::format(
+            "{}, the member's data directory, is not empty; stop pgherd and move that away", target));
+    else if (mount != mount_of(target) || mount != mount_of(Path(source).parent_path()))
+        plan.obstacles.push_back(fmt::format(
+            "it cannot be moved to {}, which is on another file system; set postgresql.data_dir to {}",
+            target, source));
+}
+
+void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& first) {
+    const PlainInstance& instance = plan.instance;
+    const auto add = [&](std::string text) { plan.obstacles.push_back(std::move(text)); };
+    AgentConfig in_place = member;
+    in_place.postgres.data_dir = instance.data_dir;
+    in_place.postgres.config_dir = Path(instance.conf_file).parent_path();
+    if (!postgres::awaits_adoption(in_place.postgres))
+        return add("pgherd or Patroni runs it already; point an agent's postgresql.data_dir at it instead");
+    if (postgres::exists(instance.data_dir + "/standby.signal") ||
+        postgres::exists(instance.data_dir + "/recovery.signal"))
+        add("it is a standby or in recovery; adopt its primary, and let the other members clone that");
+    if (!member.postgres.config_dir.empty() && member.postgres.config_dir != member.postgres.data_dir)
+        add("its settings will be in the data directory; remove postgresql.config_dir from the agent's file");
+    if (const auto programs = postgres::find_binaries(member.postgres, instance.version); !programs)
+        add(programs.error().message);
+    // The access files are carried over from wherever they are.
+    for (const char* parameter : {"hba_file", "ident_file"})
+        in_place.postgres.parameters.try_emplace(parameter, "carried");
+    const std::vector<std::string> found = postgres::obstacles_to_adoption(in_place, first);
+    std::ranges::for_each(found, add);
+    if (!found.empty() && object_in(member.document, "steward"))
+        add("if the agent's file is from `pgherd render`, put such parameters under `parameters:` in the "
+            "cluster spec, and render again");
+}
+
+Result<std::vector<std::string>> entries_of(const std::string& file) {
+    PGHERD_TRY(const std::string text, read_file(file));
+    return entries_in(text, file);
+}
+
+Status carry_rules(Plan& plan, const AgentConfig& member, const std::vector<std::string>& networks) {
+    const auto present = entries_of(plan.instance.access_file("hba_file", "pg_hba.conf"));
+    const std::string ident_file = plan.instance.access_file("ident_file", "pg_ident.conf");
+    const auto maps = postgres::exists(ident_file) ? entries_of(ident_file) : std::vector<std::string>();
+    PGHERD_TRY(plan.added,
+               added_rules(member.postgres, present.value_or(std::vector<std::string>()), networks));
+    if (!present || !maps) {
+        plan.obstacles.push_back((present ? maps : present).error().message);
+        return {};
+    }
+    boost::json::array rules;
+    for (const auto& part : {plan.added.before, *present, plan.added.after})
+        for (const std::string& rule : part) rules.emplace_back(rule);
+    JsonObject postgresql = object_or_empty(plan.first_config, "postgresql");
+    postgresql["pg_hba"] = std::move(rules);
+    if (!maps->empty() && !postgresql.contains("pg_ident"))
+        postgresql["pg_ident"] = boost::json::array(maps->begin(), maps->end());
+    plan.first_config["postgresql"] = std::move(postgresql);
+    return {};
+}
+
+Status write_into_data_dir(const Plan& plan) {
+    const PlainInstance& instance = plan.instance;
+    for (const char* name : {"/postgresql.conf", "/pg_hba.conf", "/pg_ident.conf"}) {
+        const std::string file = instance.data_dir + name, former = file + std::string(kFormerFile);
+        if (!postgres::exists(file) || postgres::exists(former)) continue;
+        PGHERD_TRY(const std::string text, read_file(file));
+        PGHERD_CHECK(write_file_atomically(former, text));
+    }
+    // An agent fills an empty store from this file.
+    PGHERD_CHECK(
+        write_file_atomically(instance.data_dir + "/patroni.dynamic.json", to_text(plan.first_config)));
+    // Only postgresql.conf tells where access files of other names are, and it is about to forget that.
+    for (const auto& [parameter, name] :
+         {std::pair{"hba_file", "pg_hba.conf"}, {"ident_file", "pg_ident.conf"}})
+        if (const auto text = read_file(instance.access_file(parameter, name)))
+            PGHERD_CHECK(write_file_atomically(Path(instance.data_dir) / name, *text));
+    PGHERD_CHECK(write_file_atomically(instance.data_dir + "/postgresql.conf",
+                                       carried_settings(instance.conf, instance.conf_file)));
+    // It names the former configuration file.
+    return postgres::remove_file(instance.data_dir + "/postmaster.opts");
+}
+
+Status take_files(const Plan& plan, const std::string& target) {
+    const PlainInstance& instance = plan.instance;
+    if (!instance.debian_name.empty())
+        PGHERD_CHECK(write_file_atomically(instance.start_conf(), kStartConf, 0644));
+    PGHERD_CHECK(write_into_data_dir(plan));
+    if (!plan.moves) return {};
+    if (::rename(instance.data_dir.c_str(), target.c_str()) != 0)
+        return fail(fmt::format("cannot move {} to {}: {}", instance.data_dir, target, std::strerror(errno)));
+    PGHERD_CHECK(sync_parent(instance.data_dir));
+    return sync_parent(target);
+}
+
+}  // namespace
+
+Result<Plan> make_plan(const AgentConfig& member, const std::string& instance,
+                       const std::vector<std::string>& networks) {
+    Plan plan{.first_config = member.bootstrap.dcs};
+    PGHERD_TRY(plan.instance, find_instance(instance));
+    PGHERD_TRY(const DynamicConfig first, parse_dynamic_config(member.bootstrap.dcs));
+    plan.carries_rules = member.postgres.pg_hba.empty() && first.pg_hba.empty();
+    if (plan.carries_rules) PGHERD_CHECK(carry_rules(plan, member, networks));
+    check_place(plan, member.postgres.data_dir);
+    check_instance(plan, member, first);
+    return plan;
+}
+
+std::string describe(const Plan& plan, const AgentConfig& member) {
+    const PlainInstance& instance = plan.instance;
+    const PostgresConfig& postgres = member.postgres;
+    std::string text = fmt::format("PostgreSQL {} in {} becomes member {} of the cluster {}.\n",
+                                   instance.version, instance.data_dir, member.name.text(), member.scope);
+    const auto add = [&](const std::string& line) { text += "  - " + line + "\n"; };
+    add("It is stopped. Clients cannot connect until you start pgherd.");
+    add(instance.debian_name.empty()
+            ? "Disable the service that has started it so far, or that could start a second primary."
+            : fmt::format("{} will say disabled, so that Debian's unit never starts it again.",
+                          instance.start_conf()));
+    if (plan.moves) add(fmt::format("Its directory is renamed to {}.", postgres.data_dir));
+    add(fmt::format("All members get the settings of {}.", instance.conf_file));
+    add(fmt::format("It will listen on {}, port {}.", join(postgres.listen_hosts, ", "), postgres.port));
+    if (postgres.parameters.contains("ssl_cert_file"))
+        add(fmt::format("It will show the certificate {}.", postgres.parameters.at("ssl_cert_file")));
+    if (!postgres.superuser.password.empty())
+        add(fmt::format("The user {} gets the password {}.", postgres.superuser.username,
+                        postgres.superuser.password_file.empty() ? "of the agent's file"
+                                                                 : "in " + postgres.superuser.password_file));
+    if (!plan.carries_rules) {
+        add("The lines of pg_hba in the agent's file replace its pg_hba.conf.");
+        return text;
+    }
+    add(fmt::format("pg_hba.conf will be, on all members:\n      {}\n      (the lines of {})\n      {}",
+                    join(plan.added.before, "\n      "), instance.access_file("hba_file", "pg_hba.conf"),
+                    join(plan.added.after, "\n      ")));
+    if (flag_in(object_or_empty(object_or_empty(plan.first_config, "pgherd"), "pooler"), "enabled"))
+        add("The pooler lets in anybody with a password, from anywhere; `from` in the cluster spec restricts "
+            "that.");
+    return text;
+}
+
+Status carry_out(const Plan& plan, const AgentConfig& member) {
+    const PlainInstance& instance = plan.instance;
+    const std::string& target = member.postgres.data_dir;
+    PGHERD_TRY(const local::User owner, local::owner_of(instance.data_dir));
+    const postgres::Identity identity{.change = owner.change, .uid = owner.uid, .gid = owner.gid};
+    const std::string parent = Path(target).parent_path();
+    if (!postgres::exists(parent)) PGHERD_CHECK(postgres::make_directory(identity, parent));
+    for (const std::string& directory : {parent, Path(instance.data_dir).parent_path().string()})
+        if (plan.moves && !postgres::may_write(identity, directory))
+            return fail(fmt::format("cannot move {} to {}: its owner may not write into {}",
+                                    instance.data_dir, target, directory));
+    PGHERD_CHECK(stop(instance));
+    // These directories belong to PostgreSQL's user, whose links root must not follow.
+    const local::ActingAs acting(owner);
+    if (const Status taken = take_files(plan, target); !taken)
+        return fail(fmt::format("{}. PostgreSQL is stopped; correct that, and run this again",
+                                taken.error().message));
+    return {};
+}
+
+}  // namespace pgherd::adopt
