@@ -136,7 +136,7 @@ def test_the_live_view_fits_80_by_24(herd):
             up.send_signal(signal.SIGINT)
     reader.join()
     os.close(ours)
-    pictures = re.split(r"\033\[\d+F\033\[J", written.decode())
+    pictures = re.split(r"\033\[\d+F(?:\033\[[A-Z])+", written.decode())
     assert max(sum(max(1, -(-len(line) // 80)) for line in picture.splitlines()) for picture in pictures) < 24
     assert all(word in next(one for one in pictures if "— healthy" in one) for word in ("member-2", "connect:", "page:", "stop:"))
 

@@ -30,9 +30,12 @@ class TerminalDisplay final : public Display {
         const bool known = ::ioctl(fd_, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 && size.ws_row > 0;
         return known ? Screen{size.ws_col, size.ws_row} : Screen{};
     }
-    // Goes back to the first line of the last picture and clears everything from there on.
+    // Goes back to the first line of the last picture and clears everything from there on. That line is
+    // cleared by itself, because tmux keeps a copy of each screen that is cleared from its first corner.
     std::string erasure() const {
-        return last_.empty() ? "" : fmt::format("\033[{}F\033[J", rows_of(last_, screen().width));
+        return last_.empty()
+                   ? ""
+                   : fmt::format("\033[{}F\033[K\033[B\033[J\033[A", rows_of(last_, screen().width));
     }
     void write(std::string_view text) {
         while (!text.empty()) {

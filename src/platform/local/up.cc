@@ -24,7 +24,7 @@ int up_failed(const Error& error) {
 
 // What the document changes in a cluster that exists.
 std::string told(const std::string& changes) {
-    return changes.empty() ? "" : "the document changes the cluster's configuration:\n" + changes;
+    return changes.empty() ? "" : "the cluster's configuration changes:\n" + changes;
 }
 
 void print_line(const std::string& line) {
