@@ -116,6 +116,7 @@ def test_a_cluster_shrinks_away_from_its_leader_and_misses_nobody(herd):
     wait_for("a good status", lambda: herd.ctl("status"))
 
 
+@pytest.mark.long
 def test_the_live_view_fits_80_by_24(herd):
     down(herd)
     ours, theirs = pty.openpty()
