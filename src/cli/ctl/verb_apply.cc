@@ -29,7 +29,8 @@ void compare_members(Context& context, const ClusterDocument& document, const Cl
     const auto members = static_cast<int>(view.members.size());
     if (members == document.members) return;
     context.say(
-        "The cluster has {} members, and the document {}: `pgherd up DOCUMENT` adds members on one "
+        "The cluster has {} members, and the document {}: `pgherd up DOCUMENT` adds or removes members on "
+        "one "
         "machine, `kubectl scale` changes their number on Kubernetes",
         members, document.members);
 }

@@ -42,7 +42,8 @@ FROM pg_class c WHERE c.oid >= 16384 AND relkind IN ('r', 'm', 'p') AND relpersi
   OR EXISTS (SELECT FROM pg_statistic s WHERE starelid = c.oid AND age(s.xmin) <= age($1::xid) AND age(s.xmin) > age($2::xid)))
 ORDER BY c.oid)";
 
-// An extension comes after those that it requires. Some, such as pgaudit, have no way from one version to the next.
+// An extension comes after those that it requires. Some, such as pgaudit, have no way from one version to the
+// next.
 constexpr const char* kExtensions = R"(
 SELECT quote_ident(extname) AS name, extversion, default_version
 FROM pg_extension e JOIN pg_available_extensions ON name = extname

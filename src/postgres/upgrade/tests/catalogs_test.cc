@@ -23,19 +23,25 @@ class Catalogs : public testing::Test {
   protected:
     // The table 100 has become 200, and the unlogged table 101 has become 201.
     void SetUp() override {
-        for (const char* name : {"100", "100_fsm", "101", "101_init", "1259"}) put(leader().former + "/base/5/" + name, name);
+        for (const char* name : {"100", "100_fsm", "101", "101_init", "1259"})
+            put(leader().former + "/base/5/" + name, name);
         put(leader().upgraded + "/base/7/1259", std::string(Manifest::kPiece + 5, 'c'));
         put(leader().upgraded + "/base/7/201_init", "new init");
         put(leader().upgraded + "/global/pg_control", "control");
         put(leader().upgraded + "/global/empty", "");
         put(leader().upgraded + "/pg_replslot/feed/state", "slot");
         for (const auto& [former, name] : {std::pair("100", "200"), {"100_fsm", "200_fsm"}, {"101", "201"}})
-            fs::create_hard_link(leader().former + "/base/5/" + former, leader().upgraded + "/base/7/" + name);
+            fs::create_hard_link(leader().former + "/base/5/" + former,
+                                 leader().upgraded + "/base/7/" + name);
         put(standby().former + "/base/5/101_init", "former init");
     }
 
-    Instances leader() const { return {.former = folder_.file("a"), .upgraded = folder_.file("a2"), .from = 15, .to = 18}; }
-    Instances standby() const { return {.former = folder_.file("b"), .upgraded = folder_.file("b2"), .from = 15, .to = 18}; }
+    Instances leader() const {
+        return {.former = folder_.file("a"), .upgraded = folder_.file("a2"), .from = 15, .to = 18};
+    }
+    Instances standby() const {
+        return {.former = folder_.file("b"), .upgraded = folder_.file("b2"), .from = 15, .to = 18};
+    }
     std::string at_standby(const std::string& path) const {
         return read_file(standby().upgraded + "/" + path).value_or("(none)");
     }
@@ -55,7 +61,8 @@ class Catalogs : public testing::Test {
 };
 
 TEST_F(Catalogs, AStandbyGetsTheLeadersCatalogsAndKeepsItsOwnFilesOfEachTable) {
-    for (const char* name : {"100", "100.1", "100_vm", "1000"}) put(standby().former + "/base/5/" + name, name);
+    for (const char* name : {"100", "100.1", "100_vm", "1000"})
+        put(standby().former + "/base/5/" + name, name);
     ASSERT_TRUE(transfer());
     EXPECT_EQ(at_standby("base/7/1259"), std::string(Manifest::kPiece + 5, 'c'));
     EXPECT_EQ(at_standby("global/pg_control"), "control");

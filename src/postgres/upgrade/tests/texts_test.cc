@@ -10,7 +10,8 @@ namespace pgherd::postgres::upgrade {
 namespace {
 
 TEST(UpgradeParameters, AreRenamedFromTheVersionOnThatKnowsTheNewName) {
-    const Settings former{{"force_parallel_mode", "on"}, {"stats_temp_directory", "/run"}, {"work_mem", "7MB"}};
+    const Settings former{
+        {"force_parallel_mode", "on"}, {"stats_temp_directory", "/run"}, {"work_mem", "7MB"}};
     EXPECT_EQ(for_version(former, 14), former);
     EXPECT_EQ(for_version(former, 16), (Settings{{"debug_parallel_query", "on"}, {"work_mem", "7MB"}}));
     EXPECT_EQ(for_version({{"force_parallel_mode", "on"}, {"debug_parallel_query", "off"}}, 18),
@@ -26,11 +27,12 @@ TEST(UpgradeParameters, AFileKeepsAllElse) {
 }
 
 TEST(UpgradeParameters, AScratchServerReachesNothingOutside) {
-    const Settings scratch = for_scratch_server({{"data_directory", "/var/lib/postgresql/15/main"},
-                                                 {"archive_command", "push"},
-                                                 {"listen_addresses", "*"},
-                                                 {"shared_preload_libraries", "pgaudit"}},
-                                                {.hba_file = "/hba", .ident_file = "/ident", .socket_dir = "/s"});
+    const Settings scratch =
+        for_scratch_server({{"data_directory", "/var/lib/postgresql/15/main"},
+                            {"archive_command", "push"},
+                            {"listen_addresses", "*"},
+                            {"shared_preload_libraries", "pgaudit"}},
+                           {.hba_file = "/hba", .ident_file = "/ident", .socket_dir = "/s"});
     EXPECT_FALSE(scratch.contains("data_directory"));
     EXPECT_FALSE(scratch.contains("archive_command"));
     EXPECT_EQ(scratch.at("listen_addresses"), "");
@@ -44,7 +46,8 @@ TEST(PgUpgrade, ItsComplaintHasWhatTheFileSaysThatItRefersTo) {
         "A list of problem libraries is in the file:\n    /a b/data/pg_upgrade_output.d/1/libraries.txt\n"
         "Failure, exiting\n",
         "/a b/data", [](const std::string& path) {
-            return path == "/a b/data/pg_upgrade_output.d/1/libraries.txt" ? "no postgis\nIn database: maps\n" : "";
+            return path == "/a b/data/pg_upgrade_output.d/1/libraries.txt" ? "no postgis\nIn database: maps\n"
+                                                                           : "";
         });
     EXPECT_TRUE(said.contains("no postgis In database: maps")) << said;
     EXPECT_FALSE(said.contains("cluster versions")) << said;
@@ -59,7 +62,8 @@ TEST(UpgradeObstacles, AreWhatWouldBeLostWithoutAWord) {
                   .subscriptions = {"inbox"}};
     const auto named = [&](int from) {
         std::vector<std::string> names;
-        for (const std::string& text : obstacles(server, from, {"member_2"})) names.push_back(split(text, '"').at(1));
+        for (const std::string& text : obstacles(server, from, {"member_2"}))
+            names.push_back(split(text, '"').at(1));
         return join(names, " ");
     };
     EXPECT_EQ(named(16), "barman busy idle inbox");
