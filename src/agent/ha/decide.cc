@@ -116,7 +116,8 @@ std::span<const Table> tables() {
         {"The agent is told to end", [](const Facts& f) { return f.ends; }, kEndingRules},
         {"An operation is under way", [](const Facts& f) { return f.busy; }, kInFlightRules},
         {"A major upgrade has ended",
-         [](const Facts& f) { return f.wrong_system && !f.starting && !f.stopping; }, kAfterUpgradeRules},
+         [](const Facts& f) { return f.store_read && !f.registered && !f.starting && !f.stopping; },
+         kAfterUpgradeRules},
         {"A user wants a restart or a new copy of the data", any, kUserRules},
         {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},
         // While the lease still runs, a crashed primary is treated as if the store answered.

@@ -151,6 +151,7 @@ struct RejoinFacts {
 };
 
 // A major upgrade of PostgreSQL (facts_upgrade.cc).
+inline constexpr Duration kStandbysCopy = std::chrono::minutes(2);  // to replay the rest, stop and fetch
 struct UpgradeFacts {
     const UpgradeRecord* record = nullptr;  // null: none is under way
     bool holds = false;                     // it is past its rehearsal, and the ordinary rules rest
@@ -166,8 +167,11 @@ struct UpgradeFacts {
     bool stopped_at_the_end = false;    // … and has stopped there
     bool ready = false;                 // this member has the upgraded data of this attempt
     bool recorded = false;              // the other records of the store are those of the upgraded cluster
-    // These two also hold after the end.
-    bool switched = false;  // the data directory is the upgraded one, and the former lies beside it
+    // These also hold after the end. Of a data directory that cannot be read, none does.
+    bool prepared = false;  // the data directory is the former one, and the upgraded lies beside it
+    bool switched = false;  // the other way round …
+    bool unused = false;    // … and it is certain that no server has run on it
+    bool outdated = false;  // the store has lost a cluster that is younger than the data
     bool missed = false;    // the data is from before an upgrade of this cluster
 };
 

@@ -13,7 +13,6 @@ namespace {
 
 constexpr Duration kFirstReport = std::chrono::seconds(30);  // for a member to show that it takes part
 constexpr Duration kLastWal = std::chrono::seconds(5);       // for a standby to see what it has received
-constexpr Duration kStandbysCopy = std::chrono::minutes(2);  // to replay the rest, stop and fetch
 constexpr Duration kStandbysStart = std::chrono::seconds(30);
 
 const UpgradeReport* report_of(const Facts& f, const MemberName& name) {
@@ -81,7 +80,7 @@ std::string leaders_obstacle(const Facts& f) {
 std::string obstacle(const Facts& f) {
     const UpgradeRecord& upgrade = *f.upgrade.record;
     if (upgrade.phase == UpgradePhase::switch_over) {
-        const bool unused = f.down && !f.busy && f.seen.pg.upgraded && f.seen.pg.upgraded->unused;
+        const bool unused = f.upgrade.unused || (f.upgrade.prepared && f.down && !f.busy);
         if (!f.upgrade.leads || f.upgrade.interrupted || !unused || f.memory.upgrade.failure.empty())
             return {};
         return fmt::format("On {}: {}", f.self().text(), f.memory.upgrade.failure);
@@ -121,10 +120,27 @@ void judge_standby(Facts& f) {
     f.upgrade.has_replayed_all = f.standby && pg.replayed > upgrade.checkpoint;
     f.upgrade.stopped_at_the_end =
         f.down && pg.control && pg.control->clean_shutdown() && pg.control->checkpoint == upgrade.checkpoint;
-    const bool stopped_elsewhere = f.down && pg.control && !f.upgrade.stopped_at_the_end;
+    const bool no_instance = pg.data != DataDirectory::valid && pg.data != DataDirectory::unreadable;
+    const bool stopped_elsewhere = f.down && (pg.control || no_instance) && !f.upgrade.stopped_at_the_end;
     const bool lacks_wal = f.standby && pg.position <= upgrade.checkpoint && has_lasted(f, kLastWal);
     if (!f.busy && (stopped_elsewhere || lacks_wal) && f.memory.upgrade.failure.empty())
         f.memory.upgrade.failure = "PostgreSQL has not reached the primary's last checkpoint.";
+}
+
+// An exchange is its own inverse. So each direction needs the system identifier of the data as a proof.
+void judge_data(Facts& f) {
+    UpgradeFacts& u = f.upgrade;
+    const auto& upgraded = f.seen.pg.upgraded;
+    if (!f.data_valid || !f.system_id) return;
+    u.prepared = upgraded && f.system_id == upgraded->former_system_id;
+    u.switched = upgraded && f.system_id == upgraded->system_id;
+    u.unused = upgraded && u.switched && upgraded->unused && f.down && !f.busy && f.seen.pg.control;
+    // A system identifier begins with the time of its creation.
+    u.outdated = !f.view.initialize && f.view.era.lost && f.seen.knows_store &&
+                 f.system_id->value() < f.view.era.system_id.value();
+    if (!f.wrong_system || !f.view.upgrade) return;
+    const SystemId descends_from = upgraded && u.switched ? upgraded->former_system_id : *f.system_id;
+    u.missed = std::ranges::count(f.view.upgrade->former_system_ids, descends_from) > 0;
 }
 
 }  // namespace
@@ -147,9 +163,7 @@ void note_upgrade(Facts& f) {
 void derive_upgrade(Facts& f) {
     UpgradeFacts& u = f.upgrade;
     const auto& upgraded = f.seen.pg.upgraded;
-    u.switched = upgraded && f.system_id == upgraded->system_id;
-    u.missed = f.wrong_system && f.view.upgrade && f.system_id &&
-               std::ranges::count(f.view.upgrade->former_system_ids, *f.system_id) > 0;
+    judge_data(f);
     if (u.record == nullptr) return;
     // The primary is down on purpose, so primary_start_timeout does not run.
     if (u.holds) f.memory.recovering_since.reset();
@@ -180,7 +194,9 @@ std::optional<UpgradeReport> upgrade_report(const Observation& seen, const Memor
     if (rehearsal != nullptr && !rehearsal->refusal.empty()) return report(State::failed, rehearsal->refusal);
     if (memory.upgrade.began == upgrade->began && !memory.upgrade.failure.empty())
         return report(State::failed, memory.upgrade.failure);
-    if (seen.pg.upgraded && seen.pg.upgraded->system_id == upgrade->system_id) return report(State::ready);
+    const auto& upgraded = seen.pg.upgraded;
+    if (seen.pg.data == DataDirectory::valid && upgraded && upgraded->system_id == upgrade->system_id)
+        return report(State::ready);
     const bool rehearsed = upgrade->holds() || (rehearsal != nullptr && rehearsal->over);
     return report(rehearsed ? State::rehearsed : State::rehearsing);
 }

@@ -28,6 +28,12 @@ bool opens(const Facts& f) {
     return in_phase(f, UpgradePhase::open) && (f.upgrade.leads || f.upgrade.leaderless);
 }
 
+// A store that has lost its records may still say whose they were.
+std::optional<SystemId> cluster_in_the_store(const Facts& f) {
+    if (!f.view.initialize && f.view.era.lost) return f.view.era.system_id;
+    return f.view.initialize;
+}
+
 UpgradeRecord in_next_phase(const Facts& f, UpgradePhase phase) {
     UpgradeRecord next = *f.upgrade.record;
     next.phase = phase;
@@ -69,7 +75,7 @@ constexpr Rule kUpgrade[] = {
     {"upgrade-goes-back",
      "The upgrade cannot go on, and the new version has written nothing. It is given up, and the ordinary "
      "rules bring the former version back.",
-     "A major upgrade", false, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
+     "A major upgrade", true, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
      [](const Facts& f, Decision& d) {
          say(d, "The upgrade is given up. {}", f.upgrade.obstacle);
          go_on<UpgradePhase::failed>(f, d);
@@ -78,7 +84,7 @@ constexpr Rule kUpgrade[] = {
     {"upgrade-cannot-go-back",
      "The leader has lost the lock or was restarted while it switched to the new version, which may have "
      "taken writes. The upgrade goes on to its end.",
-     "A major upgrade", false,
+     "A major upgrade", true,
      [](const Facts& f) {
          return in_phase(f, UpgradePhase::switch_over) && (f.upgrade.leaderless || f.upgrade.interrupted);
      },
@@ -139,7 +145,7 @@ constexpr Rule kUpgrade[] = {
      "no way back.",
      "A major upgrade", false,
      [](const Facts& f) {
-         return f.upgrade.ready && !f.upgrade.switched &&
+         return f.upgrade.ready && f.upgrade.prepared &&
                 (leads_in(f, UpgradePhase::switch_over) || in_phase(f, UpgradePhase::open));
      },
      work_on_the_data<UpgradeStep::exchange>},
@@ -216,25 +222,28 @@ constexpr Rule kUpgrade[] = {
      }},
 
     {"upgrade-waits", "An upgrade is under way. Nothing starts here, and this member does not take over.",
-     "A major upgrade", false, [](const Facts&) { return true; }, wait_for_the_upgrade},
+     "A major upgrade", true, [](const Facts&) { return true; }, wait_for_the_upgrade},
 };
 
 // The system identifier in the store says how an upgrade has ended, also to a member that was away.
 constexpr Rule kAfterUpgrade[] = {
     {"take-the-upgraded-data",
      "The cluster was upgraded, and the upgraded data still lies beside the former here. They change places.",
-     "A major upgrade", false,
-     [](const Facts& f) { return f.seen.pg.upgraded && f.view.initialize == f.seen.pg.upgraded->system_id; },
+     "A major upgrade", true,
+     [](const Facts& f) {
+         const auto& upgraded = f.seen.pg.upgraded;
+         return upgraded && f.upgrade.prepared && cluster_in_the_store(f) == upgraded->system_id;
+     },
      work_on_the_data<UpgradeStep::exchange>},
 
     {"return-to-the-former-data",
-     "An upgrade was given up after this member had switched to data that no server has used. The former "
-     "data takes its place again.",
-     "A major upgrade", false,
+     "An upgrade was given up, or the store was lost, after this member had switched to data that no server "
+     "has used. The former data takes its place again.",
+     "A major upgrade", true,
      [](const Facts& f) {
          const auto& upgraded = f.seen.pg.upgraded;
-         return upgraded && f.upgrade.switched && f.down && upgraded->unused &&
-                f.view.initialize == upgraded->former_system_id;
+         if (!upgraded || !f.upgrade.unused) return false;
+         return cluster_in_the_store(f).value_or(upgraded->former_system_id) == upgraded->former_system_id;
      },
      work_on_the_data<UpgradeStep::exchange>},
 
@@ -249,6 +258,19 @@ constexpr Rule kAfterUpgrade[] = {
              return hold(d, "The data is from before an upgrade of the cluster",
                          "remove_data_directory_on_diverged_timelines");
          if (f.another_leads && !f.paused) work_on_the_data<UpgradeStep::abandon>(f, d);
+     }},
+
+    {"data-is-older-than-the-lost-cluster",
+     "The store has lost the records of a cluster that is younger than the data here, as after an upgrade "
+     "that this member has missed. This data does not become the cluster.",
+     "A major upgrade", true, [](const Facts& f) { return f.upgrade.outdated; },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "The store has lost the records of the cluster {}, and the data here is of an older one. If "
+             "this member has missed an upgrade, stop its agent and remove its data directory.",
+             f.view.era.system_id.value());
+         d.needs_operator = true;
+         if (!f.down) act(d, Stop{f.primary ? StopKind::immediate : StopKind::standby});
      }},
 };
 

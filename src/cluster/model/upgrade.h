@@ -1,6 +1,6 @@
 // A major upgrade of PostgreSQL as the members share it: the record `upgrade`, and what each member reports.
 //
-// docs/internals/upgrade.md explains the phases, and why each of them survives the end of any process.
+// docs/internals/ha.md, "A major upgrade", explains the phases and what an interruption of each leads to.
 #pragma once
 
 #include <cstdint>

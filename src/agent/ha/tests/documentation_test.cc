@@ -52,6 +52,10 @@ std::string page() {
            "\n## Duties beside the decision\nAll that are due apply, unless PostgreSQL is being "
            "stopped.\n\n" +
            rows(duties()) +
+           "\n## Duties before and after a major upgrade\nAll that are due apply. From the phase `stop` "
+           "until the "
+           "end of an upgrade, no duty does.\n\n" +
+           rows(upgrade_duties()) +
            "\n## Operations that can wait\nThe first that is due applies, if PostgreSQL has nothing else to "
            "do.\n\n" +
            rows(upkeep());

@@ -1,6 +1,7 @@
-// The one list of all words with which a case changes its world.
+// The one list of all words with which a case changes its world. Those of an upgrade are in upgrade_words.h.
 #pragma once
 
+#include "upgrade_words.h"
 #include "world.h"
 
 namespace pgherd::ha::testing {
@@ -60,6 +61,7 @@ inline void set_store(World& w, const std::vector<std::string>& words) {
           [&](auto& v) {
               w.view.claim = {Timeline{std::uint32_t(std::stoul(v))}, w.seen.self.name, Revision(6)};
           }},
+         {"lost", [&](auto& v) { w.view.era = {1, true, SystemId(std::stoull(v)), {}}; }},  // this cluster
          {"for_restore", [&](auto&) { w.view.claim.for_restore = true; }},
          {"restored", [&](auto& v) { w.view.claim.restored = Timeline{std::uint32_t(std::stoul(v))}; }},
          {"optime", [&](auto& v) { w.view.status.optime = lsn(v); }},
@@ -521,6 +523,9 @@ inline void apply(World& world, const std::string& line) {
                                                       {"upstream", set_upstream},
                                                       {"asked", plain.operator()<set_asked>()},
                                                       {"poolers", plain.operator()<set_poolers>()},
+                                                      {"upgrade", plain.operator()<set_upgrade>()},
+                                                      {"reports", plain.operator()<set_reports>()},
+                                                      {"beside", plain.operator()<set_beside>()},
                                                       {"memory", plain.operator()<set_memory>()}};
     std::vector<std::string> words = split(line, ' ');
     std::erase(words, "");
