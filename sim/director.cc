@@ -7,6 +7,7 @@
 
 #include "lib/base/assert.h"
 #include "lib/base/text.h"
+#include "sim/upgrade_operator.h"
 
 namespace pgherd::sim {
 
@@ -112,6 +113,11 @@ constexpr Verb kVerbs[] = {
      [](Director& d, const Names& n) { d.member(n[0]).server().hang_postmaster(); }},
     {"fail-next", 1, Effect::none,
      [](Director& d, const Names& n) { d.member(n[0]).server().fail_next_operation(); }},
+    {"upgrade", 1, Effect::none, [](Director& d, const Names& n) { d.upgrade(n[0]); }},
+    {"cancel-upgrade", 1, Effect::none, [](Director& d, const Names& n) { d.cancel_upgrade(n[0]); }},
+    {"runs", 2, Effect::none, [](Director& d, const Names& n) { d.check_runs(n[0], n[1]); }},
+    {"break-new-version", 1, Effect::none,
+     [](Director& d, const Names& n) { d.member(n[0]).server().let_new_version_start(false); }},
 };
 
 }  // namespace
@@ -131,14 +137,32 @@ void Director::start() {
     for (std::size_t i = 0; i < cluster_.members.size(); ++i)
         if (i != cast_.front()) cast_.push_back(i);
     for (const auto& event : scenario_.events)
-        if (event.at) cluster_.world.clock.after(*event.at, [this, &event] { perform(event); });
+        if (event.at && !event.phase)
+            cluster_.world.clock.after(*event.at, [this, &event] { perform(event); });
+    cluster_.judge.on_upgrade = [this](UpgradePhase phase) {
+        if (!phases_.insert(phase).second) return;
+        for (const auto& event : scenario_.events)
+            if (event.phase == phase)
+                cluster_.world.clock.after(*event.at, [this, &event] { perform(event); });
+    };
     cluster_.judge.on_promoting = [this](int promoting) {
         new_leader_ = static_cast<std::size_t>(promoting);
         // The model is in the middle of a promotion, so the events come right after it.
         for (const auto& event : scenario_.events)
             if (!event.at) cluster_.world.clock.after({}, [this, &event] { perform(event); });
     };
-    cluster_.world.clock.after(scenario_.until, [this] { cluster_.judge.on_promoting = nullptr; });
+    cluster_.world.clock.after(scenario_.until, [this] {
+        cluster_.judge.on_promoting = nullptr;
+        check_phases();
+    });
+}
+
+void Director::check_phases() {
+    for (const auto& event : scenario_.events)
+        if (event.phase && !phases_.contains(*event.phase))
+            cluster_.judge.violation(
+                "who may go on goes on",
+                fmt::format("no upgrade has reached the phase {}", to_string(*event.phase)));
 }
 
 std::size_t Director::index(const std::string& name) const {
@@ -288,6 +312,22 @@ void Director::restore(const std::string& at) {
             if (answer.status == 200) cluster_.judge.restored(server);
         });
     });
+}
+
+void Director::upgrade(const std::string& at) {
+    ask_for_upgrade(faults_, member(at).server(), false);
+}
+
+void Director::cancel_upgrade(const std::string& at) {
+    faults_.request(static_cast<int>(index(at)), "DELETE", "/upgrade", {});
+}
+
+void Director::check_runs(const std::string& name, const std::string& major) {
+    const Server& server = member(name).server();
+    if (server.process() != Server::Process::running || std::to_string(server.disk().major) != major)
+        cluster_.judge.violation(
+            "an upgrade ends on the version that its phase allows",
+            fmt::format("{} has PostgreSQL {}, {}", server.name(), server.disk().major, server.describe()));
 }
 
 void Director::restart(const std::string& at) {

@@ -30,6 +30,9 @@
 //     follows A B               A streams from B, or it is a violation; `does-not-lead A`: the same
 //     break A, repair A         A's PostgreSQL does not start any more; it does again
 //     fail-next A               the next operation of A's PostgreSQL fails
+//     upgrade A, cancel-upgrade A   an operator, at the REST API of A: the next major version
+//     runs A MAJOR              PostgreSQL of this version runs on A, or it is a violation
+//     break-new-version A       only the first version starts on A
 #pragma once
 
 #include "sim/faults.h"
@@ -58,6 +61,9 @@ class Director {
     void restart(const std::string& at);
     void reinitialize(const std::string& at);
     void restore(const std::string& at);
+    void upgrade(const std::string& at);
+    void cancel_upgrade(const std::string& at);
+    void check_runs(const std::string& name, const std::string& major);
     void check_calls(const std::string& name);
     void check_ended(const std::string& member);
     // An operator's failover to this member.
@@ -78,6 +84,7 @@ class Director {
     // set at the first event
     std::size_t index(const std::string& name) const;
     void perform(const ScenarioEvent& event);
+    void check_phases();
 
     Cluster cluster_;
     Faults& faults_;
@@ -85,6 +92,7 @@ class Director {
     const Scenario& scenario_;
     std::vector<std::size_t> cast_;  // first, second, …
     std::size_t new_leader_ = 0;
+    std::set<UpgradePhase> phases_;  // that have been reached
     SyncRecord synchronous_;
 };
 

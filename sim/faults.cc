@@ -91,12 +91,16 @@ void Faults::start(Instant until) {
 void Faults::next() {
     cluster_.world.clock.after(dice_.between(Duration{}, pace_ * 2), [this] {
         if (cluster_.world.clock.now() >= until_) return;
-        const Kind& kind = enabled_[dice_.below(enabled_.size())];
-        const int target = somebody();
-        cluster_.world.trace.note(target, "FAULT", kind.name.size(), [&] { return std::string(kind.name); });
-        (this->*kind.strike)(target);
+        strike();
         next();
     });
+}
+
+void Faults::strike() {
+    const Kind& kind = enabled_[dice_.below(enabled_.size())];
+    const int target = somebody();
+    cluster_.world.trace.note(target, "FAULT", kind.name.size(), [&] { return std::string(kind.name); });
+    (this->*kind.strike)(target);
 }
 
 int Faults::somebody() {
@@ -129,6 +133,7 @@ void Faults::heal() {
         machine->server().refuse_deadlines(false);
         machine->server().blind(false);
         machine->server().let_start(true);
+        machine->server().let_new_version_start(true);
         machine->server().hang(Server::Hang::no);
         machine->server().fill(false);
         machine->server().end_readers();

@@ -27,6 +27,7 @@ class Faults {
   public:
     Faults(Cluster cluster, Dice dice);
     void start(Instant until);
+    void strike();  // one fault of this run's kinds, now
     void heal();
     // Sends an operator's request to the agent of `member`.
     void request(int member, std::string method, std::string path, const JsonObject& body,

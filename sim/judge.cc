@@ -7,6 +7,7 @@
 
 #include "agent/ha/facts.h"
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/record_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -28,6 +29,7 @@ constexpr std::string_view kRestore =
     "what a restore has brought back is in the history of every later leader";
 constexpr std::string_view kTimelineOnce = "no timeline is created twice";
 constexpr std::string_view kOneSystem = "who leads has the data of this cluster";
+constexpr std::string_view kOneVersion = "once the new version has taken writes, the former one takes none";
 constexpr std::string_view kFence = "a primary whose agent is well stops before the guard has to kill it";
 constexpr std::string_view kMayLead = "whose tags forbid it does not become the primary";
 constexpr std::string_view kNoExit = "an agent gives up only when an operator is needed";
@@ -89,8 +91,14 @@ void Judge::seen(const Snapshot& snapshot) {
     };
     const auto* era_text = value("era");
     const EraRecord era = parse_era(era_text == nullptr ? "" : *era_text).value_or(EraRecord{});
+    const auto* initialize = value("initialize");
+    const auto registered = parse_uint(initialize == nullptr ? "" : *initialize);
+    // Upgraded data that recalls nothing yet registers itself as a new cluster, and the loss is of the
+    // former.
+    const bool anew = registered && upgrade_ && SystemId{*registered} == upgrade_->system_id &&
+                      (era.lost ? era.system_id : cluster_id_) != upgrade_->system_id;
     if (era.lost) store_lost();
-    if (!era.lost && era.number > era_) store_lost_ = false;
+    if (anew || (!era.lost && era.number > era_)) store_lost_ = false;
     if (!store_lost_) era_ = era.number;
     const auto* config = value("config");
     store_says_paused_ = config != nullptr && config->contains(R"("pause":true)");
@@ -112,8 +120,7 @@ void Judge::seen(const Snapshot& snapshot) {
                 standby_cluster_ = parsed->standby_cluster.has_value();
             }
     }
-    if (const auto* initialize = value("initialize"))
-        if (const auto id = parse_uint(*initialize)) cluster_id_ = SystemId{*id};
+    if (registered) cluster_id_ = SystemId{*registered};
     const auto* failover = value("failover");
     if (request_pending_ && failover == nullptr) request_gone_ = clock_.now();
     request_pending_ = failover != nullptr;
@@ -123,6 +130,7 @@ void Judge::seen(const Snapshot& snapshot) {
         wanted_by_force_ = request->leader.empty();
     }
     if (store_lost_) return;
+    note_upgrade(value("upgrade"));
     const auto* sync = value("sync");
     const std::string sync_text = sync == nullptr ? "" : *sync;
     if (sync_text != sync_text_) {
@@ -155,6 +163,28 @@ void Judge::seen(const Snapshot& snapshot) {
         violation(kLease, fmt::format("{} takes writes, and its leader record is gone", old.name()));
 }
 
+void Judge::note_upgrade(const std::string* text) {
+    const auto record = parse_upgrade(text == nullptr ? "" : *text);
+    if (!record) {
+        if (upgrading()) upgrade_->phase = UpgradePhase::failed;  // it has ended with the store
+        if (upgrade_) upgrade_->former_system_ids.clear();
+        return;
+    }
+    const bool same = upgrade_ && upgrade_->began == record->began && upgrade_->phase == record->phase;
+    upgrade_ = *record;
+    if (same) return;
+    trace_.note(Trace::kNobody, "upgrade record", std::to_underlying(record->phase),
+                [&] { return describe(*record); });
+    if (on_upgrade) on_upgrade(record->phase);
+}
+
+bool Judge::forgotten(const Server& server) const {
+    const Disk& disk = server.disk();
+    if (!upgrade_ || disk.directory != DataDirectory::valid || disk.major >= major_) return false;
+    if (server.workspace().instance && server.workspace().system_id == cluster_id_) return false;
+    return store_lost_ || std::ranges::count(upgrade_->former_system_ids, disk.system_id) == 0;
+}
+
 void Judge::deposed(int member) {
     const Instant now = deposed_[member] = clock_.now();
     clock_.after(ttl_ + seconds(1), [this, member, now] {
@@ -184,6 +214,15 @@ void Judge::check_alone(const Server& server) {
             violation(kOneWritable, fmt::format("{} and {} both take writes", server.name(), other->name()));
 }
 
+// Neither a pause nor a takeover excuses this.
+void Judge::check_version(const Server& server) {
+    major_ = std::max(major_, server.disk().major);
+    for (const Server* other : servers_)
+        if (other->writable() && other->disk().major < major_)
+            violation(kOneVersion,
+                      fmt::format("{} takes writes with PostgreSQL {}", other->name(), other->disk().major));
+}
+
 bool Judge::forced_upon(std::string_view member) const {
     return request_pending_ && wanted_by_force_ && wanted_candidate_ == member;
 }
@@ -195,10 +234,13 @@ bool Judge::wanted(const Server& server) const {
 }
 
 void Judge::opened(Server& server) {
+    check_version(server);
     // Its PostgreSQL was restarted within the lease. It is no new leader, and acknowledges nothing.
     if (deposed_.contains(server.member())) return;
     check_alone(server);
-    if (cluster_id_ && leader_ == server.member() && server.disk().system_id != *cluster_id_)
+    const SystemId system_id = server.disk().system_id;
+    const bool upgraded = switching() && system_id == upgrade_->system_id;
+    if (cluster_id_ && leader_ == server.member() && system_id != *cluster_id_ && !upgraded)
         violation(kOneSystem, fmt::format("{} leads with the data of another cluster", server.name()));
     // A forced failover may lose commits.
     const bool forced = wanted(server) && wanted_by_force_;
@@ -296,7 +338,8 @@ void Judge::lost_connection(Server&, int client) {
 
 void Judge::new_timeline(Server& server, Timeline timeline) {
     if (timeline.value == 1) return;  // a new cluster
-    const auto [it, fresh] = timelines_.emplace(timeline.value, server.member());
+    const auto [it, fresh] =
+        timelines_.emplace(std::pair(server.disk().major, timeline.value), server.member());
     if (fresh) return;
     violation(kTimelineOnce, fmt::format("{} creates timeline {}, and m{} has created it before",
                                          server.name(), timeline.value, it->second + 1));
@@ -330,7 +373,8 @@ void Judge::lock_deleted(bool heard) {
 }
 
 void Judge::exited(int member, const std::string& why) {
-    if (servers_[static_cast<std::size_t>(member)]->disk().misplaced) return;
+    const Server& server = *servers_[static_cast<std::size_t>(member)];
+    if (server.disk().misplaced || forgotten(server)) return;
     violation(kNoExit, fmt::format("m{} exits: {}", member + 1, why));
 }
 

@@ -63,6 +63,13 @@ class Judge final : public Witness {
     const std::optional<Violation>& found() const { return found_; }
     std::optional<int> leader() const { return leader_; }    // as the store says
     const SyncRecord& synchronous() const { return sync_; }  // as the store says
+    // The latest attempt, as the store says or has said before it was lost.
+    const std::optional<UpgradeRecord>& upgrade() const { return upgrade_; }
+    bool upgrading() const { return upgrade_ && upgrade_->under_way(); }
+    // The leader may have started the new version, and the upgrade has not ended.
+    bool switching() const { return upgrading() && upgrade_->phase >= UpgradePhase::switch_over; }
+    // It has missed an upgrade, and the store has lost the record that says so.
+    bool forgotten(const Server& server) const;
     bool paused() const;
     // Also by a configuration that a restored store has brought back.
     bool store_says_paused() const { return store_says_paused_; }
@@ -73,7 +80,8 @@ class Judge final : public Witness {
     Instant last_acknowledged(int client) const;
     std::function<void(int client, bool)> on_client;  // a client's commit has ended
     std::function<void(int member)> on_promoting;
-    std::function<bool(int member)> could_stop;  // its brain has been well for longer than a lease
+    std::function<void(UpgradePhase)> on_upgrade;  // the store has a new phase
+    std::function<bool(int member)> could_stop;    // its brain has been well for longer than a lease
 
   private:
     struct Acknowledged {
@@ -85,11 +93,13 @@ class Judge final : public Witness {
         bool lost = false;      // a later leader lacked it, as it may
     };
     void seen(const Snapshot& snapshot);
+    void note_upgrade(const std::string* text);
     bool still_paused(const Server& server) const;
     bool wanted(const Server& server) const;
     bool forced_upon(std::string_view member) const;
 
     void check_alone(const Server& server);
+    void check_version(const Server& server);
     void deposed(int member);
     void check_history(const Server& server, std::string_view how);
     void check_choice(const Server& server);
@@ -105,7 +115,9 @@ class Judge final : public Witness {
     std::vector<int> disturbances_;
     std::set<int> never_lead_;
     std::map<int, Instant> last_acknowledged_;
-    std::map<std::uint32_t, int> timelines_;
+    std::map<std::pair<int, std::uint32_t>, int> timelines_;  // by major version and number
+    std::optional<UpgradeRecord> upgrade_;
+    int major_ = kFirstMajor;  // the newest version that has taken writes
     std::optional<int> leader_;
     Instant unlocked_at_;
     std::optional<int> robbed_;  // of its leader record

@@ -148,6 +148,7 @@ void Member::start_brain() {
     brain_->agent =
         std::make_unique<agent::Agent>(std::move(config), ports, std::move(exit), settings_.decide);
     if (server_.disk().standby_signal) brain_->agent->found_upstream(server_.disk().upstream);
+    if (settings_.name_a_build) brain_->agent->set_build({.version = "1.0.0", .commit = "simulation"});
     brain_->agent->start();
 }
 

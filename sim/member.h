@@ -24,6 +24,7 @@ class Member {
         JsonObject dcs;
         std::vector<JsonObject> tags;  // by member; missing ones have none
         agent::Decide decide;
+        bool name_a_build = false;  // as an upgrade needs it
     };
     Member(World& world, Judge& judge, Store& store, const StoreHealth& health, const Settings& settings,
            int number, Rest rest);

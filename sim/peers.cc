@@ -1,6 +1,7 @@
 #include "sim/peers.h"
 
 #include "cluster/patroni/peer.h"
+#include "lib/json/json.h"
 #include "lib/ports/pending.h"
 #include "sim/postgres/server.h"
 
@@ -66,6 +67,22 @@ void SimPeers::failsafe(const std::string& api_url, FailsafeMessage message, Ins
              if (!response) return done(std::unexpected(response.error()));
              done(parse_failsafe_answer(
                  response->status, {response->headers.begin(), response->headers.end()}, response->body));
+         });
+}
+
+void SimPeers::upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
+                             Instant deadline, Done<std::string> done) {
+    HttpRequest request;
+    request.method = "POST";
+    request.path = "/upgrade/piece";
+    request.body = to_text(JsonObject{{"secret", secret}, {"piece", number}});
+    request.headers["content-length"] = std::to_string(request.body.size());
+    request.headers["content-type"] = "application/json";
+    send(api_url, std::move(request), deadline,
+         [done = std::move(done)](Result<HttpResponse> response) mutable {
+             if (!response) return done(std::unexpected(response.error()));
+             if (response->status != 200) return done(fail(response->body));
+             done(std::move(response->body));
          });
 }
 

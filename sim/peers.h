@@ -31,6 +31,8 @@ class SimPeers final : public Peers {
     void ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) override;
     void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                   Done<FailsafeAnswer> done) override;
+    void upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
+                       Instant deadline, Done<std::string> done) override;
     std::unique_ptr<Listening> listen(const std::string& api_url, std::function<void()> heard,
                                       Done<void> ended) override;
 

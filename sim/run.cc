@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/ha/facts.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
@@ -15,6 +16,7 @@
 #include "sim/remote_primary.h"
 #include "sim/store/sim_store.h"
 #include "sim/store_losses.h"
+#include "sim/upgrade_operator.h"
 
 namespace pgherd::sim {
 
@@ -146,6 +148,7 @@ class Run {
     Faults faults_;
     StoreLosses losses_{{world_, judge_, health_, members_, shape_.ttl}, store_server_};
     std::optional<Director> director_;
+    std::optional<UpgradeOperator> upgrades_;
 };
 
 Run::Run(const RunOptions& options)
@@ -182,6 +185,7 @@ Run::Run(const RunOptions& options)
         settings_.tags.resize(static_cast<std::size_t>(shape_.members));
         for (JsonObject& tags : settings_.tags) tags["plain_application_name"] = true;
     }
+    settings_.name_a_build = options.upgrades || (options.scenario && options.scenario->has("upgrade"));
     if (options.scenario) {
         world_.pre_promote = options.scenario->pre_promote;
         world_.guard_answer = options.scenario->guard_answer;
@@ -246,6 +250,7 @@ void Run::wait_for_cluster() {
 const char* Run::restless() const {
     const auto leader = judge_.leader();
     if (judge_.store_is_lost()) return "the store has lost records";
+    if (judge_.upgrading()) return "an upgrade is under way";
     if (!leader) return "nobody leads";
     const Server& first = members_[static_cast<std::size_t>(*leader)]->server();
     if (judge_.standby_cluster()) {
@@ -257,6 +262,7 @@ const char* Run::restless() const {
     for (const auto& member : members_) {
         const Server& server = member->server();
         if (server.needs_a_restart()) return "a postmaster or a replay hangs";
+        if (server.workspace().exists) return "an upgrade has left something beside the data";
         if (&server == &first) continue;
         if (!server.standby()) return "a member is no running standby";
         if (!server.streaming()) return "a standby does not stream";
@@ -270,7 +276,9 @@ void Run::live_on() {
     faults_.heal();
     if (judge_.paused()) faults_.request(0, "PATCH", "/config", {{"pause", nullptr}});
     const auto begin = clock_.now();
-    const auto limit = begin + seconds(120) + 2 * shape_.ttl;
+    // An upgrade may first wait for a standby in vain.
+    const auto limit =
+        begin + seconds(120) + 2 * shape_.ttl + (judge_.upgrading() ? ha::kStandbysCopy : Duration{});
     int quiet = 0;
     const char* why = "";
     while (going() && quiet < 3) {
@@ -304,6 +312,10 @@ RunResult Run::go() {
         else
             faults_.start(until);
         if (!director_) losses_.strike_until(until, Dice(dice_).fork());
+        if (options_.upgrades)
+            upgrades_
+                .emplace(Cluster{world_, judge_, health_, members_, shape_.ttl}, faults_, dice_.fork().fork())
+                .start(until);
         run_until(until);
     }
     if (going()) live_on();
@@ -313,6 +325,7 @@ RunResult Run::go() {
     result_.simulated = clock_.now() - begin;
     result_.acknowledged = judge_.acknowledged_count();
     result_.lost = judge_.lost_count();
+    result_.upgrades = static_cast<std::uint64_t>(members_.front()->server().disk().major - kFirstMajor);
     result_.members = shape_.members;
     result_.description = shape_.description;
     result_.tail.assign(trace_.tail().begin(), trace_.tail().end());

@@ -24,6 +24,7 @@ struct RunOptions {
     std::string
         without;  // safety rules that do not exist in this run, with commas between; "guard": its deadline
     std::shared_ptr<const Scenario> scenario;  // instead of faults by chance; has its own seed and cluster
+    bool upgrades = false;                     // an operator asks for major upgrades among the faults
     Duration faults = std::chrono::seconds(50);
     Trace::Reading reading = Trace::Reading::nothing;
     std::function<void(const Trace::Line&)> listener = {};  // hears the trace instead of the standard output
@@ -38,6 +39,7 @@ struct RunResult {
     std::uint64_t acknowledged = 0;
     std::uint64_t lost = 0;  // commits that were not promised
     std::uint64_t elections = 0;
+    std::uint64_t upgrades = 0;  // that the cluster has behind it
     int members = 0;
     std::string description;                                  // of the cluster: members, ttl, modes
     std::map<std::string, std::uint64_t, std::less<>> rules;  // how often each rule decided

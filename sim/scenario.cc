@@ -64,6 +64,15 @@ Status event(Scenario& scenario, std::optional<Duration> at, Words words) {
     return {};
 }
 
+Status event_in_phase(Scenario& scenario, const Words& words) {
+    const auto phase = words.size() < 3 ? std::nullopt : parse_upgrade_phase(words[1]);
+    if (!phase) return fail("a phase of an upgrade and a time are expected");
+    PGHERD_TRY(const auto at, story_time(words[2]));
+    PGHERD_CHECK(event(scenario, at, Words(words.begin() + 3, words.end())));
+    scenario.events.back().phase = phase;
+    return {};
+}
+
 Status read_line(Scenario& scenario, const Words& words) {
     const std::string& what = words[0];
     if (what == "members") return take(number(words), scenario.members);
@@ -77,6 +86,7 @@ Status read_line(Scenario& scenario, const Words& words) {
     if (what == "guard-answer") return take(duration(words), scenario.guard_answer);
     if (what == "slow-checkpoint") return take(duration(words), scenario.slow_checkpoint);
     if (what == "when-promoting") return event(scenario, std::nullopt, Words(words.begin() + 1, words.end()));
+    if (what == "in-phase") return event_in_phase(scenario, words);
     if ((what != "at" && what != "until") || words.size() < 2) return fail("\"" + what + "\" is unknown");
     PGHERD_TRY(const auto at, story_time(words[1]));
     if (what == "at") return event(scenario, at, Words(words.begin() + 2, words.end()));

@@ -12,17 +12,20 @@
 //     slow-checkpoint 20s
 //     at 12.5 cut first store         # seconds after the cluster was at rest
 //     when-promoting cut new store    # whenever a member begins to promote
+//     in-phase copy 0.1 kill-brain first   # seconds after an upgrade has reached this phase, as it must
 //     until 40                        # then everything heals
 //
 // `first` is the leader when the story begins, `second` … are the others. `new` is the member that was
 // promoted last, `leader` the one that leads now. director.h has the verbs.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/model/member.h"
+#include "cluster/model/upgrade.h"
 #include "lib/base/result.h"
 #include "lib/base/time.h"
 
@@ -32,6 +35,7 @@ struct ScenarioEvent {
     std::optional<Duration> at;  // nothing: when a member begins to promote
     std::string verb;
     std::vector<std::string> names;
+    std::optional<UpgradePhase> phase = {};  // from whose beginning `at` counts
 };
 
 struct Scenario {
@@ -45,6 +49,10 @@ struct Scenario {
     Duration slow_checkpoint{};
     Duration until{};
     std::vector<ScenarioEvent> events;
+
+    bool has(std::string_view verb) const {
+        return std::ranges::count(events, verb, &ScenarioEvent::verb) > 0;
+    }
 };
 
 // From `directory`/NAME.txt; a mistake names the file and the line.

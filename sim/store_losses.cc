@@ -37,19 +37,24 @@ void StoreLosses::go_back_to(const StoreServer::Backup& backup, bool bumped) {
 
 bool StoreLosses::changes_nothing(const Snapshot& backup) {
     const SnapshotPtr now = store_.snapshot();
-    return std::ranges::all_of(
-        std::array{"leader", "sync", "timeline", "config", "initialize", "failsafe", "failover", "era"},
-        [&](const char* key) {
-            const auto then = backup.records.find(key), present = now->records.find(key);
-            if (then == backup.records.end()) return present == now->records.end();
-            return present != now->records.end() && then->second == present->second;
-        });
+    return std::ranges::all_of(std::array{"leader", "sync", "timeline", "config", "initialize", "failsafe",
+                                          "failover", "era", "upgrade"},
+                               [&](const char* key) {
+                                   const auto then = backup.records.find(key),
+                                              present = now->records.find(key);
+                                   if (then == backup.records.end()) return present == now->records.end();
+                                   return present != now->records.end() && then->second == present->second;
+                               });
 }
 
+// To upgraded data, a backup with the former system identifier is the store of another cluster.
 bool StoreLosses::everybody_can_tell(const Snapshot& backup) const {
     const ClusterView view = view_of_backup(backup);
+    if (view.initialize && cluster_.judge.switching()) return false;
     return std::ranges::all_of(cluster_.members, [&](const auto& member) {
         const Recollection recalled = member->recalls();
+        if (view.initialize && cluster_.judge.upgrade() && view.initialize != recalled.system_id)
+            return false;
         return !recalled.empty() && !member->server().disk().misplaced && agent::outdates(recalled, view);
     });
 }
@@ -95,6 +100,9 @@ void StoreLosses::strike(Dice& dice) {
 
 // A recalled member that has lost its data cannot tell what it knew.
 void StoreLosses::answer_calls(Faults& faults) {
+    for (const auto& member : cluster_.members)
+        if (cluster_.judge.forgotten(member->server()))
+            member->change_disk([](Server& server) { server.repair_disk(); });
     const Instant now = cluster_.world.clock.now();
     if (!cluster_.judge.store_is_lost() || now < answered_ + seconds(30)) return;
     const bool one_cannot_speak = std::ranges::any_of(cluster_.members, [&](const auto& member) {

@@ -22,7 +22,8 @@ class StoreLosses {
 
     // In one of four runs. It has dice of its own, so that the other runs are as they were without it.
     void strike_until(Instant until, Dice dice);
-    // The operator asks for a failover where the members rightly wait for one.
+    // The operator asks for a failover where the members rightly wait for one, and removes data of which
+    // nobody can tell any more that it has missed an upgrade.
     void answer_calls(Faults& faults);
 
   private:

@@ -47,6 +47,7 @@ void Server::copy_from(const Server& source) {
     disk_.wal.truncate(source.disk_.flushed);
     disk_.flushed = disk_.wal.size();
     disk_.system_id = source.disk_.system_id;
+    disk_.major = source.disk_.major;
     disk_.newest_known = std::max({disk_.newest_known, source.disk_.newest_known, disk_.wal.timeline()});
     disk_.target = {};
     disk_.control = ControlState::in_archive_recovery;

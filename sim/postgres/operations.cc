@@ -97,6 +97,8 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
         allowed = fail("no guard");
     else if (std::exchange(fail_next_, false) || !may_start_ || (full_ && world_.dice.chance(0.5)))
         allowed = fail("the server did not start");
+    else if (disk_.major > kFirstMajor && !may_start_new_version_)
+        allowed = fail("The new version did not start.");
     else if (!spec.standby)
         allowed = may_lead();
     if (!allowed) return later(milliseconds(20), [this, allowed] { finish(allowed); });
@@ -125,6 +127,7 @@ void Server::come_up(bool as_primary, Duration timeout) {
     if (as_primary && disk_.control != ControlState::shut_down)
         disk_.control = ControlState::in_crash_recovery;
     if (!as_primary) disk_.control = ControlState::in_archive_recovery;
+    if (disk_.control != ControlState::shut_down) use_tables();
     later(duration, [this] { once_it_writes([this] { came_up(); }); });
     later(timeout, [this, operation = operation_] {
         if (process_ == Process::starting && busy_ && operation_ == operation)
@@ -135,6 +138,7 @@ void Server::come_up(bool as_primary, Duration timeout) {
 
 void Server::came_up() {
     if (ending_) return;
+    use_tables();
     process_ = Process::running;
     process_crashed_ = recovers_by_itself_ = false;
     if (as_primary_) {

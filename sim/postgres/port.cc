@@ -37,6 +37,13 @@ void PostgresPort::stop(StopMode mode, std::optional<MemberName> successor, Inst
     server_.stop(mode, successor, deadline, gate_->through(std::move(done)));
 }
 
+void PostgresPort::upgrade_piece(std::size_t /*number*/, Done<std::string> done) {
+    world_.clock.after(milliseconds(5),
+                       [&server = server_, answer = gate_->through(std::move(done))]() mutable {
+                           answer(server.catalogs());
+                       });
+}
+
 void PostgresPort::set_synchronous_standby_names(std::string names, Done<Lsn> done) {
     server_.set_sync_names(std::move(names), gate_->through(std::move(done)));
 }

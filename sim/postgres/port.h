@@ -47,6 +47,10 @@ class PostgresPort final : public Postgres {
     }
     void reload(Done<void> done) override { server_.reload(gate_->through(std::move(done))); }
     void checkpoint(bool, Done<void> done) override { server_.checkpoint(gate_->through(std::move(done))); }
+    void upgrade(UpgradeStep step, UpgradePlan plan, Progress, Done<void> done) override {
+        server_.upgrade(step, std::move(plan), gate_->through(std::move(done)));
+    }
+    void upgrade_piece(std::size_t number, Done<std::string> done) override;
     void set_synchronous_standby_names(std::string names, Done<Lsn> done) override;
     void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override;
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override;

@@ -157,6 +157,9 @@ void Server::brain_died() {
     restart_as_primary_.reset();
     ++child_;
     child_running_ = false;
+    ++step_;
+    step_done_ = nullptr;
+    offers_catalogs_ = false;
 }
 
 void Server::guard_died() {
@@ -178,6 +181,7 @@ void Server::power_off() {
 void Server::lose_disk() {
     PGHERD_ASSERT(process_ == Process::stopped);
     note("disk lost");
+    workspace_ = {};
     const auto directory = disk_.directory;
     if (directory != DataDirectory::foreign) disk_ = Disk{};
 }
@@ -191,6 +195,7 @@ void Server::put_foreign_directory() {
 void Server::put_disk_of_another_system() {
     PGHERD_ASSERT(process_ == Process::stopped);
     note("the disk of another cluster");
+    workspace_ = {};
     disk_ = Disk{};
     disk_.directory = DataDirectory::valid;
     disk_.misplaced = true;
@@ -284,6 +289,7 @@ PostgresState Server::observe(bool guard_only) const {
         out.control.reset();
         out.standby_configured = out.unregistered = out.half_rewound = false;
     }
+    show_workspace(out);
     if (!disk_.upstream.none())
         out.primary_conninfo = fmt::format("user=replicator host={} port={} application_name='{}'",
                                            disk_.upstream.host, disk_.upstream.port, application_name());
@@ -334,7 +340,7 @@ PostgresState Server::observe(bool guard_only) const {
     }
     show_what_users_do(out);
     out.synchronous_standby_names = sync_names_in_force_;
-    out.server_version = 150000;
+    out.server_version = disk_.major * 10000;
     out.system_id = disk_.system_id;
     out.postmaster_start_time = started_;
     for (const auto& [timeline, lsn] : wal.switchpoints())

@@ -67,9 +67,12 @@ struct World {
 };
 std::string host_of(int member);
 
+inline constexpr int kFirstMajor = 15;
+
 struct Disk {
     DataDirectory directory = DataDirectory::absent;
     SystemId system_id;
+    int major = kFirstMajor;
     Wal wal;  // records beyond `flushed` are lost in a crash
     std::size_t flushed = 0;
     Timeline newest_known{1};  // of the history files in pg_wal
@@ -82,8 +85,21 @@ struct Disk {
     bool unregistered = false;  // the mark of a bootstrap
     bool half_rewound = false;
     bool misplaced = false;  // somebody has put the disk of another cluster here
+    bool spoilt = false;     // an instance of another version has changed the tables
     Upstream upstream;
     std::set<std::string> slots;
+};
+
+// What a major upgrade has made beside the data directory.
+struct Workspace {
+    bool exists = false;
+    bool rehearsed = false;
+    std::optional<Disk> instance;  // the upgraded one, and after the exchange the former one
+    // The note that says that the upgraded instance is complete.
+    SystemId system_id;
+    SystemId former_system_id;
+    Lsn checkpoint;
+    std::uint64_t tables = 0;  // the id of the last record that they had when they were linked
 };
 
 // One connection of a standby to the server that it streams from. Each end closes for itself.
@@ -116,6 +132,7 @@ class Server {
     int member() const { return member_; }
     std::string name() const { return "m" + std::to_string(member_ + 1); }
     const Disk& disk() const { return disk_; }
+    const Workspace& workspace() const { return workspace_; }
     Process process() const { return process_; }
     bool primary() const { return process_ == Process::running && !recovery_; }
     bool as_primary() const { return as_primary_; }  // it is one, or is on the way to become one
@@ -150,6 +167,8 @@ class Server {
     void restart_restored(Done<void> done);
     void reload(Done<void> done);
     void checkpoint(Done<void> done);
+    void upgrade(UpgradeStep step, UpgradePlan plan, Done<void> done);
+    Result<std::string> catalogs() const;
     void set_sync_names(std::string names, Done<Lsn> done);
     void sync_slots(std::set<std::string> wanted, Done<void> done);
     void arm(Instant deadline, Done<void> done);
@@ -178,6 +197,7 @@ class Server {
     void replay_slowly() { replays_slowly_ = true; }  // what it has when it starts
     // It does not start any more, until somebody has repaired it.
     void let_start(bool may) { may_start_ = may; }
+    void let_new_version_start(bool may) { may_start_new_version_ = may; }
     // Its disk takes nothing: no commit ends. `mute`: no question is answered either. `stuck`: questions are
     // answered, and processes that are killed are not gone before the disk goes on.
     enum class Hang { no, mute, stuck };
@@ -251,6 +271,20 @@ class Server {
     void copy_from(const Server& source);
     Status rewind_to(const Upstream& source);
 
+    // a major upgrade (upgrade.cc)
+    void begin_step(Done<void> done);                          // ends the one that still runs
+    void in_step(Duration delay, std::function<void()> then);  // not if the step has ended by then
+    void end_step(Status status);
+    Status may_upgrade();
+    void rehearse();
+    void discard();
+    void convert(int major);
+    void fetch_catalogs(UpgradePlan plan);
+    Status link_tables(const UpgradeRecord& upgrade, const std::string& catalogs);
+    void exchange();
+    void use_tables();
+    void show_workspace(PostgresState& out) const;
+
     // writing (server.cc)
     void append(std::uint64_t value, bool checkpoint, Timeline timeline, std::uint64_t more_bytes = 0);
     void flush_soon();
@@ -279,6 +313,7 @@ class Server {
     World& world_;
     int member_;
     Disk disk_;
+    Workspace workspace_;
     Process process_ = Process::stopped;
     Run run_ = 0;  // grows whenever the processes end
     bool recovery_ = true;
@@ -330,6 +365,10 @@ class Server {
     bool fail_next_ = false;
     bool replays_slowly_ = false;
     bool may_start_ = true;
+    bool may_start_new_version_ = true;
+    Run step_ = 0;  // grows whenever a step of an upgrade ends
+    Done<void> step_done_;
+    bool offers_catalogs_ = false;  // only the brain that has converted knows their files
     std::optional<bool> restart_as_primary_;
     struct Restored {
         std::size_t size;  // of the WAL until that moment

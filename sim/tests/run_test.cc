@@ -13,7 +13,8 @@ namespace {
 std::string complaint(const RunOptions& options, const RunResult& result) {
     if (!result.violation) return "";
     return result.violation->invariant + ": " + result.violation->what + "\n  repeat: pgherd-sim --seed " +
-           std::to_string(options.seed) + " --members " + std::to_string(options.members);
+           std::to_string(options.seed) + " --members " + std::to_string(options.members) +
+           (options.upgrades ? " --upgrades" : "");
 }
 
 TEST(Run, TheSameSeedTakesTheSameCourse) {
@@ -30,7 +31,9 @@ TEST(Run, SeedsThatOnceFailedPass) {
     for (std::string line; std::getline(file, line);) {
         if (line.empty() || line.front() == '#') continue;
         RunOptions options;
-        std::istringstream(line) >> options.seed >> options.members;
+        std::string option;
+        std::istringstream(line) >> options.seed >> options.members >> option;
+        options.upgrades = option == "--upgrades";
         EXPECT_EQ(complaint(options, run(options)), "") << line;
     }
 }
