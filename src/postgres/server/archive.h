@@ -30,8 +30,8 @@ std::string push_command(const AgentConfig& agent);  // with a repository
 std::string archive_permit(const AgentConfig& agent);
 Status withdraw_archive_permit(const AgentConfig& agent);
 
-// A file that says when and where the WAL of a primary has ended at its last shutdown, as a seal
-// (postgres/backups/catalog.h). After a major upgrade nothing else does.
+// A file that says when and where the WAL of a primary has ended before a major upgrade, as a seal
+// (postgres/backups/catalog.h). Afterwards nothing else does.
 std::string end_of_wal_note(const AgentConfig& agent, SystemId system);
 // Where the WAL waits that a former primary has not archived (unarchived_wal.h). The WAL of a former cluster
 // in this place must not reach the archive of the present one.

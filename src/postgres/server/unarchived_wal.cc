@@ -20,6 +20,7 @@ namespace {
 
 constexpr Duration kOneFile = std::chrono::minutes(2);
 constexpr Duration kRemainingWal = std::chrono::seconds(20);
+constexpr Duration kBeforeUpgrade = std::chrono::seconds(2);
 constexpr Duration kTroublingWait = std::chrono::seconds(30);
 
 // pgBackRest archives only what lies in the data directory, so a link leads from there to the kept files. All
@@ -187,7 +188,6 @@ void Instance::UnarchivedWal::look(const PostgresState& state) {
 
 // Without the note, the last moments before a major upgrade are only missing from the recovery window.
 void Instance::UnarchivedWal::note_end(const ControlData& control) const {
-    if (!exists(archive_permit(server_.config_))) return;
     const WallTime now = wall_now();
     const care::Seal end{.written = now,
                          .complete = care::Checkmark{now, {control.timeline, control.checkpoint}}};
@@ -205,7 +205,6 @@ Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
         co_return fail(
             ErrorCode::conflict,
             "cannot archive the last WAL file: PostgreSQL was not shut down in order as a primary");
-    note_end(control);
     PGHERD_CO_CHECK(co_await keep_ready_files());
     PGHERD_CO_TRY(std::string last,
                   wal_file_name(server_.data_dir(), {control.timeline, control.checkpoint}));
@@ -218,10 +217,20 @@ Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
     co_return co_await archive(deadline);
 }
 
+// Clients wait meanwhile. What pgherd's own repositories do not take at once, the steward pushes later.
 Async<void> Instance::UnarchivedWal::archive_complete_files() {
+    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
+    const bool permitted = exists(archive_permit(server_.config_));
+    if (permitted && control.state == ControlState::shut_down) note_end(control);
     PGHERD_CO_CHECK(co_await keep_ready_files());
     if (!waits()) co_return Status{};
-    co_return co_await archive(after(kRemainingWal));
+    PGHERD_CO_TRY(const std::string command, co_await archive_command());
+    if (!permitted || command != push_command(server_.config_))
+        co_return co_await archive(after(kRemainingWal));
+    if (const Status archived = co_await archive(after(kBeforeUpgrade)); !archived)
+        server_.log_.warning("wal-not-archived",
+                             "the steward tries again after the upgrade: " + archived.error().message);
+    co_return Status{};
 }
 
 void Instance::archive_remaining_wal(Done<void> done) {

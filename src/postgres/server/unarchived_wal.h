@@ -22,7 +22,7 @@ class Instance::UnarchivedWal {
     // Called at each observation: archives what is kept, in the background.
     void look(const PostgresState& state);
     Async<void> archive_with_last_checkpoint();
-    // The same without the file that PostgreSQL would go on with.
+    // The same without the file that PostgreSQL would go on with, before a major upgrade.
     Async<void> archive_complete_files();
     bool waits() const { return !directory_.empty(); }
 
