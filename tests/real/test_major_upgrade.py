@@ -135,8 +135,9 @@ def test_every_member_is_sound(herd):
     sql(herd, "CREATE EXTENSION amcheck")
     for name, ports in herd.ports.items():
         wait_for("the extension", lambda name=name: sql(herd, "SELECT extname FROM pg_extension WHERE extname = 'amcheck'", name))
-        subprocess.run([os.path.join(programs.postgres_bin(NEW), "pg_amcheck"), "-h", "127.0.0.1", "-p", str(ports["port"]), "-U", "postgres",
-                        "--heapallindexed", "--exclude-table=cache", "shop"], env={"PGPASSFILE": f"{herd.directory}/pgpass"}, check=True)
+        subprocess.run([os.path.join(programs.postgres_bin(NEW), "pg_amcheck"), "-h", "127.0.0.1", "-p", str(ports["port"]),
+                        "-U", "postgres", "--heapallindexed", "--exclude-table=cache", "shop"],
+                       env={"PGPASSFILE": f"{herd.directory}/pgpass"}, check=True)
 
 
 def test_the_upgraded_cluster_switches_over_copies_a_member_and_starts_again(herd):

@@ -20,7 +20,7 @@ UnitStatus blocked(std::string text) {
 
 // What a duty of the steward or the agent complains of, where a person can do something about it.
 std::string trouble_of(const Cluster& cluster) {
-    for (const char* duty : {"disk", "backup", "accounts", "restarts"})
+    for (const char* duty : {"disk", "backup", "accounts", "restarts", "collations"})
         if (const auto found = cluster.troubles.find(duty); found != cluster.troubles.end())
             return fmt::format("{}: {}", duty, found->second);
     return cluster.needs_operator;

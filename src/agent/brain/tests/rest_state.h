@@ -99,7 +99,8 @@ class NotedCommands : public Commands, public UpgradeCommands {
     Result<FailsafeAnswer> failsafe_answer = FailsafeAnswer{Lsn{4711}};
 
     void begin(UpgradeRequest request, Answer answer) override {
-        calls.push_back(fmt::format("upgrade to={} bin_dir={} check={}", request.to, request.bin_dir, request.check_only));
+        calls.push_back(fmt::format("upgrade to={} bin_dir={} check={}", request.to, request.bin_dir,
+                                    request.check_only));
         answer(next);
     }
     void cancel(Answer answer) override {
