@@ -309,7 +309,7 @@ RunResult Run::go() {
         const auto until = clock_.now() + (director_ ? options_.scenario->until : options_.faults);
         if (director_)
             director_->start();
-        else
+        else if (!options_.upgrades || dice_.chance(0.4))  // among many faults, few upgrades even begin
             faults_.start(until);
         if (!director_) losses_.strike_until(until, Dice(dice_).fork());
         if (options_.upgrades)

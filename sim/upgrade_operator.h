@@ -1,7 +1,7 @@
 // An operator who asks for one major upgrade after another, and sometimes cancels (`--upgrades`).
 //
 // A phase lasts a second or less, and the faults of a run would seldom meet it. So they also strike when the
-// phase changes.
+// phase changes, and in most runs only then.
 #pragma once
 
 #include "sim/faults.h"
