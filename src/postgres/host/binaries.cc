@@ -199,9 +199,8 @@ Result<Binaries> find_other_version(const PostgresConfig& config, const Binaries
         return invalid(fmt::format("{} has PostgreSQL {}, not {}.", directory, found.major(), major));
     };
     if (!named.empty()) return programs_in(named);
-    PostgresConfig anywhere = config;
-    anywhere.bin_dir.clear();
-    if (auto found = find_binaries(anywhere, major)) return found;
+    // Without the data directory, beside which a failed attempt has noted the programs that it was given.
+    if (auto found = find_binaries({.bin_name = config.bin_name}, major)) return found;
     // Such as /usr/pgsql-15/bin.
     std::string sibling = present.directory();
     const std::string number = std::to_string(present.major());

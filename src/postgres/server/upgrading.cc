@@ -38,6 +38,12 @@ Async<std::string> fetch_piece(const UpgradePlan& plan, std::size_t number) {
     co_return std::move(shared->bytes);
 }
 
+// Those that an upgrade has noted come first.
+Result<Binaries> noted_programs(PostgresConfig config, int major) {
+    config.bin_dir.clear();
+    return find_binaries(config, major);
+}
+
 ConfFiles read_settings(const std::string& config_dir, const std::string& data_dir) {
     ConfFiles files;
     files.read(config_dir + "/postgresql.conf");
@@ -108,10 +114,12 @@ Result<upgrade::Job> Instance::Upgrade::job_for(UpgradeStep step, const UpgradeR
                                                 Progress progress) const {
     PGHERD_TRY(Binaries former, server_.binaries());
     // The record may be of a later attempt than the upgrade that this member has missed.
-    const int major =
-        step == UpgradeStep::abandon && upgrade.phase != UpgradePhase::done ? upgrade.from : upgrade.to;
-    PGHERD_TRY(Binaries target, find_other_version(server_.config_.postgres, former, major,
-                                                   major == upgrade.to ? upgrade.bin_dir : ""));
+    const PostgresConfig& config = server_.config_.postgres;
+    const bool later = step == UpgradeStep::abandon && upgrade.phase != UpgradePhase::done;
+    auto found = later ? noted_programs(config, upgrade.from)
+                       : find_other_version(config, former, upgrade.to, upgrade.bin_dir);
+    if (later && !found) found = find_other_version(config, former, upgrade.from, "");
+    PGHERD_TRY(Binaries target, std::move(found));
     return upgrade::Job{.loop = &server_.loop_,
                         .identity = server_.identity_,
                         .workspace = workspace_,
@@ -148,6 +156,7 @@ Status Instance::Upgrade::write_scratch_settings(const upgrade::Job& job, const 
     const auto write = [&](const std::string& path, const std::string& text) {
         return write_file(job.identity, path, text, 0600, Sync::later);
     };
+    PGHERD_CHECK(write(workspace_.path(upgrade::kSocketsNote), sockets));
     PGHERD_CHECK(write(place.hba_file, "local all all trust\n"));
     PGHERD_CHECK(write(place.ident_file, "\n"));
     PGHERD_CHECK(write(workspace_.path(upgrade::kFormerConf), conf_lines(former)));
@@ -246,7 +255,7 @@ Status Instance::Upgrade::exchange() {
     PGHERD_TRY(const Binaries present, server_.binaries());
     PGHERD_TRY(const std::optional<int> major, data_version(workspace_.beside()));
     if (!major) return fail(fmt::format("there is no instance in {}", workspace_.beside()));
-    PGHERD_TRY(const Binaries next, find_other_version(server_.config_.postgres, present, *major, ""));
+    PGHERD_TRY(const Binaries next, noted_programs(server_.config_.postgres, *major));
     PGHERD_CHECK(
         remember_programs(server_.identity_, server_.data_dir(), {next.directory(), present.directory()}));
     manifest_.reset();

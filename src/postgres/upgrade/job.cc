@@ -10,6 +10,7 @@
 #include "lib/eventloop/worker.h"
 #include "postgres/host/controldata.h"
 #include "postgres/sql/own_session.h"
+#include "postgres/upgrade/pg_upgrade.h"
 
 namespace pgherd::postgres::upgrade {
 namespace {
@@ -51,8 +52,11 @@ Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how) const 
 Async<void> Job::must_run(std::vector<std::string> argv) const {
     const std::string name = std::filesystem::path(argv.front()).filename();
     PGHERD_CO_TRY(const ChildResult result, co_await run(std::move(argv)));
-    if (!result.succeeded()) co_return fail(fmt::format("{} {}", name, result.describe()));
-    co_return Status{};
+    if (result.succeeded()) co_return Status{};
+    // The last line often says only that the program gives up.
+    const std::string gist = gist_of(result.output);
+    co_return fail(gist.empty() ? fmt::format("{} {}", name, result.describe())
+                                : fmt::format("{} has failed: {}", name, gist));
 }
 
 Async<ControlData> Job::control(const Binaries& programs, std::string directory) const {

@@ -25,8 +25,21 @@ std::vector<std::string> filled_lines(std::string_view text) {
 }
 
 bool tells_of_error(const std::string& line) {
-    return line.contains("ERROR:") || line.contains("FATAL:") || line.contains("error:") ||
-           line.contains("DETAIL:") || line.contains("Command was:");
+    return line.contains("ERROR:") || line.contains("FATAL:") || line.contains("error:");
+}
+
+// Notices have details, too.
+std::vector<std::string> errors_with_details(const std::vector<std::string>& lines) {
+    std::vector<std::string> errors;
+    bool in_error = false;
+    for (const std::string& line : lines) {
+        const bool detail =
+            line.contains("DETAIL:") || line.contains("Command was:") || line.contains("Query was:");
+        if (line.contains("LOG:") || line.contains("WARNING:")) in_error = false;
+        if (tells_of_error(line)) in_error = true;
+        if (tells_of_error(line) || (detail && in_error)) errors.push_back(line);
+    }
+    return errors;
 }
 
 // pg_upgrade names a step, and later says on the same line how it has ended.
@@ -61,7 +74,7 @@ Async<void> run_pg_upgrade(const Job& job, std::vector<std::string> options) {
 
 std::string gist_of(std::string_view log) {
     std::vector<std::string> lines = filled_lines(log);
-    if (std::ranges::any_of(lines, tells_of_error)) std::erase_if(lines, std::not_fn(tells_of_error));
+    if (std::ranges::any_of(lines, tells_of_error)) lines = errors_with_details(lines);
     const bool cut = lines.size() > kMostLines;
     if (cut) lines.erase(lines.begin(), lines.end() - kMostLines);
     for (std::string& line : lines) {
@@ -86,7 +99,10 @@ std::string complaint_in(std::string_view output, const std::string& folder,
                  line != "the probable cause of the failure.")
             parts.push_back(line.contains("  ") && line.ends_with("fatal") ? last_step(line) + "." : line);
     }
-    return join(parts, " ");
+    // pg_upgrade aligns its columns.
+    std::vector<std::string> words = split(join(parts, " "), ' ');
+    std::erase(words, "");
+    return join(words, " ");
 }
 
 Async<void> check_beside_server(const Job& job, std::string socket_dir, std::uint16_t port) {

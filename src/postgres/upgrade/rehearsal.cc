@@ -1,11 +1,14 @@
 // The rehearsal, beside a server that goes on serving.
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "lib/base/text.h"
 #include "postgres/upgrade/pg_upgrade.h"
 #include "postgres/upgrade/steps.h"
 
@@ -16,8 +19,17 @@ constexpr int kFirstWithChecksumsByDefault = 18;
 // Bytes for two new instances at a time, and for each database in them.
 constexpr std::uint64_t kRoomForInstances = std::uint64_t{192} << 20;
 constexpr std::uint64_t kRoomForDatabase = std::uint64_t{16} << 20;
+// The new version begins its WAL while the former one is still there.
+constexpr std::uint64_t kRoomForWalFiles = 4;
 
-Status check_place(const Workspace& workspace, std::uint64_t databases, int to) {
+Status check_room(const std::string& folder, std::uint64_t needed) {
+    const std::uint64_t room = std::filesystem::space(folder).available;
+    if (room >= needed) return {};
+    return fail(fmt::format("The volume of {} has {} MB left, and the upgrade needs {} MB.", folder,
+                            room >> 20, needed >> 20));
+}
+
+Status check_place(const Workspace& workspace, const Survey& survey, int to) {
     namespace fs = std::filesystem;
     const std::string& data = workspace.data_dir();
     if (data.find_first_of("\"$`\\") != std::string::npos)
@@ -30,10 +42,9 @@ Status check_place(const Workspace& workspace, std::uint64_t databases, int to) 
             fmt::format("{} is a mount point or a link, so nothing beside it can share its files. Move the "
                         "data into a directory of that volume, and name it as data_dir.",
                         data));
-    const std::uint64_t needed = kRoomForInstances + (databases * kRoomForDatabase);
-    if (const std::uint64_t room = fs::space(data).available; room < needed)
-        return fail(fmt::format("The volume of {} has {} MB left, and the upgrade needs {} MB.", data,
-                                room >> 20, needed >> 20));
+    PGHERD_CHECK(check_room(data, kRoomForInstances + (survey.databases * kRoomForDatabase)));
+    const std::uint64_t wal_file = parse_uint(survey.wal_segment_megabytes).value_or(0) << 20;
+    PGHERD_CHECK(check_room(data + "/pg_wal", kRoomForWalFiles * wal_file));
     return workspace.check_tablespaces(to);
 }
 
@@ -56,6 +67,52 @@ std::vector<std::string> initdb_command(const Job& job, const Survey& former) {
     if (!unknown && (mode & std::filesystem::perms::group_read) != std::filesystem::perms::none)
         argv.emplace_back("--allow-group-access");
     return argv;
+}
+
+// A session of its own loads what the settings preload. pg_upgrade's sessions leave out what clients would
+// load. Other failures are left to pg_upgrade, as a library need not work without a postmaster.
+Async<void> try_libraries(const Job& job) {
+    PGHERD_CO_TRY(
+        const ChildResult result,
+        co_await job.run({job.target.path("postgres"), "--single", "-F", "-D", job.workspace.beside(), "-c",
+                          "config_file=" + job.workspace.path(kTargetConf), "template1"}));
+    if (result.succeeded() || !(result.output.contains("could not access file") ||
+                                result.output.contains("could not load library")))
+        co_return Status{};
+    const std::string gist = gist_of(result.output);
+    co_return fail(fmt::format(
+        "PostgreSQL {} cannot load a library. Install it for that version on every member, or take it out of "
+        "shared_preload_libraries and session_preload_libraries. {}",
+        job.target.major(), gist.substr(std::min(gist.find("could not"), gist.size()))));
+}
+
+// psql tells only the line of the dump that has failed. The comments above it say whose it is.
+std::string refused_object(const std::string& dump_file, const std::string& psql_output) {
+    constexpr std::string_view kPlace = "psql:schema.sql:";
+    constexpr std::string_view kDatabase = "-- Database ";
+    const auto place = psql_output.rfind(kPlace, psql_output.find(": ERROR:"));
+    if (place == std::string::npos) return {};
+    const auto digits = place + kPlace.size();
+    std::int64_t left =
+        parse_int(psql_output.substr(digits, psql_output.find(':', digits) - digits)).value_or(0);
+    const auto field = [](const std::string& line, std::string_view name) {
+        const std::string rest = line.substr(line.find(name) + name.size());
+        return rest.substr(0, rest.find("; "));
+    };
+    std::ifstream dump(dump_file);
+    std::string database;
+    std::string object;
+    for (std::string line; left > 0 && std::getline(dump, line); --left) {
+        if (line.starts_with(kDatabase) && line.ends_with("\" dump")) {
+            database = line.substr(kDatabase.size(), line.rfind(' ') - kDatabase.size());
+        } else if (line.starts_with("-- Name: ") && line.contains("; Type: ") &&
+                   line.contains("; Schema: ")) {
+            const std::string schema = field(line, "; Schema: ");
+            object = fmt::format("{} {}{}", to_lower(field(line, "; Type: ")),
+                                 schema == "-" ? "" : schema + ".", field(line, "-- Name: "));
+        }
+    }
+    return object.empty() ? "" : fmt::format("the {} in the database {}", object, database);
 }
 
 // In the mode of pg_upgrade, so that extensions come as they are, and none of their scripts runs.
@@ -81,13 +138,21 @@ Async<void> try_schema(const Job& job, const RunningServer& server, std::string 
         co_await job.must_run({job.target.path("pg_ctl"), "stop", "--pgdata=" + trial, "--mode=immediate"}));
     if (!restored) co_return std::unexpected(restored.error());
     if (restored->succeeded()) co_return Status{};
-    co_return fail(fmt::format("PostgreSQL {} does not accept the schema. Change or drop this object: {}",
-                               job.target.major(), gist_of(restored->output)));
+    std::string object;
+    PGHERD_CO_CHECK(co_await job.with_files([&]() -> Status {
+        object = refused_object(schema, restored->output);
+        return {};
+    }));
+    const std::string gist = gist_of(restored->output);
+    const auto error = gist.find("ERROR:");
+    co_return fail(fmt::format("PostgreSQL {} does not accept the schema. Change or drop {}. {}",
+                               job.target.major(), object.empty() ? "what it refuses" : object,
+                               error == std::string::npos ? gist : gist.substr(error)));
 }
 
 }  // namespace
 
-SocketDirectory::SocketDirectory(const Identity& identity) : path_("/tmp/pgherd-upgrade-XXXXXX") {
+SocketDirectory::SocketDirectory(const Identity& identity) : path_(fmt::format("{}XXXXXX", kSocketsPrefix)) {
     if (::mkdtemp(path_.data()) == nullptr ||
         (identity.change && ::chown(path_.c_str(), identity.uid, identity.gid) != 0))
         path_.clear();
@@ -100,8 +165,9 @@ SocketDirectory::~SocketDirectory() {
 
 Async<void> rehearse(const Job& job, RunningServer server, std::string sockets) {
     PGHERD_CO_CHECK(co_await job.with_files(
-        [&] { return check_place(job.workspace, server.survey.databases, job.target.major()); }));
+        [&] { return check_place(job.workspace, server.survey, job.target.major()); }));
     PGHERD_CO_CHECK(co_await job.must_run(initdb_command(job, server.survey)));
+    PGHERD_CO_CHECK(co_await try_libraries(job));
     if (Status checked = co_await check_beside_server(job, sockets, server.port); !checked) {
         if (checked.error().message.contains("pg_hba.conf"))
             checked.error().message += " Let the superuser in through the local socket.";

@@ -24,6 +24,7 @@ namespace fs = std::filesystem;
 constexpr std::string_view kNote = "complete.json";
 constexpr std::string_view kClaim = "tablespaces";  // the two major versions
 constexpr std::string_view kOwnWalFolder = "pgherd-";
+constexpr std::uintmax_t kNoRoom = std::uintmax_t{1} << 20;
 
 std::vector<fs::path> tablespace_folders(const std::string& data_dir, int major) {
     std::vector<fs::path> folders;
@@ -47,6 +48,12 @@ void remove_wal_elsewhere(const fs::path& link, const fs::path& live_link) {
     for (const auto& entry : fs::directory_iterator(folder))
         if (entry.path() != live && entry.path().filename() != "lost+found") fs::remove_all(entry);
     if (is_own_wal_folder(folder)) fs::remove(folder);
+}
+
+void remove_sockets(const std::string& folder) {
+    std::error_code ignored;
+    if (folder.starts_with(kSocketsPrefix) && folder.find('/', kSocketsPrefix.size()) == std::string::npos)
+        fs::remove_all(folder, ignored);
 }
 
 }  // namespace
@@ -113,9 +120,16 @@ void Workspace::place_wal(int to) const {
     const fs::path place = volume / fmt::format("{}{}", kOwnWalFolder, to);
     const fs::path own = beside() + "/pg_wal";
     fs::remove_all(place);
-    fs::copy(own, place, fs::copy_options::recursive);
-    fs::remove_all(own);
+    // The link comes first, so that discard() finds half a copy, which may have filled the volume.
+    fs::rename(own, path("wal"));
     fs::create_directory_symlink(place, own);
+    std::error_code error;
+    fs::copy(path("wal"), place, fs::copy_options::recursive, error);
+    // The library calls every write that fails an error of the device.
+    if (error && fs::space(volume).available < kNoRoom)
+        error = make_error_code(std::errc::no_space_on_device);
+    if (error) throw fs::filesystem_error("cannot copy the new WAL", place, error);
+    fs::remove_all(path("wal"));
 }
 
 // One flush for each file system takes less time than one for each file.
@@ -146,6 +160,7 @@ Status Workspace::discard() const {
         for (const fs::path& folder : tablespace_folders(data_dir_, major)) fs::remove_all(folder);
     }
     remove_wal_elsewhere(beside() + "/pg_wal", data_dir_ + "/pg_wal");
+    remove_sockets(read_file(path(kSocketsNote)).value_or(""));
     fs::remove_all(root());
     return {};
 }

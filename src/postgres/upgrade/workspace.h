@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cluster/model/postgres_state.h"
 #include "cluster/model/upgrade.h"
@@ -14,6 +15,11 @@
 #include "postgres/host/identity.h"
 
 namespace pgherd::postgres::upgrade {
+
+// The sockets of scratch servers are in a directory whose path begins so. A file in the workspace names it,
+// for the case that the agent is killed before it has removed it.
+inline constexpr std::string_view kSocketsPrefix = "/tmp/pgherd-upgrade-";
+inline constexpr std::string_view kSocketsNote = "sockets";
 
 // Functions that take long, and throw std::filesystem's errors, are for with_files() of job.h.
 class Workspace {
