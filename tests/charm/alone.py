@@ -63,8 +63,8 @@ class Container:
     def inside(self, command):
         return ["nsenter", f"--target={self.pebble.pid}", "--mount", "--net", "--", *command]
 
-    def run(self, command, **options):
-        return subprocess.run(self.inside(command), capture_output=True, text=True, timeout=60, **options)
+    def run(self, command, timeout=60, **options):
+        return subprocess.run(self.inside(command), capture_output=True, text=True, timeout=timeout, **options)
 
     def ask_pebble(self, *words):
         """What the command `pebble` prints for somebody who has entered the container."""
@@ -114,7 +114,8 @@ class Local(Deployment):
 
     def _run(self, unit, command, environment):
         container = self.containers[unit]
-        return container.run(command, env={**environment, "PGHERD_CONTAINER_SOCKET": container.socket, "KUBECONFIG": f"{container.folder}/kubeconfig"})
+        timeout = 900 if environment.get("JUJU_ACTION_NAME") == "upgrade" else 60
+        return container.run(command, timeout, env={**environment, "PGHERD_CONTAINER_SOCKET": container.socket, "KUBECONFIG": f"{container.folder}/kubeconfig"})
 
     def container(self, unit):
         self.containers[unit].look()

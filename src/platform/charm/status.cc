@@ -48,10 +48,6 @@ UnitStatus member_status(const Cluster& cluster, const Member& member, int units
 
 }  // namespace
 
-UnitStatus upgrade_status(const std::string& text) {
-    return {"maintenance", "Upgrading PostgreSQL: " + text};
-}
-
 UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std::string& trouble) {
     if (facts.refused)
         return blocked(fmt::format("Insufficient permissions, try: `juju trust {} --scope=cluster`",
@@ -64,7 +60,7 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
             fmt::format("The image has no PostgreSQL {}: refresh with a postgresql-image that has it",
                         facts.lacking_postgres));
     if (!facts.cluster) return waiting("awaiting for cluster to start");
-    if (!facts.cluster->upgrade.empty()) return upgrade_status(facts.cluster->upgrade);
+    if (!facts.cluster->upgrade.empty()) return {"maintenance", facts.cluster->upgrade};
     if (std::string text = trouble_of(*facts.cluster); !text.empty()) return blocked(std::move(text));
     const Member* member = facts.cluster->find(facts.member());
     if (!member) return waiting("awaiting for member to start");

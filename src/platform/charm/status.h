@@ -11,7 +11,4 @@ namespace pgherd::charm {
 // `mistake`: in the options. `trouble`: what an application or this unit asks for in vain. Empty = none.
 UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std::string& trouble);
 
-// `text`: what the major upgrade is doing.
-UnitStatus upgrade_status(const std::string& text);
-
 }  // namespace pgherd::charm

@@ -12,7 +12,6 @@
 #include "platform/charm/backup_table.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/options.h"
-#include "platform/charm/status.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
 #include "platform/rollout/pause.h"
@@ -256,18 +255,20 @@ Result<Results> resume_refresh(Call& call) {
 
 // Gives what GET /upgrade says at the end. No hook runs on this unit meanwhile, so the action sets the
 // status.
-Result<JsonObject> follow_upgrade(Call& call) {
+// `former`: when the upgrade before this one began. The agent shows that one until it has heard from the
+// store.
+Result<JsonObject> follow_upgrade(Call& call, const std::string& former) {
     std::string told;
     for (Instant heard = boottime_now(); boottime_now() < heard + kAgentSilence;
          call.world.wait(kBetweenLooks)) {
         auto state = call.world.agent().get(fmt::format("{}/upgrade", kAgent));
-        if (!state) continue;
+        if (!state || text_in(*state, "began") == former) continue;
         if (!rollout::is_under_way(text_in(*state, "phase"))) return state;
         heard = boottime_now();
         if (text_in(*state, "text") == told) continue;
         told = text_in(*state, "text");
         PGHERD_CHECK(call.tools.run({"action-log", "--", told}));
-        PGHERD_CHECK(call.world.set_status(charm::upgrade_status(told), ""));
+        PGHERD_CHECK(call.world.set_status({"maintenance", told}, ""));
     }
     return fail("This unit's agent does not answer. The upgrade may go on: see `juju status`.");
 }
@@ -277,13 +278,18 @@ Result<Results> upgrade(Call& call) {
     const std::int64_t to = number_in(call.parameters, "to", charm::Options(facts.config).postgres());
     if (to == 0) return fail("Name the major version with the parameter to, or with the option postgres.");
     PGHERD_TRY(const std::string password, agents_password(call));
+    const JsonObject former =
+        call.world.agent().get(fmt::format("{}/upgrade", kAgent)).value_or(JsonObject{});
     const JsonObject order{{"to", to}, {"check", flag_in(call.parameters, "check")}};
     PGHERD_CHECK(
         call.world.agent().call("POST", fmt::format("{}/upgrade", kAgent), to_text(order), password, 60s));
-    const auto end = follow_upgrade(call);
+    const auto end = follow_upgrade(call, text_in(former, "began"));
     call.world.look_again();
     if (!end) return std::unexpected(end.error());
     if (text_in(*end, "phase") == "failed") return fail(text_in(*end, "text"));
+    // Hooks tell the version when the agent's mark has changed, and by now that may be as it was before.
+    if (const auto cluster = call.world.agent().cluster(facts.member(), /*with_accounts=*/false))
+        PGHERD_CHECK(call.tools.run({"application-version-set", "--", cluster->version}));
     return Results{{"result", text_in(*end, "text")}};
 }
 
