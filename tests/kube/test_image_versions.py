@@ -8,6 +8,7 @@ import pytest
 
 import agents
 from herdtest import programs, workload_images
+from testbed import images
 from testbed.waiting import wait_for
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(not agents.is_judged(), reason="only pgherd has these images")]
@@ -28,7 +29,8 @@ class Single:
         return self.kube.kubectl(f"--namespace={self.namespace}", *words, **options)
 
     def start(self, kind, **steward):
-        self.kube.load(workload_images.file(kind))
+        node = self.kube.nodes[0]  # Unpacking an image takes longer than all else here.
+        images.load(workload_images.file(kind), [node])
         named = {"apiVersion": "v1", "metadata": {"name": self.name}}
         container = {"name": "postgres", "image": workload_images.name(kind), "imagePullPolicy": "IfNotPresent",
                      "env": [{"name": "POSTGRES_PASSWORD", "value": "secret"}],
@@ -41,7 +43,8 @@ class Single:
             {**named, "kind": "PersistentVolumeClaim",
              "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}},
             {**named, "kind": "Pod", "spec": {"containers": [container], "volumes": volumes, "restartPolicy": "Never",
-                                              "securityContext": {"fsGroup": 999}}}]}), f"--namespace={self.namespace}")
+                                              "securityContext": {"fsGroup": 999},
+                                              "nodeSelector": {"kubernetes.io/hostname": node.name}}}]}), f"--namespace={self.namespace}")
         return self
 
     def stop(self):

@@ -4,4 +4,5 @@ MODULES = greeting
 DATA = greeting--1.sql
 
 PG_CONFIG = pg_config
-include $(shell $(PG_CONFIG) --pgxs)
+PGXS := $(shell $(PG_CONFIG) --pgxs)
+include $(PGXS)
