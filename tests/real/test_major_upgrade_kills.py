@@ -279,7 +279,7 @@ def down_and_up(held, _):
     herd = held.site.herd
     with subprocess.Popen([paths.PGHERD, "down", "--dir", herd.directory]) as down:
         if held.step in (2, 5, 6):
-            wait_for("an agent to end", lambda: not all(herd.agent_processes(name) for name in herd.ports))
+            wait_for("the stewards to end", lambda: not herd.stewards())
             held.release()
     assert down.returncode == 0
     held.release()
