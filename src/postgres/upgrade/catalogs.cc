@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include <boost/json/value_from.hpp>
 #include <fmt/format.h>
 #include <sys/stat.h>
 
