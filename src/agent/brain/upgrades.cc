@@ -1,10 +1,12 @@
 #include "agent/brain/upgrades.h"
 
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "agent/brain/rest_auth.h"
+#include "agent/ha/slots.h"
 #include "cluster/patroni/record_upgrade.h"
 #include "lib/json/fields.h"
 
@@ -21,6 +23,13 @@ const UpgradeRecord* upgrade_in(const AgentState& state) {
     if (!state.seen.cluster) return nullptr;
     const auto& upgrade = state.seen.cluster->upgrade;
     return upgrade ? &*upgrade : nullptr;
+}
+
+// An agent that has just started retains none yet, and with a member_slots_ttl of 0 it never does.
+std::vector<std::string> member_slots(const ClusterView& view, std::vector<std::string> retained) {
+    retained.insert(retained.end(), view.status.retain_slots.begin(), view.status.retain_slots.end());
+    for (const auto& [name, member] : view.members) retained.push_back(ha::slot_name(name));
+    return retained;
 }
 
 }  // namespace
@@ -128,8 +137,9 @@ UpgradePlan Upgrades::plan() {
                      std::size_t number, Done<std::string> done) {
         peers_.upgrade_piece(url, secret, number, clock_.now() + kPieceLimit, std::move(done));
     };
-    return {
-        .upgrade = *upgrade, .member_slots = state_.retained_slots, .fetch = scope_.bind(std::move(fetch))};
+    return {.upgrade = *upgrade,
+            .member_slots = member_slots(*state_.seen.cluster, state_.retained_slots),
+            .fetch = scope_.bind(std::move(fetch))};
 }
 
 void Upgrades::run(UpgradeStep step, std::string_view rule) {
