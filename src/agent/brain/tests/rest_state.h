@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "agent/brain/rest.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/base/text.h"
