@@ -33,8 +33,12 @@ def run(*words: str, cwd: str = "/") -> str:
     return done.stdout.strip()
 
 
+def postgres_bin(major: str) -> str:
+    return str(programs.postgres_bin(programs.UPGRADABLE if major == "15" else major))
+
+
 def program(major: str, name: str) -> str:
-    return os.path.join(programs.postgres_bin(major), name)
+    return os.path.join(postgres_bin(major), name)
 
 
 def sql(dsn: str, *commands: str) -> str:
@@ -94,7 +98,7 @@ def under_writes(dsn: str, directory: str, upgrade: Callable[[], object]) -> Fig
 def with_pgherd(old: str, new: str, tables: int, gb: float, logs: str | None) -> Figures:
     herd: Any = LocalHerd()
     herd.patience = PATIENCE
-    os.environ["POSTGRES_BIN"] = programs.postgres_bin(old)
+    os.environ["POSTGRES_BIN"] = postgres_bin(old)
     with contextlib.closing(herd):
         try:
             document = pathlib.Path(herd.parent, "cluster.yml")
@@ -106,7 +110,7 @@ def with_pgherd(old: str, new: str, tables: int, gb: float, logs: str | None) ->
             wait_for_replay(primary)
             wait_for("a cluster that is well", lambda: herd.ctl("status"), PATIENCE, every=1)
             figures = under_writes(herd.dsn("pooler_port"), herd.parent,
-                                   lambda: herd.ctl("upgrade", "--to", new, "--postgres-bin", programs.postgres_bin(new), "--force"))
+                                   lambda: herd.ctl("upgrade", "--to", new, "--postgres-bin", postgres_bin(new), "--force"))
             return figures | inspect(primary, [herd.dsn(members=[name]) for name in herd.ports], new, tables, rows)
         finally:
             for log in pathlib.Path(herd.directory).glob("**/*.log") if logs else []:
@@ -138,7 +142,7 @@ class Manual:
 
     def upgrade(self) -> None:
         self.run(self.old, "pg_ctl", "stop", "-w", "-t", str(PATIENCE), "-m", "fast", "-D", "old")
-        self.run(self.new, "pg_upgrade", "--link", f"--jobs={os.cpu_count()}", "-b", programs.postgres_bin(self.old),
+        self.run(self.new, "pg_upgrade", "--link", f"--jobs={os.cpu_count()}", "-b", postgres_bin(self.old),
                  "-d", "old", "-D", "new")
         self.start(self.new, "new", self.ports[0], "-c synchronous_standby_names='ANY 1 (*)' -c wal_keep_size=1GB")
         for port in self.ports[1:]:

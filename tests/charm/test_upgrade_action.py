@@ -14,7 +14,7 @@ LEADER = "pgherd/0"
 @pytest.fixture(scope="module")
 def charm():
     programs.postgres_bin(18)  # Skips the tests if it cannot be had.
-    with programs.using(postgres=15), contextlib.closing(Together(3) if soaks.LONG else Alone()) as charm:
+    with programs.using(postgres=programs.UPGRADABLE), contextlib.closing(Together(3) if soaks.LONG else Alone()) as charm:
         charm.until("active units", charm.is_active, 120)
         yield charm
 

@@ -5,7 +5,7 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   s3        the S3 server
   kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
-  newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd
+  newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that upgrades begin with
   postgres  every major version of PostgreSQL, and the newest of the other programs
   images    the workload image for each of them, and two more; pgherd must be built
   drivers   the drivers for Java, Go and Node.js
@@ -35,7 +35,8 @@ GROUPS = {
     "kube": [_kube],
     "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
-    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian, minors.fetch],
+    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian, minors.fetch,
+               functools.partial(programs.postgres_bin, programs.UPGRADABLE)],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS] + [programs.newer_debian],
     "images": workload_images.BUILDS,
 }

@@ -37,6 +37,8 @@ TABLE = {
 }
 CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
 NEWER_DEBIAN = "trixie"
+# Upgrades begin with this release of Debian's. Its security updates make tables that the releases of CONDA_POSTGRES do not know.
+UPGRADABLE = "15.18"
 
 ENDS = ("oldest", "newest")
 POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES]))
@@ -45,10 +47,10 @@ _mounted = {}  # the version of each program that is not the machine's own now
 
 
 def version(name, wanted):
-    """The version that `wanted` means: an end, or a major version of PostgreSQL."""
+    """The version that `wanted` means: an end, a major version of PostgreSQL, or UPGRADABLE."""
     if name not in TABLE:
         raise ValueError(f"there is no program {name!r}; there are {', '.join(TABLE)}")
-    possible = (*ENDS, *(POSTGRES_MAJORS if name == "postgres" else ()))
+    possible = (*ENDS, *((*POSTGRES_MAJORS, UPGRADABLE) if name == "postgres" else ()))
     if str(wanted) not in possible:
         raise ValueError(f"there is no {name} {wanted!r}; there are {', '.join(possible)}")
     return getattr(TABLE[name], wanted) if wanted in ENDS else str(wanted)
@@ -70,6 +72,10 @@ def parse(text):
 def postgres_bin(wanted):
     """The folder with the programs of that PostgreSQL."""
     major = version("postgres", wanted)
+    if major == UPGRADABLE:
+        packages = [f"postgresql-{name}={UPGRADABLE}-0+deb12u1" for name in ("15", "client-15")] + ["postgresql-15-pgaudit"]
+        root = cache.folder("postgres/upgradable", cache.digest(*packages), lambda folder: debian.unpack(folder, packages), public=True)
+        return f"{root}{TABLE['postgres'].path}/15/bin"
     if major not in CONDA_POSTGRES:
         return f"{TABLE['postgres'].path}/{major}/bin"
     return os.path.join(conda.environment(f"postgres/{major}", f"postgresql={CONDA_POSTGRES[major]}", public=True), "bin")
@@ -116,7 +122,7 @@ def _alone(major):
     """A folder like Debian's /usr/lib/postgresql with this version only."""
     installed = os.path.dirname(postgres_bin(major))
     return cache.folder(f"postgres/{major}-alone", cache.digest(installed),
-                        lambda folder: os.symlink(installed, os.path.join(folder, major)), public=True)
+                        lambda folder: os.symlink(installed, os.path.join(folder, major.partition(".")[0])), public=True)
 
 
 @functools.cache

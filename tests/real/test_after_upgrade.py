@@ -12,7 +12,7 @@ from herdtest.backed_up import BackedUpHerd, cluster, heir, into
 from herdtest.local import kill, pgherd
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.programs(postgres="oldest", pgbackrest="newest")
+pytestmark = pytest.mark.programs(postgres=programs.UPGRADABLE, pgbackrest="newest")
 
 TABLES = """
 create table plain as select n, n % 7 as seventh, n % 14 as fourteenth from generate_series(1, 2000) n;

@@ -146,7 +146,7 @@ def upgrade_to_the_newest(herd):
 
 
 @pytest.mark.long
-@pytest.mark.programs(postgres="oldest")
+@pytest.mark.programs(postgres=programs.UPGRADABLE)
 def test_a_major_upgrade_to_another_icu_is_noticed(herd):
     herd.begin(members=2)
     herd.sql('create table words (word text collate "en-x-icu" primary key)')

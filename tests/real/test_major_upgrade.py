@@ -1,4 +1,5 @@
 """`pgherd ctl upgrade --to`, from the oldest PostgreSQL to the newest. The tests follow one cluster, in their order."""
+import contextlib
 import glob
 import json
 import os
@@ -24,21 +25,17 @@ CONTENT = "SELECT count(*), md5(string_agg(note, '' ORDER BY id)), encode(lo_get
 
 @pytest.fixture(scope="module")
 def herd():
-    herd = LocalHerd()
-    try:
+    with programs.using(postgres=programs.UPGRADABLE), contextlib.closing(LocalHerd()) as herd:
         pathlib.Path(herd.parent, "password").write_text("sesame\n")
         document = pathlib.Path(herd.parent, "cluster.yml")
         document.write_text(json.dumps({
             "postgres": int(FORMER), "parameters": {"work_mem": "7MB", "force_parallel_mode": "regress"},
             "databases": {"shop": {"owner": "anna", "extensions": ["pg_trgm"]}}, "users": {"anna": {"password_file": "password"}}}))
-        with programs.using(postgres="oldest"):
-            herd.start(str(document))
+        herd.start(str(document))
         herd.wait_healthy()
         wait_for("the database", lambda: sql(herd, "SELECT extname FROM pg_extension WHERE extname = 'pg_trgm'"))
         sql(herd, SCHEMA)
         yield herd
-    finally:
-        herd.close()
 
 
 def sql(herd, text, member=None):
@@ -98,6 +95,15 @@ def test_the_rehearsal_refuses_a_view_that_pg_upgrades_own_check_lets_through(he
     sql(herd, "DROP VIEW checkpoints")
     assert "does not accept the schema" in said
     assert "checkpoints_timed" in said
+    wait_until_tidy(herd)
+
+
+def test_the_rehearsal_asks_for_a_later_release_if_the_new_version_is_behind_the_old_one(herd):
+    sql(herd, "CREATE TABLE later (n int); UPDATE pg_attribute SET attoptions = '{pg_attver=1}' "
+              "WHERE attrelid = 'later'::regclass AND attnum = 1")  # as 15.20 does by itself
+    said = refusal(herd, "--force")
+    sql(herd, "DROP TABLE later")
+    assert f"Install the newest minor release of PostgreSQL {NEW}" in said
     wait_until_tidy(herd)
 
 

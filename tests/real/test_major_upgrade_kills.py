@@ -123,7 +123,7 @@ class Stage:
 @pytest.fixture(scope="module")
 def stage():
     stage = Stage()
-    with programs.using(postgres="oldest"):
+    with programs.using(postgres=programs.UPGRADABLE):
         yield stage
         stage.clear()
 

@@ -197,7 +197,7 @@ def test_an_upgraded_member_leads_and_another_is_reinitialized(spread):
 # --- a single member of 15 in Debian's layout, with TLS, and with a password for every login -----------------------------------------
 @pytest.fixture(scope="module")
 def debian():
-    with pytest.MonkeyPatch.context() as patch, programs.using(postgres=15), \
+    with pytest.MonkeyPatch.context() as patch, programs.using(postgres=programs.UPGRADABLE), \
             contextlib.closing(Cluster(dcs={**TIMING, "postgresql": LOGICAL}, names=("a",), store="sqlite")) as cluster, \
             contextlib.ExitStack() as mounts:
         member = cluster["a"]

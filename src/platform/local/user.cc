@@ -72,8 +72,8 @@ ActingAs::ActingAs(const User& user) : changed_(user.change) {
     if (!changed_) return;
     int count = ::getgroups(0, nullptr);
     groups_.resize(std::size_t(std::max(count, 0)));
-    ::getgroups(count, groups_.data());
-    bool ok = ::setgroups(user.groups.size(), user.groups.data()) == 0 && ::setegid(user.gid) == 0 &&
+    bool ok = ::getgroups(count, groups_.data()) == count &&
+              ::setgroups(user.groups.size(), user.groups.data()) == 0 && ::setegid(user.gid) == 0 &&
               ::seteuid(user.uid) == 0;
     PGHERD_ASSERT(ok, "root may act as anybody");
 }

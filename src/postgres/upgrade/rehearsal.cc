@@ -138,6 +138,12 @@ Async<void> try_schema(const Job& job, const RunningServer& server, std::string 
         co_await job.must_run({job.target.path("pg_ctl"), "stop", "--pgdata=" + trial, "--mode=immediate"}));
     if (!restored) co_return std::unexpected(restored.error());
     if (restored->succeeded()) co_return Status{};
+    // 15.20, 17.12 and the other releases of their day give each new column this hidden option.
+    if (restored->output.contains("unrecognized parameter \"pg_attver\""))
+        co_return fail(fmt::format(
+            "This PostgreSQL {0} was released before the version that the cluster runs, and does not know "
+            "the option pg_attver of its columns. Install the newest minor release of PostgreSQL {0}.",
+            job.target.major()));
     std::string object;
     PGHERD_CO_CHECK(co_await job.with_files([&]() -> Status {
         object = refused_object(schema, restored->output);
