@@ -102,7 +102,7 @@ def test_every_option_has_a_description(texts):
 
 def test_only_the_internal_commands_are_hidden():
     source = Path(paths.ROOT, "src", "cli", "main", "app.cc").read_text(encoding="utf-8")
-    assert re.findall(r'Command\{"([\w-]+)",\s*"",', source) == INTERNAL
+    assert re.findall(r'Command\{\s*"([\w-]+)",\s*"",', source) == INTERNAL
 
 
 def test_the_help_depends_on_neither_the_environment_nor_the_version(texts, tmp_path):
