@@ -1,4 +1,5 @@
 """`pgherd ctl upgrade --to`, from the oldest PostgreSQL to the newest. The tests follow one cluster, in their order."""
+import concurrent.futures
 import contextlib
 import glob
 import json
@@ -8,9 +9,11 @@ import subprocess
 
 import pytest
 
-from herdtest import programs
+from herdtest import libpq, programs, upgrades
+from herdtest.gates import Gate, gated_programs
 from herdtest.local import LocalHerd, pgherd
-from herdtest.waiting import wait_for
+from herdtest.paths import PGHERD
+from herdtest.waiting import meanwhile, wait_for
 
 FORMER, NEW = programs.version("postgres", "oldest"), programs.version("postgres", "newest")
 SCHEMA = """
@@ -47,6 +50,10 @@ def upgrade(herd, *words, to=NEW, check=True):
                   check=check, patience=600)
 
 
+def attempt(herd, postgres_bin, *words):
+    return upgrades.Attempt(lambda *verb: [PGHERD, "ctl", "--dir", herd.directory, *verb], NEW, postgres_bin, *words)
+
+
 def postmasters(herd):
     return {name: herd.postmaster(name) for name in herd.ports}
 
@@ -66,6 +73,27 @@ def wait_until_tidy(herd):
 
 def inode(herd, name):
     return os.stat(os.path.join(herd.directory, name, "data", sql(herd, "SELECT pg_relation_filepath('orders')", name))).st_ino
+
+
+@contextlib.contextmanager
+def readers(herd):
+    """Meanwhile new clients keep coming to each port for readers. Gives a list that gets their major versions or their errors."""
+    answers = []
+
+    def ask(port):
+        try:
+            with libpq.Connection(f"{herd.dsn(members=['member-1'])} port={port}") as session:
+                answers.append(session.value("SELECT current_setting('server_version_num')::int / 10000"))
+        except libpq.Refused as error:
+            answers.append(str(error))
+
+    def come(ended):
+        with concurrent.futures.ThreadPoolExecutor(60) as clients:
+            while not ended.wait(0.3):
+                clients.map(ask, [ports["pooler_port"] + 1 for ports in herd.ports.values()])
+    with meanwhile(come):
+        wait_for("a first answer", lambda: answers)
+        yield answers
 
 
 def test_nothing_begins_without_consent_or_with_a_wrong_version(herd):
@@ -107,6 +135,35 @@ def test_the_rehearsal_asks_for_a_later_release_if_the_new_version_is_behind_the
     wait_until_tidy(herd)
 
 
+def test_no_member_is_replaced_while_an_upgrade_is_under_way(herd):
+    leader = herd.wait_healthy()
+    standby = next(name for name in herd.ports if name != leader)
+    with libpq.Connection(herd.dsn(members=[leader], more="dbname=shop")) as session:
+        session.value("BEGIN; LOCK orders; SELECT 1")  # The rehearsal waits for this.
+        with attempt(herd, programs.postgres_bin(NEW), "--check") as rehearsal:
+            wait_for("the rehearsal", lambda: sql(herd, "SELECT pid FROM pg_locks WHERE NOT granted", leader), 120)
+            replacement = pgherd("ctl", "--dir", herd.directory, "replace", standby, "--force", check=False)
+            assert "a major upgrade is under way" in replacement.stderr
+            session.value("COMMIT; SELECT 1")
+            passed, said = rehearsal.finish()
+    assert passed, said
+    wait_until_tidy(herd)
+
+
+def test_readers_wait_and_a_restart_is_refused_until_a_cancelled_upgrade_has_gone_back(herd):
+    leader = herd.wait_healthy()
+    herd.configure(pgherd__pooler__hold="10min")
+    gated = gated_programs(programs.postgres_bin(NEW), os.path.join(herd.parent, "bin"))
+    with Gate(os.path.join(herd.directory, leader, "data"), "linked") as gate, readers(herd) as answers, attempt(herd, gated) as upgrading:
+        gate.wait()
+        restart = pgherd("ctl", "--dir", herd.directory, "restart", leader, "--force", check=False)
+        assert "Not during a major upgrade" in restart.stdout + restart.stderr
+        herd.ctl("upgrade", "--cancel")
+        assert not upgrading.finish()[0]
+    assert set(answers) == {FORMER}
+    wait_until_tidy(herd)
+
+
 def test_an_upgrade_under_writes_loses_nothing_and_copies_no_table(herd):
     herd.ctl("switchover", "--force")
     leader = herd.wait_healthy()
@@ -116,8 +173,10 @@ def test_an_upgrade_under_writes_loses_nothing_and_copies_no_table(herd):
     herd.configure(pgherd__pooler__hold="10min")
     writer = herd.writes(herd.dsn("pooler_port"), patience="10min")
 
-    assert "is done" in upgrade(herd, "--force").stdout
+    with readers(herd) as answers:
+        assert "is done" in upgrade(herd, "--force").stdout
 
+    assert set(answers) == {FORMER, NEW}
     writer.wait_for_a_write()
     report = writer.finish()
     assert (report["lost"], report["unknown"], report["last_error"]) == (0, 0, ""), report

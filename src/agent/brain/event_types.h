@@ -7,7 +7,7 @@
 namespace pgherd::agent {
 
 inline constexpr auto kEventTypes = std::to_array<std::string_view>(
-    {"cluster", "leader", "primary", "handing_over", "member", "member_gone", "config",
+    {"cluster", "leader", "primary", "handing_over", "upgrading", "member", "member_gone", "config",
      "scheduled_switchover", "positions", "decision", "order", "stale", "problems", "troubles"});
 
 }  // namespace pgherd::agent

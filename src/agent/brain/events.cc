@@ -64,6 +64,7 @@ void Events::show(const AgentState& state) {
     now["leader"] = shown_ && !shown_->unlocked() ? Json(shown_->leader->name.text()) : Json(nullptr);
     now["primary"] = primary();
     now["handing_over"] = handing_over();
+    now["upgrading"] = state.upgrade_holds();
     now["config"] = config_body(state).value_or(JsonObject());
     now["stale"] = stale_;
     now["problems"] = problem_list(state);
@@ -90,7 +91,7 @@ Json Events::handing_over() const {
 
 void Events::compare(const JsonObject& now) {
     for (std::string_view key :
-         {"stale", "handing_over", "leader", "primary", "config", "scheduled_switchover"})
+         {"stale", "upgrading", "handing_over", "leader", "primary", "config", "scheduled_switchover"})
         if (Json value = value_of(now, key); value != value_of(snapshot_, key)) add(key, std::move(value));
     const Members before(snapshot_), after(now);
     for (const auto& [name, member] : after.members) {

@@ -115,6 +115,10 @@ constexpr std::array kWrites{
     WriteEndpoint{"POST", "/upgrade/piece", post_upgrade_piece, Caller::member},
 };
 
+// These would be carried out after a major upgrade, on another cluster than the one that the caller has seen.
+constexpr auto kNeedServers =
+    std::to_array<std::string_view>({"/switchover", "/failover", "/restart", "/reinitialize", "/timeline"});
+
 HttpResponse read(const AgentState& state, const HttpRequest& request) {
     auto endpoint = std::ranges::find(kReads, request.path, &ReadEndpoint::path);
     if (endpoint != kReads.end()) return endpoint->answer(state, request);
@@ -159,6 +163,10 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     if (endpoint == kWrites.end())
         return answer(text_answer(501, "Unsupported method (" + request.method + " " + request.path + ")"));
     if (auto refusal = refuse_access(state_, request, endpoint->caller)) return answer(std::move(*refusal));
+    if (state_.upgrade_holds() && request.method == "POST" &&
+        std::ranges::count(kNeedServers, request.path) > 0)
+        return answer(
+            text_answer(503, "Not during a major upgrade. `pgherd ctl status` says where it stands."));
     endpoint->call({request, state_, commands_, upgrades_, std::move(answer)});
 }
 

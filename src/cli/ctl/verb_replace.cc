@@ -22,6 +22,8 @@ struct ReplaceOptions {
 
 // Without another member that leads, this one may have the only copy of some commits.
 Status check_dispensable(const ClusterView& view, const std::string& name) {
+    if (view.upgrade && view.upgrade->under_way())
+        return fail("a major upgrade is under way; wait for its end, or run `pgherd ctl upgrade --cancel`");
     if (view.led_by(MemberName(name)))
         return fail(fmt::format("{} is the leader; run `pgherd ctl switchover` first", name));
     const Member* leader = view.leader_member();

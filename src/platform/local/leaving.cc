@@ -28,6 +28,7 @@ SyncRecord sync_without(SyncRecord sync, const Leaving& leaving) {
 }  // namespace
 
 Handover next_handover(const ClusterView& cluster, std::vector<MemberView> members, const Leaving& leaving) {
+    if (cluster.upgrade && cluster.upgrade->under_way()) return {.missing = "a major upgrade is under way"};
     std::erase_if(members,
                   [&](const MemberView& member) { return leaves(leaving, MemberName(member.name)); });
     const Member* leader = cluster.leader_member();

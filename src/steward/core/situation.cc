@@ -44,6 +44,7 @@ void take_snapshot(Situation& situation, const JsonObject& cluster) {
         if (entry.is_object()) take_member(situation, entry.get_object());
     situation.primary = name_in(cluster, "primary");
     situation.handing_over = name_in(cluster, "handing_over");
+    situation.upgrading = flag_in(cluster, "upgrading");
     situation.stale = flag_in(cluster, "stale");
     take_config(situation, object_or_empty(cluster, "config"));
 }
@@ -81,6 +82,8 @@ bool apply_event(Situation& situation, std::string_view type, std::string_view d
         situation.primary = name_in(*event, type);
     else if (type == "handing_over")
         situation.handing_over = name_in(*event, type);
+    else if (type == "upgrading")
+        situation.upgrading = flag_in(*event, type);
     else if (type == "order")
         take_order(situation, value);
     else if (type == "stale")

@@ -19,6 +19,7 @@ struct Situation {
     std::string self;                           // the member that this steward is beside
     std::optional<std::string> primary;         // runs as a primary and has the right to
     std::optional<std::string> handing_over;    // the primary that is about to hand over
+    bool upgrading = false;                     // all servers stop for a major upgrade
     std::map<std::string, MemberSeen> members;  // by name
     DynamicConfig config;
     Care care;

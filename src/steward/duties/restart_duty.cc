@@ -22,7 +22,7 @@ constexpr Duration kInstallationEnds = 30s;  // libraries and extensions may arr
 
 Async<Report> RestartDuty::attend(News& news) {
     const SituationPtr now = news.latest();
-    if (!now->beside_primary()) {
+    if (!now->beside_primary() || now->upgrading) {
         restarted_.clear();
         upgrade_ = {};
         co_return Report{.text = "", .again = {}, .elsewhere = true};

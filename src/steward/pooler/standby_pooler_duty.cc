@@ -1,4 +1,6 @@
 // The PgBouncer that leads readers to the standbys that are not behind.
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -25,10 +27,8 @@ class StandbyPoolerDuty : public Duty {
           pooler_(tools,
                   {"pgbouncer-standbys", tools.settings.service_prefix + "standby-pooler",
                    "PgBouncer, leads readers to standbys", &Settings::standby_pooler},
-                  [] {}),
-          probe_(tools.loop, [this] {
-              if (news_) news_->look_again();
-          }) {}
+                  [this] { look_again(); }),
+          probe_(tools.loop, [this] { look_again(); }) {}
 
     std::string_view name() const override { return "standby_pooler"; }
 
@@ -54,6 +54,13 @@ class StandbyPoolerDuty : public Duty {
         if (pooler_.configuration() != setup.ini) PGHERD_CO_CHECK(co_await pooler_.configure(setup.ini));
         // The servers that stream have the version of this member's data, or it gets theirs soon.
         PGHERD_CO_CHECK(co_await pooler_.expect_servers_of(tools_.data_major()));
+        if (must_hold(*now)) {
+            probe_.repeat({});
+            if (!holds()) pooler_.pause(true);
+            co_return Report{.text = "holds clients during a major upgrade", .again = kLookAtLags};
+        }
+        if (pooler_.state() != PgBouncer::State::open)
+            PGHERD_CO_CHECK(co_await pooler_.resume(pooler_.surprised(), files_->login().role));
         probe_.repeat(files_->visit_of(tools_.settings.standby_pooler));
         const bool on_primary = places_.front() == address_of(now->primary_member());
         const bool soon = (on_primary && now->members.size() > 1) || files_->login_is_former();
@@ -63,6 +70,25 @@ class StandbyPoolerDuty : public Duty {
     }
 
   private:
+    void look_again() {
+        if (news_) news_->look_again();
+    }
+
+    bool holds() const {
+        return pooler_.state() == PgBouncer::State::pausing || pooler_.state() == PgBouncer::State::paused;
+    }
+
+    // An upgrade that is given up ends before the servers run again. Without the store, nobody would tell of
+    // its end.
+    bool must_hold(const Situation& now) const {
+        const bool has_server = std::ranges::any_of(now.members, [&](const auto& entry) {
+            const MemberSeen& member = entry.second;
+            return (member.state == "running" || member.state == "streaming") &&
+                   std::ranges::count(places_, address_of(&member)) > 0;
+        });
+        return !now.stale && (now.upgrading || (holds() && !has_server));
+    }
+
     static std::vector<care::Reader> standbys(const Situation& now) {
         std::vector<care::Reader> standbys;
         for (const auto& [name, member] : now.members)

@@ -132,6 +132,14 @@ TEST_F(EventsTest, TellThatTheLeaderIsAboutToRestart) {
     EXPECT_TRUE(events.at(0).data.at("handing_over").is_null());
 }
 
+TEST_F(EventsTest, TellWhenAnUpgradeStopsTheServersButNotItsRehearsal) {
+    EXPECT_EQ(types(after([](ClusterView& view) { view.upgrade.emplace(); })), Types{});
+    auto events = after([](ClusterView& view) { view.upgrade = {.phase = UpgradePhase::stop}; });
+    EXPECT_EQ(events.at(0).data.at("upgrading"), true);
+    events = after([](ClusterView& view) { view.upgrade = {.phase = UpgradePhase::failed}; });
+    EXPECT_EQ(events.at(0).data.at("upgrading"), false);
+}
+
 TEST_F(EventsTest, TellThatTheStoreIsSilent) {
     state_.seen.store_ok = false;
     events_.show(state_);

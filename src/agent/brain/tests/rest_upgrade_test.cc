@@ -30,6 +30,19 @@ TEST(RestUpgrade, ShowsThePhaseButNotTheSecretAndKeepsAStoppedMemberReady) {
     EXPECT_EQ(api.status("/readiness"), 200);
 }
 
+TEST(RestUpgrade, NothingElseStopsOrReplacesAServerMeanwhile) {
+    Api api{primary()};
+    ClusterView view = three_members();
+    view.upgrade = UpgradeRecord{.phase = UpgradePhase::stop};
+    show(api.state, view);
+    for (const char* path : {"/switchover", "/failover", "/restart", "/reinitialize", "/timeline"})
+        EXPECT_EQ(api.ask("POST", path, R"({"leader":"c1","candidate":"c2"})").status, 503) << path;
+    EXPECT_TRUE(api.commands.calls.empty());
+    view.upgrade = UpgradeRecord{.phase = UpgradePhase::rehearse};
+    show(api.state, view);
+    EXPECT_EQ(api.ask("POST", "/restart", "{}").status, 200);
+}
+
 TEST(RestUpgrade, OnlyAWholeClusterOfPgherdBeginsOne) {
     const auto refusal = [](void (*change)(ClusterView&)) {
         ClusterView view = three_members();

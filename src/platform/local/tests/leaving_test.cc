@@ -51,6 +51,14 @@ TEST(Leaving, ASynchronousStandbyThatLeavesMakesRoomFirst) {
     EXPECT_EQ(next.to_stop, Leaving{"b"});
 }
 
+TEST(Leaving, NobodyLeavesDuringAMajorUpgrade) {
+    ClusterView cluster = stored({{"leader", "a"}, {"members/a", R"({"state":"running","role":"primary"})"}});
+    const auto members = describe_members({.members = {{"a"}, {"b"}}}, cluster, {});
+    EXPECT_EQ(next_handover(cluster, members, {"b"}).missing, "");
+    cluster.upgrade = {.phase = UpgradePhase::open};
+    EXPECT_EQ(next_handover(cluster, members, {"b"}).missing, "a major upgrade is under way");
+}
+
 TEST(Leaving, TheLastLeaderIsNeverForgotten) {
     EXPECT_TRUE(after_leaving({{"sync", R"({"leader":"c","sync_standby":"a"})"}}, {"c"}).contains("error"));
     const std::string claim = write_timeline({.timeline = Timeline{2}, .member = MemberName("c")});
