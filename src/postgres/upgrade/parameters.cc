@@ -78,6 +78,8 @@ Settings for_scratch_server(Settings settings, const ScratchPlace& place) {
                  {"lc_messages", "C"},
                  {"shared_buffers", "128MB"},
                  {"huge_pages", "off"},
+                 // Compiling pg_upgrade's queries takes longer than running them, and clients wait meanwhile.
+                 {"jit", "off"},
                  // A worker of an extension could write to tables that the standbys will never hear of.
                  {"max_worker_processes", "0"}};
     own.merge(settings);

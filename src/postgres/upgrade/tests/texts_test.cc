@@ -39,6 +39,10 @@ TEST(UpgradeParameters, AScratchServerReachesNothingOutside) {
     EXPECT_EQ(scratch.at("shared_preload_libraries"), "pgaudit");
 }
 
+TEST(UpgradeParameters, AScratchServerCompilesNoQuery) {
+    EXPECT_EQ(for_scratch_server({{"jit", "on"}}, {}).at("jit"), "off");
+}
+
 TEST(PgUpgrade, ItsComplaintHasWhatTheFileSaysThatItRefersTo) {
     const std::string said = complaint_in(
         "Checking cluster versions                ok\n"
