@@ -115,7 +115,8 @@ constexpr std::array kWrites{
     WriteEndpoint{"POST", "/upgrade/piece", post_upgrade_piece, Caller::member},
 };
 
-// These would be carried out after a major upgrade, on another cluster than the one that the caller has seen.
+// A major upgrade refuses these requests. They would otherwise wait for its end, and then act on a cluster
+// that has changed since the caller saw it.
 constexpr auto kNeedServers =
     std::to_array<std::string_view>({"/switchover", "/failover", "/restart", "/reinitialize", "/timeline"});
 

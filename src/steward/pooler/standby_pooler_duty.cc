@@ -78,8 +78,8 @@ class StandbyPoolerDuty : public Duty {
         return pooler_.state() == PgBouncer::State::pausing || pooler_.state() == PgBouncer::State::paused;
     }
 
-    // An upgrade that is given up ends before the servers run again. Without the store, nobody would tell of
-    // its end.
+    // A cancelled upgrade ends before the servers run again, so clients are held until one of them does.
+    // They are not held while the store is away, because the end of the upgrade could not be seen then.
     bool must_hold(const Situation& now) const {
         const bool has_server = std::ranges::any_of(now.members, [&](const auto& entry) {
             const MemberSeen& member = entry.second;
