@@ -1,6 +1,21 @@
 #include "platform/member/spec.h"
 
 namespace pgherd {
+namespace {
+
+ClusterSpec cluster_with_timing(int ttl, int wait) {
+    ClusterSpec cluster;
+    cluster.dynamic_config = {
+        {"ttl", ttl},
+        {"loop_wait", wait},
+        {"retry_timeout", wait},
+        {"postgresql", JsonObject{{"use_pg_rewind", true}, {"use_slots", true}}},
+    };
+    cluster.initdb = {"--encoding=UTF8", "--data-checksums"};
+    return cluster;
+}
+
+}  // namespace
 
 TlsFiles tls_files_in(const std::string& directory) {
     return {.ca_file = directory + "/ca.crt",
@@ -18,22 +33,13 @@ void use_usual_ports(MemberSpec& member) {
 }
 
 ClusterSpec local_cluster_defaults() {
-    ClusterSpec cluster;
-    cluster.dynamic_config = {
-        {"ttl", 5},
-        {"loop_wait", 1},
-        {"retry_timeout", 1},
-        {"postgresql", JsonObject{{"use_pg_rewind", true}, {"use_slots", true}}},
-    };
-    cluster.initdb = {"--encoding=UTF8", "--data-checksums"};
+    ClusterSpec cluster = cluster_with_timing(5, 1);
+    cluster.dynamic_config["failsafe_mode"] = true;
     return cluster;
 }
 
 ClusterSpec spread_cluster_defaults() {
-    ClusterSpec cluster = local_cluster_defaults();
-    cluster.dynamic_config["ttl"] = 8;
-    cluster.dynamic_config["loop_wait"] = 2;
-    cluster.dynamic_config["retry_timeout"] = 2;
+    ClusterSpec cluster = cluster_with_timing(8, 2);
     cluster.dynamic_config["synchronous_mode"] = "quorum";
     cluster.dynamic_config["failsafe_mode"] = true;
     return cluster;

@@ -91,7 +91,8 @@ TlsFiles tls_files_in(const std::string& directory);
 void use_usual_ports(MemberSpec& member);
 
 // A cluster on one machine: everything close together, so that a dead primary is noticed within seconds.
-// Scope, passwords and the store's path are the caller's to fill in.
+// The store shares its disk with PostgreSQL and stalls when that is busy, so failsafe mode is on. Scope,
+// passwords and the store's path are the caller's to fill in.
 ClusterSpec local_cluster_defaults();
 
 // Members on machines of their own: no commit is acknowledged before a standby has it, a dead primary is
