@@ -115,7 +115,7 @@ def with_pgherd(old: str, new: str, tables: int, gb: float, logs: str | None) ->
         finally:
             for log in pathlib.Path(herd.directory).glob("**/*.log") if logs else []:
                 name = "-".join(log.relative_to(herd.directory).parts)
-                shutil.copy(log, os.path.join(logs or "", f"{old}-{new}-{gb}-{name}"))
+                shutil.copy(log, f"{logs}-{name}")
 
 
 class Manual:
@@ -174,7 +174,8 @@ def measure(options: argparse.Namespace) -> Iterator[Figures]:
                 for system in options.system or SYSTEMS:
                     os.sync()
                     labels = dict(zip(LABELS, (system, f"{old} to {new}", gb, number), strict=True))
-                    yield labels | SYSTEMS[system](old, new, options.tables, gb, options.logs)
+                    logs = options.logs and os.path.join(options.logs, f"{old}-{new}-{gb}-{number}")
+                    yield labels | SYSTEMS[system](old, new, options.tables, gb, logs)
 
 
 def report(singles: list[Figures]) -> None:
