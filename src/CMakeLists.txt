@@ -67,7 +67,8 @@ pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/p
 pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
   postgres/host steward/policy steward/core)
 pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/host postgres/server steward/policy steward/core)
-pgherd_module(NAME steward/upgrade DEPS lib/eventloop postgres/sql postgres/host steward/policy steward/core)
+pgherd_module(NAME steward/upgrade DEPS lib/eventloop postgres/sql postgres/host postgres/upgrade
+  steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/duties steward/upgrade)
 pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process postgres/sql

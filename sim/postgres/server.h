@@ -94,6 +94,7 @@ struct Disk {
 struct Workspace {
     bool exists = false;
     bool rehearsed = false;
+    bool statistics = false;       // pg_upgrade has left them out
     std::optional<Disk> instance;  // the upgraded one, and after the exchange the former one
     // The note that says that the upgraded instance is complete.
     SystemId system_id;
@@ -277,6 +278,7 @@ class Server {
     void end_step(Status status);
     Status may_upgrade();
     void rehearse();
+    void restore_statistics(Done<void> done);
     void discard();
     void convert(int major);
     void fetch_catalogs(UpgradePlan plan);

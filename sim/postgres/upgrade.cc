@@ -50,6 +50,7 @@ Workspace linked_to(const Disk& former, int major, SystemId system_id, const Wal
 
 void Server::upgrade(UpgradeStep step, UpgradePlan plan, Done<void> done) {
     if (step == UpgradeStep::abandon) return quarantine(std::move(done));
+    if (step == UpgradeStep::statistics) return restore_statistics(std::move(done));
     if (step == UpgradeStep::rehearse || step == UpgradeStep::discard) {
         note(step == UpgradeStep::rehearse ? "rehearse an upgrade" : "discard what an upgrade has left");
         begin_step(std::move(done));
@@ -105,6 +106,16 @@ void Server::rehearse() {
     });
 }
 
+// It may take longer than clients wait for it.
+void Server::restore_statistics(Done<void> done) {
+    note("restore the planner statistics");
+    begin_step(std::move(done));
+    in_step(world_.dice.about(seconds(2)), [this] {
+        workspace_.statistics = false;
+        end_step({});
+    });
+}
+
 // The note goes first, so what an interruption leaves is no instance.
 void Server::discard() {
     workspace_ = {.exists = workspace_.exists};
@@ -125,6 +136,7 @@ void Server::convert(int major) {
                               .timeline = Timeline{1},
                               .checkpoint = true};
         workspace_ = linked_to(disk_, major, SystemId{world_.last_system_id += 1}, first);
+        workspace_.statistics = workspace_.system_id.value() % 2 == 0;  // for every other upgrade
         offers_catalogs_ = true;
         end_step({});
     });
@@ -190,6 +202,7 @@ void Server::use_tables() {
 
 void Server::show_workspace(PostgresState& out) const {
     out.has_upgrade_files = workspace_.exists;
+    out.statistics_pending = workspace_.statistics;
     if (!workspace_.instance) return;
     const auto& control = out.control;
     const bool as_made =

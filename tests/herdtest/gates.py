@@ -31,6 +31,8 @@ MOMENTS = {
     "pg_resetwal": '[ ! -e "$data/global/pg_control.old" ] || gate linked',
     # On a standby that has fetched the catalogs, and has not linked its tables yet.
     "pg_controldata": '[ "$1" != "$data.upgrade/data" ] || [ -e "$data/postmaster.pid" ] || gate fetched',
+    # On the new primary, if the planner statistics are restored after pg_upgrade.
+    "pg_restore": 'case "$*" in */statistics/*) gate statistics;; esac',
     # On a member that has exchanged its data, before the new version has read it.
     "postgres": 'case "$1 $3" in "-D --config-file="*) gate starting;; esac',
 }

@@ -124,9 +124,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                 questions_.forget_answers();
                 upgrades_.run(wanted.step, rule);
             },
-            [&](const ha::UpgradeBeside& wanted) {
-                wanted.step == UpgradeStep::rehearse ? upgrades_.rehearse() : upgrades_.discard();
-            },
+            [&](const ha::UpgradeBeside& wanted) { upgrades_.run_beside(wanted.step); },
             [&](const ha::EndAgent&) { end_agent(); },
             [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },
             [&](const ha::Exit& exit) { exit_why_ = exit.why; },

@@ -148,6 +148,11 @@ void Upgrades::run(UpgradeStep step, std::string_view rule) {
     });
 }
 
+void Upgrades::run_beside(UpgradeStep step) {
+    if (step == UpgradeStep::rehearse) return rehearse();
+    step == UpgradeStep::statistics ? restore_statistics() : discard();
+}
+
 // The steward knows which versions its pgBackRest can back up.
 std::string Upgrades::backups_refusal(int to) const {
     const JsonObject& backup = object_or_empty(state_.steward_duties, "backup");
@@ -167,6 +172,17 @@ void Upgrades::rehearse() {
             if (!passed) log_.warning("upgrade", "the rehearsal has failed: " + passed.error().message);
             instance_.observe();
         }));
+}
+
+void Upgrades::restore_statistics() {
+    if (std::exchange(restores_statistics_, true)) return;
+    instance_.port().upgrade(UpgradeStep::statistics, {}, {}, scope_.bind([this](const Status& restored) {
+        if (restored)
+            log_.info("upgrade", "the planner statistics are restored");
+        else
+            log_.warning("upgrade", restored.error().message);
+        instance_.observe_anew([this] { restores_statistics_ = false; });
+    }));
 }
 
 void Upgrades::discard() {

@@ -28,12 +28,15 @@ class Upgrades final : public UpgradeCommands {
 
     // A step that is an operation of PostgreSQL.
     void run(UpgradeStep step, std::string_view rule);
-    void rehearse();
-    void discard();
+    // One that is not. The rules may ask for it again while it runs.
+    void run_beside(UpgradeStep step);
     const std::optional<ha::Rehearsal>& rehearsal() const { return rehearsal_; }
 
   private:
     UpgradePlan plan();
+    void rehearse();
+    void restore_statistics();
+    void discard();
     std::string backups_refusal(int to) const;
     void write(const UpgradeRecord& record, int status, Commands::Answer answer);
 
@@ -45,6 +48,7 @@ class Upgrades final : public UpgradeCommands {
     Random& random_;
     Log& log_;
     std::optional<ha::Rehearsal> rehearsal_;
+    bool restores_statistics_ = false;
     Instant next_discard_;
     Scope scope_;
 };

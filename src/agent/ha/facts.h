@@ -166,13 +166,15 @@ struct UpgradeFacts {
     bool has_replayed_all = false;      // this standby has the primary's last checkpoint …
     bool stopped_at_the_end = false;    // … and has stopped there
     bool ready = false;                 // this member has the upgraded data of this attempt
+    bool statistics_first = false;      // clients are not let in yet, for the sake of the planner statistics
     bool recorded = false;              // the other records of the store are those of the upgraded cluster
     // These also hold after the end. Of a data directory that cannot be read, none does.
-    bool prepared = false;  // the data directory is the former one, and the upgraded lies beside it
-    bool switched = false;  // the other way round …
-    bool unused = false;    // … and it is certain that no server has run on it
-    bool outdated = false;  // the store has lost a cluster that is younger than the data
-    bool missed = false;    // the data is from before an upgrade of this cluster
+    bool prepared = false;          // the data directory is the former one, and the upgraded lies beside it
+    bool switched = false;          // the other way round …
+    bool unused = false;            // … and it is certain that no server has run on it
+    bool lacks_statistics = false;  // this new primary has yet to get those of the former one
+    bool outdated = false;          // the store has lost a cluster that is younger than the data
+    bool missed = false;            // the data is from before an upgrade of this cluster
 };
 
 struct Facts {

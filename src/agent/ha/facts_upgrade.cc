@@ -14,6 +14,7 @@ namespace {
 constexpr Duration kFirstReport = std::chrono::seconds(30);  // for a member to show that it takes part
 constexpr Duration kLastWal = std::chrono::seconds(5);       // for a standby to see what it has received
 constexpr Duration kStandbysStart = std::chrono::seconds(30);
+constexpr Duration kStatistics = std::chrono::seconds(1);  // the rest is restored while clients go on
 
 const UpgradeReport* report_of(const Facts& f, const MemberName& name) {
     const Member* member = f.view.member(name);
@@ -135,6 +136,7 @@ void judge_data(Facts& f) {
     u.prepared = upgraded && f.system_id == upgraded->former_system_id;
     u.switched = upgraded && f.system_id == upgraded->system_id;
     u.unused = upgraded && u.switched && upgraded->unused && f.down && !f.busy && f.seen.pg.control;
+    u.lacks_statistics = u.switched && f.primary && f.seen.pg.statistics_pending;
     // A system identifier begins with the time of its creation.
     u.outdated = !f.view.initialize && f.view.era.lost && f.seen.knows_store &&
                  f.system_id->value() < f.view.era.system_id.value();
@@ -177,6 +179,7 @@ void derive_upgrade(Facts& f) {
     u.ready = upgraded && upgraded->system_id == u.record->system_id;
     u.recorded = f.view.initialize == u.record->system_id && f.view.history.empty() &&
                  f.view.claim.timeline <= Timeline{1} && !f.view.claim.restored.known();
+    u.statistics_first = u.lacks_statistics && !has_lasted(f, kStatistics);
     if (u.follows) judge_standby(f);
     u.obstacle = obstacle(f);
     u.standbys_are_through = u.leads && standbys_are_through(f);

@@ -177,6 +177,16 @@ constexpr Rule kUpgrade[] = {
          if (f.seen.store_ok) act(d, RecordUpgradedCluster{f.upgrade.record->system_id});
      }},
 
+    {"upgrade-waits-for-statistics",
+     "The new primary gets the planner statistics of the former one. Clients wait a moment for that.",
+     "A major upgrade", false,
+     [](const Facts& f) { return leads_in(f, UpgradePhase::open) && f.upgrade.statistics_first; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, UpgradeBeside{UpgradeStep::statistics});
+         wake_at(d, f.now + kLookAgain);
+     }},
+
     {"upgrade-ends",
      "The standbys stream from the new primary, or waiting for that is of no use. The ordinary rules apply "
      "again, and the poolers let their clients go on.",
@@ -295,12 +305,18 @@ constexpr Rule kUpgradeDuties[] = {
          write_upgrade(f, d, in_next_phase(f, ends ? UpgradePhase::checked : UpgradePhase::stop));
      }},
 
+    {"restore-the-statistics",
+     "An upgrade has ended. The new primary gets the rest of the planner statistics while it serves.",
+     "A major upgrade", false,
+     [](const Facts& f) { return f.upgrade.lacks_statistics && f.upgrade.record == nullptr; },
+     [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::statistics}); }},
+
     {"discard-what-an-upgrade-has-left",
      "An upgrade has ended, and the data directory is the cluster's. What lies beside it is removed.",
      "A major upgrade", false,
      [](const Facts& f) {
          return f.seen.pg.has_upgrade_files && f.upgrade.record == nullptr && f.registered &&
-                f.seen.store_ok && !f.seen.doubt;
+                f.seen.store_ok && !f.seen.doubt && !f.upgrade.lacks_statistics;
      },
      [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::discard}); }},
 };

@@ -113,8 +113,9 @@ struct PostgresState {
     // A major upgrade has made something beside the data directory, …
     bool has_upgrade_files = false;
     std::optional<UpgradedData> upgraded;  // … which is a complete instance
-    bool crashed = false;                  // it ended without being told to
-    bool ours = false;                     // the guard is its parent (false for an adopted one)
+    bool statistics_pending = false;  // planner statistics lie there, and the step `statistics` has not ended
+    bool crashed = false;             // it ended without being told to
+    bool ours = false;                // the guard is its parent (false for an adopted one)
     // One of the primary's processes has crashed, for which a statement may be to blame. The postmaster then
     // recovers by itself and counts as running meanwhile, or it exits.
     bool process_crashed = false;

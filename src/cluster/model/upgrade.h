@@ -65,12 +65,13 @@ struct UpgradeReport {
 
 // What a member does to its files.
 enum class UpgradeStep : std::uint8_t {
-    rehearse,  // beside a running server
-    convert,   // makes the upgraded data beside that of a stopped primary
-    copy,      // the same for a stopped standby, from the leader's
-    exchange,  // the data and what lies beside it change places
-    abandon,   // moves data aside that has missed an upgrade
-    discard,   // ends what is under way, and removes all that lies beside the data
+    rehearse,    // beside a running server
+    convert,     // makes the upgraded data beside that of a stopped primary
+    copy,        // the same for a stopped standby, from the leader's
+    exchange,    // the data and what lies beside it change places
+    statistics,  // gives the new primary the planner statistics that pg_upgrade has left out
+    abandon,     // moves data aside that has missed an upgrade
+    discard,     // ends what is under way, and removes all that lies beside the data
 };
 
 // The data directory and a second one beside it share their tables. One of the two is upgraded.

@@ -152,8 +152,8 @@ class Postgres {
     // Archives the WAL files that a cleanly stopped primary has left, the one with its last checkpoint too.
     virtual void archive_remaining_wal(Done<void> done) { done(Status{}); }
 
-    // One step of a major upgrade. `rehearse` and `discard` are no operations, and end a step that still
-    // runs. The data directory stays as it is, but for `exchange` and `abandon`.
+    // One step of a major upgrade. `rehearse`, `statistics` and `discard` are no operations, and end a step
+    // that still runs. The data directory stays as it is, but for `exchange`, `statistics` and `abandon`.
     virtual void upgrade(UpgradeStep, UpgradePlan, Progress, Done<void> done) {
         done(fail(ErrorCode::invalid, "this server cannot be upgraded"));
     }

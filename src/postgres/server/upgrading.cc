@@ -11,13 +11,14 @@
 #include "postgres/server/parameters.h"
 #include "postgres/server/unarchived_wal.h"
 #include "postgres/upgrade/pg_upgrade.h"
-#include "postgres/upgrade/steps.h"
+#include "postgres/upgrade/statistics.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
 constexpr Duration kSurveyLimit = std::chrono::seconds(30);
+constexpr Duration kRestartpointLimit = std::chrono::minutes(1);
 constexpr Duration kCancelAgain = std::chrono::milliseconds(200);
 constexpr Duration kPieceLimit = std::chrono::minutes(1);  // the agent's own limit is shorter
 
@@ -77,6 +78,7 @@ Async<PostgresState> Instance::Upgrade::observe(Instant deadline) {
     PGHERD_CO_TRY(PostgresState state, co_await server_.observe(deadline));
     state.has_upgrade_files = cancelled_ != nullptr || exists(workspace_.root());
     state.upgraded.reset();
+    state.statistics_pending = rehearsed_ && exists(workspace_.statistics());
     if (state.has_upgrade_files) {
         PGHERD_CO_TRY(state.upgraded, workspace_.upgraded(state.control));
     }
@@ -93,6 +95,7 @@ Async<void> Instance::Upgrade::step(UpgradeStep step, UpgradePlan plan, Progress
     cancelled_ = std::make_shared<bool>(false);
     const Status done = co_await run(step, std::move(plan), std::move(progress));
     while_converting_.reset();
+    if (step == UpgradeStep::statistics) rehearsed_.reset();
     cancelled_.reset();
     step_ended_.notify();
     co_return done;
@@ -105,6 +108,10 @@ Async<void> Instance::Upgrade::run(UpgradeStep step, UpgradePlan plan, Progress 
     if (step == UpgradeStep::rehearse) co_return co_await rehearse(job, plan);
     if (step == UpgradeStep::convert) co_return co_await convert(job);
     if (step == UpgradeStep::copy) co_return co_await copy(job, plan);
+    if (step == UpgradeStep::statistics) {
+        if (!rehearsed_) co_return fail("the planner statistics were discarded");
+        co_return co_await upgrade::restore_statistics(job, *rehearsed_);
+    }
     PGHERD_CO_CHECK(remember_programs(job.identity, server_.data_dir(),
                                       {job.target.directory(), job.former.directory()}));
     co_return co_await server_.quarantine();
@@ -116,8 +123,10 @@ Result<upgrade::Job> Instance::Upgrade::job_for(UpgradeStep step, const UpgradeR
     // The record may be of a later attempt than the upgrade that this member has missed.
     const PostgresConfig& config = server_.config_.postgres;
     const bool later = step == UpgradeStep::abandon && upgrade.phase != UpgradePhase::done;
-    auto found = later ? noted_programs(config, upgrade.from)
-                       : find_other_version(config, former, upgrade.to, upgrade.bin_dir);
+    Result<Binaries> found = former;  // the statistics go into the version that runs
+    if (step != UpgradeStep::statistics)
+        found = later ? noted_programs(config, upgrade.from)
+                      : find_other_version(config, former, upgrade.to, upgrade.bin_dir);
     if (later && !found) found = find_other_version(config, former, upgrade.from, "");
     PGHERD_TRY(Binaries target, std::move(found));
     return upgrade::Job{.loop = &server_.loop_,
@@ -207,8 +216,13 @@ Async<void> Instance::Upgrade::rehearse(const upgrade::Job& job, const UpgradePl
     PGHERD_CO_CHECK(co_await check_settings(job));
     const upgrade::SocketDirectory sockets(job.identity);
     PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
-    PGHERD_CO_CHECK(co_await upgrade::rehearse(job, std::move(running), sockets.path()));
+    PGHERD_CO_CHECK(co_await upgrade::rehearse(job, running, sockets.path()));
     if (plan.upgrade.check_only) co_return Status{};
+    // What a standby writes now, it need not write beside pg_upgrade. A cleanup command could hold that up.
+    if (!running.survey.primary && !server_.has_cleanup_command_)
+        if (const Status done = co_await server_.write_dirty_buffers(after(kRestartpointLimit)); !done)
+            server_.log_.warning("checkpoint", done.error().message);
+    rehearsed_ = std::move(running);
     // From now on the agent's file may name either version, whichever this member's data has.
     co_return remember_programs(job.identity, server_.data_dir(),
                                 {job.former.directory(), job.target.directory()});
@@ -268,6 +282,7 @@ Status Instance::Upgrade::exchange() {
 
 Async<void> Instance::Upgrade::discard() {
     manifest_.reset();
+    rehearsed_.reset();
     if (!exists(workspace_.root())) co_return Status{};
     PGHERD_CO_CHECK(co_await end_processes_with(workspace_.mark()));
     co_return co_await upgrade::with_files(server_.loop_, server_.identity_,

@@ -11,6 +11,7 @@
 #include "postgres/upgrade/catalogs.h"
 #include "postgres/upgrade/job.h"
 #include "postgres/upgrade/parameters.h"
+#include "postgres/upgrade/steps.h"
 
 namespace pgherd::postgres {
 
@@ -42,6 +43,7 @@ class Instance::Upgrade {
     Notifier step_ended_;
     std::optional<PostgresState> while_converting_;  // pg_upgrade's own servers are nobody's business
     std::shared_ptr<const upgrade::Manifest> manifest_;
+    std::optional<upgrade::RunningServer> rehearsed_;  // until its statistics are restored
 };
 
 }  // namespace pgherd::postgres

@@ -1,6 +1,8 @@
 #include "postgres/upgrade/job.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,10 +17,13 @@
 namespace pgherd::postgres::upgrade {
 namespace {
 
-// A schema of millions of objects takes hours. Who does not want to wait cancels the upgrade.
-constexpr Duration kLongestStep = std::chrono::hours(24);
+constexpr unsigned kMostJobs = 8;
 
 }  // namespace
+
+std::string jobs_option() {
+    return fmt::format("--jobs={}", std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs));
+}
 
 Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status()> work) {
     Worker worker(loop, "upgrade", 1);
@@ -39,19 +44,19 @@ Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status(
     co_return std::move(*done);
 }
 
-Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how) const {
+Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how, Duration limit) const {
     if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
     how.argv = std::move(argv);
     how.working_directory = workspace.root();
     how.environment = tool_environment(
         identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
                    "PGOPTIONS=" + sql::superuser_settings() + sql::newer_superuser_settings(former.major())});
-    co_return co_await run_child(identity, std::move(how), after(kLongestStep));
+    co_return co_await run_child(identity, std::move(how), after(limit));
 }
 
-Async<void> Job::must_run(std::vector<std::string> argv) const {
+Async<void> Job::must_run(std::vector<std::string> argv, Duration limit) const {
     const std::string name = std::filesystem::path(argv.front()).filename();
-    PGHERD_CO_TRY(const ChildResult result, co_await run(std::move(argv)));
+    PGHERD_CO_TRY(const ChildResult result, co_await run(std::move(argv), {}, limit));
     if (result.succeeded()) co_return Status{};
     // The last line often says only that the program gives up.
     const std::string gist = gist_of(result.output);

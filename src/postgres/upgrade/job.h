@@ -17,6 +17,12 @@
 
 namespace pgherd::postgres::upgrade {
 
+// A schema of millions of objects takes hours. Who does not want to wait cancels the upgrade.
+inline constexpr Duration kLongestStep = std::chrono::hours(24);
+
+// "--jobs=N", by the cores of this machine.
+std::string jobs_option();
+
 // Calls `work` on a thread with the rights of PostgreSQL's user, so that what it makes is that user's. An
 // error of std::filesystem becomes the result.
 Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status()> work);
@@ -33,9 +39,10 @@ struct Job {
     std::shared_ptr<const bool> cancelled;      // then no further program is started
 
     // Runs in the workspace, with the settings of pgherd's own sessions. Whatever it exits with is a result.
-    Async<ChildResult> run(std::vector<std::string> argv, ChildSpec how = {}) const;
+    Async<ChildResult> run(std::vector<std::string> argv, ChildSpec how = {},
+                           Duration limit = kLongestStep) const;
     // The same, and it has to succeed.
-    Async<void> must_run(std::vector<std::string> argv) const;
+    Async<void> must_run(std::vector<std::string> argv, Duration limit = kLongestStep) const;
     Async<ControlData> control(const Binaries& programs, std::string directory) const;
     Async<void> with_files(std::function<Status()> work) const;
 };

@@ -14,10 +14,12 @@ constexpr int kFirstToKeepLogicalReplication = 17;
 constexpr const char* kServer = R"(
     SELECT NOT pg_is_in_recovery() AS is_primary, pg_encoding_to_char(encoding) AS encoding, datcollate, datctype,
            pg_size_bytes(current_setting('wal_segment_size')) >> 20 AS segment,
-           current_setting('data_checksums') AS checksums, (SELECT count(*) FROM pg_database) AS databases,
+           current_setting('data_checksums') AS checksums,
            (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver)
                AND EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') AS archive_fails
     FROM pg_database WHERE datname = 'template0')";
+
+constexpr const char* kDatabases = "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid";
 
 std::string slot_obstacle(const Survey::Slot& slot, int from) {
     if (!slot.logical)
@@ -50,9 +52,9 @@ Async<Survey> survey(sql::Connection& session, Instant deadline) {
                                          deadline));
     PGHERD_CO_TRY(const sql::Table subscriptions,
                   co_await session.query("SELECT subname FROM pg_subscription ORDER BY 1", deadline));
+    PGHERD_CO_TRY(const sql::Table databases, co_await session.query(kDatabases, deadline));
     Survey found{.primary = server.at(0, "is_primary") == "t",
                  .archive_fails = server.at(0, "archive_fails") == "t",
-                 .databases = parse_uint(server.at(0, "databases")).value_or(0),
                  .encoding = server.at(0, "encoding"),
                  .collate = server.at(0, "datcollate"),
                  .ctype = server.at(0, "datctype"),
@@ -64,6 +66,8 @@ Async<Survey> survey(sql::Connection& session, Instant deadline) {
                                .active = slots.at(row, "active") == "t"});
     for (std::size_t row = 0; row < subscriptions.rows.size(); ++row)
         found.subscriptions.push_back(subscriptions.at(row, "subname"));
+    for (std::size_t row = 0; row < databases.rows.size(); ++row)
+        found.databases.push_back(databases.at(row, "datname"));
     co_return found;
 }
 

@@ -2,7 +2,6 @@
 // instance has to be made with.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,7 +20,7 @@ struct Survey {
     std::vector<Slot> slots;  // but temporary ones
     std::vector<std::string> subscriptions;
     bool archive_fails = false;
-    std::uint64_t databases = 0;
+    std::vector<std::string> databases;  // that take connections
     // Options of initdb.
     std::string encoding;
     std::string collate;

@@ -1,7 +1,6 @@
 #include "postgres/upgrade/pg_upgrade.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -15,7 +14,6 @@ namespace {
 
 constexpr std::size_t kMostLines = 6;
 constexpr std::size_t kLongestLine = 300;
-constexpr unsigned kMostJobs = 8;
 
 std::vector<std::string> filled_lines(std::string_view text) {
     std::vector<std::string> lines;
@@ -114,11 +112,11 @@ Async<void> check_beside_server(const Job& job, std::string socket_dir, std::uin
 }
 
 Async<void> link_stopped_server(const Job& job, std::string socket_dir) {
-    const unsigned jobs = std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs);
-    const Status linked =
-        co_await run_pg_upgrade(job, {"--no-sync", fmt::format("--jobs={}", jobs),
-                                      "--socketdir=" + socket_dir, fmt::format("--old-port={}", kScratchPort),
-                                      fmt::format("--old-options=-c config_file={}", kFormerConf)});
+    std::vector<std::string> options{"--no-sync", jobs_option(), "--socketdir=" + socket_dir,
+                                     fmt::format("--old-port={}", kScratchPort),
+                                     fmt::format("--old-options=-c config_file={}", kFormerConf)};
+    if (exists(job.workspace.statistics())) options.emplace_back("--no-statistics");
+    const Status linked = co_await run_pg_upgrade(job, std::move(options));
     const Status ended = linked ? Status{} : co_await end_processes_with(job.workspace.mark());
     PGHERD_CO_CHECK(job.workspace.restore_control_file());
     co_return linked ? ended : linked;

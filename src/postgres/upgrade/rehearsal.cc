@@ -10,6 +10,7 @@
 
 #include "lib/base/text.h"
 #include "postgres/upgrade/pg_upgrade.h"
+#include "postgres/upgrade/statistics.h"
 #include "postgres/upgrade/steps.h"
 
 namespace pgherd::postgres::upgrade {
@@ -42,7 +43,8 @@ Status check_place(const Workspace& workspace, const Survey& survey, int to) {
             fmt::format("{} is a mount point or a link, so nothing beside it can share its files. Move the "
                         "data into a directory of that volume, and name it as data_dir.",
                         data));
-    PGHERD_CHECK(check_room(data, kRoomForInstances + (survey.databases * kRoomForDatabase)));
+    const std::uint64_t databases = survey.databases.size() + 1;  // and template0
+    PGHERD_CHECK(check_room(data, kRoomForInstances + (databases * kRoomForDatabase)));
     const std::uint64_t wal_file = parse_uint(survey.wal_segment_megabytes).value_or(0) << 20;
     PGHERD_CHECK(check_room(data + "/pg_wal", kRoomForWalFiles * wal_file));
     return workspace.check_tablespaces(to);
@@ -179,7 +181,10 @@ Async<void> rehearse(const Job& job, RunningServer server, std::string sockets) 
             checked.error().message += " Let the superuser in through the local socket.";
         co_return checked;
     }
-    if (server.survey.primary) PGHERD_CO_CHECK(co_await try_schema(job, server, std::move(sockets)));
+    if (server.survey.primary) {
+        PGHERD_CO_CHECK(co_await try_schema(job, server, std::move(sockets)));
+        PGHERD_CO_CHECK(co_await dump_statistics(job, server));
+    }
     co_return co_await job.with_files([&]() -> Status {
         const std::string trial = job.workspace.path("trial");
         std::filesystem::remove_all(trial);

@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/utf8.h"
+#include "postgres/upgrade/workspace.h"
 #include "steward/upgrade/upgrade_work.h"
 
 namespace pgherd::steward {
@@ -80,6 +81,11 @@ Async<Report> UpgradeDuty::finish(const postgres::PastUpgrade& upgrade, care::Ac
     if (!done)
         co_return std::unexpected(with_context(
             done.error(), fmt::format("cannot finish the upgrade to PostgreSQL {}", upgrade.to)));
+    // ANALYZE would make anew what the agent is about to restore.
+    if (!facts.progress.began && !facts.progress.finished &&
+        postgres::exists(postgres::upgrade::Workspace(tools_.settings.agent.postgres.data_dir).statistics()))
+        co_return Report{.text = "waits for the agent to restore the planner statistics",
+                         .again = kLookForServer};
     choose_step();
     co_return report(upgrade);
 }

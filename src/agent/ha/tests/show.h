@@ -54,7 +54,8 @@ inline std::string_view show(StopKind kind) {
 }
 
 inline std::string_view step_name(UpgradeStep step) {
-    constexpr std::array kNames{"rehearse", "convert", "copy", "exchange", "abandon", "discard"};
+    constexpr std::array kNames{"rehearse",   "convert", "copy",   "exchange",
+                                "statistics", "abandon", "discard"};
     return kNames.at(std::size_t(step));
 }
 

@@ -58,6 +58,7 @@ inline void set_beside(World& w, const std::vector<std::string>& words) {
     pg.has_upgrade_files = true;
     const UpgradedData upgraded{.system_id = SystemId(2), .former_system_id = SystemId(1)};
     Words({{"upgraded", [&](auto&) { pg.upgraded = upgraded; }},
+           {"statistics", [&](auto&) { pg.statistics_pending = true; }},
            {"former",
             [&](auto& v) {
                 pg.upgraded = upgraded;

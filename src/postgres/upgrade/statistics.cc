@@ -1,0 +1,83 @@
+#include "postgres/upgrade/statistics.h"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "postgres/sql/own_session.h"
+
+namespace pgherd::postgres::upgrade {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int kFirstToTakeStatistics = 18;
+// Bytes for each database. With less, one more pg_restore takes longer than it saves.
+constexpr std::uintmax_t kWorthwhile = std::uintmax_t{1} << 20;
+// pg_restore waits for locks without a limit. It gets this long, and a second for each megabyte.
+constexpr Duration kLeastPatience = std::chrono::seconds(5);
+
+std::string dump_file(const Job& job, std::size_t database) {
+    return fmt::format("{}/{}", job.workspace.statistics(), database);
+}
+
+// Each table is restored in a transaction of its own, and a flush for each would take most of the time.
+std::string login(const Job& job, const RunningServer& server, std::size_t database) {
+    const std::string options = sql::superuser_settings() +
+                                sql::newer_superuser_settings(job.former.major()) +
+                                " -c synchronous_commit=off";
+    return "--dbname=" + sql::conninfo_text({{"host", server.socket_dir},
+                                             {"port", std::to_string(server.port)},
+                                             {"user", job.superuser},
+                                             {"options", options},
+                                             {"dbname", server.survey.databases.at(database)}});
+}
+
+Async<void> restore_database(const Job& job, const RunningServer& server, std::size_t database) {
+    const std::string file = dump_file(job, database);
+    std::error_code unknown;
+    const std::uintmax_t bytes = fs::file_size(file, unknown);
+    const Duration patience = kLeastPatience + std::chrono::seconds(unknown ? 0 : bytes >> 20);
+    co_return co_await job.must_run(
+        {job.target.path("pg_restore"), login(job, server, database), "--no-password", jobs_option(), file},
+        patience);
+}
+
+}  // namespace
+
+Async<void> dump_statistics(const Job& job, const RunningServer& server) {
+    if (job.target.major() < kFirstToTakeStatistics) co_return Status{};
+    const std::string folder = job.workspace.statistics();
+    const std::size_t databases = server.survey.databases.size();
+    PGHERD_CO_CHECK(make_directory(job.identity, folder));
+    for (std::size_t database = 0; database < databases; ++database)
+        PGHERD_CO_CHECK(
+            co_await job.must_run({job.target.path("pg_dump"), login(job, server, database), "--no-password",
+                                   "--statistics-only", "--format=custom", "--lock-wait-timeout=30s",
+                                   "--no-sync", "--file=" + dump_file(job, database)}));
+    co_return co_await job.with_files([&]() -> Status {
+        std::uintmax_t bytes = 0;
+        for (const auto& file : fs::directory_iterator(folder)) bytes += file.file_size();
+        if (bytes < databases * kWorthwhile) fs::remove_all(folder);
+        return {};
+    });
+}
+
+Async<void> restore_statistics(const Job& job, RunningServer server) {
+    std::vector<std::string> failures;
+    for (std::size_t database = 0; database < server.survey.databases.size(); ++database)
+        if (const Status restored = co_await restore_database(job, server, database); !restored)
+            failures.push_back(
+                fmt::format("in \"{}\", {}", server.survey.databases[database], restored.error().message));
+    PGHERD_CO_CHECK(co_await job.with_files([&]() -> Status {
+        fs::remove_all(job.workspace.statistics());
+        return {};
+    }));
+    if (failures.empty()) co_return Status{};
+    co_return fail("some planner statistics have to be made anew: " + join(failures, "; "));
+}
+
+}  // namespace pgherd::postgres::upgrade
