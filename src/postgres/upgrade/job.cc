@@ -44,13 +44,17 @@ Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status(
     co_return std::move(*done);
 }
 
+std::string Job::session_options() const {
+    return sql::superuser_settings() + sql::newer_superuser_settings(former.major());
+}
+
 Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how, Duration limit) const {
     if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
     how.argv = std::move(argv);
     how.working_directory = workspace.root();
-    how.environment = tool_environment(
-        identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
-                   "PGOPTIONS=" + sql::superuser_settings() + sql::newer_superuser_settings(former.major())});
+    how.environment =
+        tool_environment(identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
+                                    "PGOPTIONS=" + session_options()});
     co_return co_await run_child(identity, std::move(how), after(limit));
 }
 

@@ -38,7 +38,9 @@ struct Job {
     std::function<void(std::string)> progress;  // may be empty
     std::shared_ptr<const bool> cancelled;      // then no further program is started
 
-    // Runs in the workspace, with the settings of pgherd's own sessions. Whatever it exits with is a result.
+    // The settings of pgherd's own sessions, as libpq takes them in `options`.
+    std::string session_options() const;
+    // Runs in the workspace, with these settings. Whatever it exits with is a result.
     Async<ChildResult> run(std::vector<std::string> argv, ChildSpec how = {},
                            Duration limit = kLongestStep) const;
     // The same, and it has to succeed.

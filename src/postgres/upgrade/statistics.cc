@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres::upgrade {
 namespace {
@@ -26,9 +25,7 @@ std::string dump_file(const Job& job, std::size_t database) {
 
 // Each table is restored in a transaction of its own, and a flush for each would take most of the time.
 std::string login(const Job& job, const RunningServer& server, std::size_t database) {
-    const std::string options = sql::superuser_settings() +
-                                sql::newer_superuser_settings(job.former.major()) +
-                                " -c synchronous_commit=off";
+    const std::string options = job.session_options() + " -c synchronous_commit=off";
     return "--dbname=" + sql::conninfo_text({{"host", server.socket_dir},
                                              {"port", std::to_string(server.port)},
                                              {"user", job.superuser},
