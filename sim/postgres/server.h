@@ -94,7 +94,7 @@ struct Disk {
 struct Workspace {
     bool exists = false;
     bool rehearsed = false;
-    bool statistics = false;       // pg_upgrade has left them out
+    bool statistics = false;       // planner statistics wait to be restored
     std::optional<Disk> instance;  // the upgraded one, and after the exchange the former one
     // The note that says that the upgraded instance is complete.
     SystemId system_id;

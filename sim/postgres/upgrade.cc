@@ -106,7 +106,7 @@ void Server::rehearse() {
     });
 }
 
-// It may take longer than clients wait for it.
+// The restore may outlast the phase `open`.
 void Server::restore_statistics(Done<void> done) {
     note("restore the planner statistics");
     begin_step(std::move(done));

@@ -269,7 +269,7 @@ def test_a_restore_stands_when_its_leader_is_lost_before_anybody_has_followed(he
     leader = herd.wait_healthy()
     value(herd, "select pg_create_restore_point('before_the_loss')")
     value(herd, "create table mistake (n int); select 1")
-    herd.configure(synchronous_mode=False, failsafe_mode=False)  # Either would keep the others from taking over.
+    herd.configure(synchronous_mode=False, failsafe_mode=False)  # Both modes would prevent a takeover for reasons of their own.
     wait_for("replication is asynchronous", lambda: value(herd, "show synchronous_standby_names") == "", 30)
     others = [name for name in herd.ports if name != leader]
     brains = [herd.brain(name) for name in others]

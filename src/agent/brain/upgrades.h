@@ -28,7 +28,7 @@ class Upgrades final : public UpgradeCommands {
 
     // A step that is an operation of PostgreSQL.
     void run(UpgradeStep step, std::string_view rule);
-    // One that is not. The rules may ask for it again while it runs.
+    // A step that runs beside the operations. The rules may ask for it again while it runs.
     void run_beside(UpgradeStep step);
     const std::optional<ha::Rehearsal>& rehearsal() const { return rehearsal_; }
 

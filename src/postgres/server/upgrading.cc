@@ -218,7 +218,8 @@ Async<void> Instance::Upgrade::rehearse(const upgrade::Job& job, const UpgradePl
     PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
     PGHERD_CO_CHECK(co_await upgrade::rehearse(job, running, sockets.path()));
     if (plan.upgrade.check_only) co_return Status{};
-    // What a standby writes now, it need not write beside pg_upgrade. A cleanup command could hold that up.
+    // A standby makes a restartpoint now, so that its stop does not compete with pg_upgrade for the disk. One
+    // with an archive_cleanup_command does not, because a restartpoint waits for that command.
     if (!running.survey.primary && !server_.has_cleanup_command_)
         if (const Status done = co_await server_.write_dirty_buffers(after(kRestartpointLimit)); !done)
             server_.log_.warning("checkpoint", done.error().message);

@@ -14,7 +14,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kFirstToTakeStatistics = 18;
-// Bytes for each database. With less, one more pg_restore takes longer than it saves.
+// Bytes of statistics per database, on average. Below that, pg_upgrade is faster than a pg_restore for each.
 constexpr std::uintmax_t kWorthwhile = std::uintmax_t{1} << 20;
 // pg_restore waits for locks without a limit. It gets this long, and a second for each megabyte.
 constexpr Duration kLeastPatience = std::chrono::seconds(5);
@@ -23,7 +23,7 @@ std::string dump_file(const Job& job, std::size_t database) {
     return fmt::format("{}/{}", job.workspace.statistics(), database);
 }
 
-// Each table is restored in a transaction of its own, and a flush for each would take most of the time.
+// Commits do not wait for the disk, because pg_restore commits once for each table.
 std::string login(const Job& job, const RunningServer& server, std::size_t database) {
     const std::string options = job.session_options() + " -c synchronous_commit=off";
     return "--dbname=" + sql::conninfo_text({{"host", server.socket_dir},

@@ -31,7 +31,7 @@ class Workspace {
     std::string path(std::string_view name) const { return root() + "/" + std::string(name); }
     // The upgraded instance, and after the exchange the former one.
     std::string beside() const { return path("data"); }
-    // The dumps of statistics.h. While it exists, they have not been restored.
+    // The directory with the dumped planner statistics. It is removed when their restore has ended.
     std::string statistics() const { return path("statistics"); }
     // In the environment of every process that an upgrade starts.
     std::string mark() const { return "PGHERD_UPGRADES=" + data_dir_; }
