@@ -39,7 +39,27 @@ std::optional<Duration> retry_after(const HttpClientResponse& response) {
     return std::chrono::seconds(*seconds);
 }
 
+const char* accepted_type(const Request& request) {
+    if (!request.metadata_only) return "application/json";
+    return request.path.contains("watch=true")
+               ? "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
+               : "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+}
+
+const char* content_type(Patch patch) {
+    if (patch == Patch::apply) return "application/apply-patch+yaml";
+    return patch == Patch::strategic ? "application/strategic-merge-patch+json"
+                                     : "application/merge-patch+json";
+}
+
 }  // namespace
+
+Request apply(const std::string& path, const JsonObject& object) {
+    return {.method = "PATCH",
+            .path = path + "?fieldManager=pgherd&force=true",
+            .body = to_text(object),
+            .patch = Patch::apply};
+}
 
 // Of one call.
 struct Api::Progress {
@@ -92,11 +112,10 @@ void Api::refresh_credentials(bool now) {
 }
 
 HttpHeaders Api::headers(const Request& request) const {
-    HttpHeaders headers{{"Accept", "application/json"}, {"User-Agent", "pgherd"}};
+    HttpHeaders headers{{"Accept", accepted_type(request)}, {"User-Agent", "pgherd"}};
     if (!access_.token.empty()) headers.emplace_back("Authorization", "Bearer " + access_.token);
     if (request.method == "PATCH")
-        headers.emplace_back("Content-Type", request.merges_lists ? "application/strategic-merge-patch+json"
-                                                                  : "application/merge-patch+json");
+        headers.emplace_back("Content-Type", content_type(request.patch));
     else if (!request.body.empty())
         headers.emplace_back("Content-Type", "application/json");
     return headers;
@@ -248,7 +267,7 @@ asio::awaitable<void> Api::look_for_servers(Instant deadline) {
                                              : std::size_t(loop_.random().below(access_.servers.size()));
 }
 
-std::unique_ptr<HttpStream> Api::stream(const std::string& path, Instant deadline,
+std::unique_ptr<HttpStream> Api::stream(const Request& request, Instant deadline,
                                         HttpClient::OnChunk on_chunk,
                                         std::move_only_function<void(Result<void>)> on_end) {
     refresh_credentials(false);
@@ -263,7 +282,7 @@ std::unique_ptr<HttpStream> Api::stream(const std::string& path, Instant deadlin
         if (response->status == 410) return on_end(fail(ErrorCode::not_found, "too old"));
         on_end(std::unexpected(refusal({"GET", "a watch"}, *response)));
     };
-    return client_.stream("GET", server + path, headers({"GET", path}), {}, deadline, std::move(on_chunk),
+    return client_.stream("GET", server + request.path, headers(request), {}, deadline, std::move(on_chunk),
                           std::move(ended));
 }
 

@@ -26,15 +26,25 @@ enum class Repeat {
     harmless  // reading, and what changes nothing when done twice
 };
 
+enum class Patch {
+    merge,      // lists are replaced
+    strategic,  // single entries of lists are changed
+    apply,      // server-side apply: the body has all fields that pgherd owns, and takes them from others
+};
+
 struct Request {
     std::string method;
     std::string path;  // with the query
     std::string body = {};
     Repeat repeat = Repeat::harmless;
-    bool merges_lists = false;  // a PATCH changes single entries of lists, and does not replace the lists
+    Patch patch = Patch::merge;
+    bool metadata_only = false;  // a list or a watch gives only the metadata of its objects
 
     bool writes() const { return method != "GET"; }
 };
+
+// Makes the object at `path` as given, whether it exists or not.
+Request apply(const std::string& path, const JsonObject& object);
 
 class Api {
   public:
@@ -43,7 +53,7 @@ class Api {
     // Errors: not_found, conflict, denied, invalid as the API says; unavailable and timeout with their
     // certainty. Ends without resuming its caller when the Api is destroyed.
     asio::awaitable<Result<JsonObject>> call(Request request, Instant deadline);
-    [[nodiscard]] std::unique_ptr<HttpStream> stream(const std::string& path, Instant deadline,
+    [[nodiscard]] std::unique_ptr<HttpStream> stream(const Request& request, Instant deadline,
                                                      HttpClient::OnChunk on_chunk,
                                                      std::move_only_function<void(Result<void>)> on_end);
     asio::awaitable<void> sleep_until(Instant when);

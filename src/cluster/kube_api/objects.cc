@@ -27,6 +27,8 @@ Result<Object> parse_object(const JsonObject& json) {
     if (!metadata) return std::unexpected(not_understood("an object without metadata"));
     Object object;
     object.name = text_in(*metadata, "name");
+    object.name_space = text_in(*metadata, "namespace");
+    object.generation = number_in(*metadata, "generation");
     object.uid = text_in(*metadata, "uid");
     object.version = number_in(*metadata, "resourceVersion");
     object.labels = texts_in(*metadata, "labels");

@@ -27,6 +27,8 @@ struct Object {
     std::string node_name;
     std::string hostname;
     Json subsets;  // of Endpoints
+    std::string name_space;
+    std::int64_t generation = 0;
 
     const std::string* annotation(const std::string& key) const {
         const auto found = annotations.find(key);

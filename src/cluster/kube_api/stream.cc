@@ -19,8 +19,12 @@ constexpr Duration kOverdue = std::chrono::seconds(kWatchSeconds + 30);
 constexpr Duration kShortestLife = std::chrono::seconds(1);  // of a list, before it is read anew
 }  // namespace
 
-Stream::Stream(EventLoop& loop, Api& api, std::string path, Handlers handlers)
-    : loop_(loop), api_(&api), path_(std::move(path)), handlers_(std::move(handlers)) {}
+Stream::Stream(EventLoop& loop, Api& api, std::string path, Handlers handlers, bool metadata_only)
+    : loop_(loop),
+      api_(&api),
+      path_(std::move(path)),
+      handlers_(std::move(handlers)),
+      metadata_only_(metadata_only) {}
 
 void Stream::begin() {
     list();
@@ -64,11 +68,12 @@ void Stream::list() {
     again_.reset();
     stream_.reset();
     line_.clear();
-    auto run = [](Api& api, std::string path, Instant deadline, auto self) -> asio::awaitable<void> {
-        auto answer = co_await api.call({"GET", std::move(path)}, deadline);
+    auto run = [](Api& api, Request request, Instant deadline, auto self) -> asio::awaitable<void> {
+        auto answer = co_await api.call(std::move(request), deadline);
         if (const auto stream = self()) stream->listed(std::move(answer));
     };
-    spawn(loop_, run(*api_, path_, loop_.clock().now() + kLimit, self()));
+    spawn(loop_, run(*api_, {.method = "GET", .path = path_, .metadata_only = metadata_only_},
+                     loop_.clock().now() + kLimit, self()));
 }
 
 void Stream::listed(Result<JsonObject> answer) {
@@ -101,7 +106,8 @@ void Stream::follow() {
     overdue_ = loop_.clock().call_at(followed_ + kOverdue, [self = self()] {
         if (const auto stream = self()) stream->list();
     });
-    stream_ = api_->stream(path, loop_.clock().now() + kLimit, on_chunk, std::move(on_end));
+    stream_ = api_->stream({.method = "GET", .path = path, .metadata_only = metadata_only_},
+                           loop_.clock().now() + kLimit, on_chunk, std::move(on_end));
 }
 
 // Each line is one event. Who handles one may end the stream.

@@ -23,7 +23,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
         std::function<void(Error)> on_trouble;
     };
     // `path`: of the collection, with the label selector.
-    Stream(EventLoop& loop, Api& api, std::string path, Handlers handlers);
+    Stream(EventLoop& loop, Api& api, std::string path, Handlers handlers, bool metadata_only = false);
 
     void begin();
     // No handler is called and the API is not used any more.
@@ -51,6 +51,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
     Api* api_;
     std::string path_;
     Handlers handlers_;
+    bool metadata_only_;
     std::unique_ptr<HttpStream> stream_;
     std::string line_;  // not complete yet
     std::int64_t position_ = 0;

@@ -208,7 +208,7 @@ asio::awaitable<void> KubeStore::mark_unready(std::string member) {
         {.method = "PATCH",
          .path = fmt::format("/api/v1/namespaces/{}/pods/{}/status", api_.name_space(), member),
          .body = to_text(patch),
-         .merges_lists = true},
+         .patch = Patch::strategic},
         loop_.clock().now() + kRelabelLimit));
 }
 
