@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "agent/health/judgement.h"
+#include "agent/health/troubles.h"
 #include "cli/ctl/duty_lines.h"
 #include "cli/ctl/verb.h"
 #include "cluster/model/server_version.h"
@@ -51,18 +52,8 @@ Result<JsonObject> ask_agent(Context& context, const Member& member) {
 // What the agent itself cannot mend, and parameters without which PostgreSQL runs.
 std::vector<DutySeen> agent_rows(const Member& member, const JsonObject& body) {
     std::vector<DutySeen> rows;
-    const auto add = [&](std::string_view duty, std::string text) {
-        rows.push_back({member.name.text(), std::string(duty), "failing", "", std::move(text)});
-    };
-    const JsonObject& topics = object_or_empty(body, "troubles");
-    for (const auto& [topic, sentence] : topics) add(topic, text_in(topics, topic));
-    // Earlier releases have no topics.
-    if (std::string why = text_in(body, "needs_operator"); topics.empty() && !why.empty())
-        add("agent", std::move(why));
-    const JsonObject& parameters = object_or_empty(body, "parameters_not_in_force");
-    for (const auto& [name, reason] : parameters)
-        add("parameters",
-            fmt::format("PostgreSQL runs without {}: {}", std::string_view(name), text_in(parameters, name)));
+    for (auto& [topic, text] : health::troubles_in(body))
+        rows.push_back({member.name.text(), std::move(topic), "failing", "", std::move(text)});
     const JsonObject& reasons = object_or_empty(body, "pending_restart_reason");
     if (const JsonObject* version = object_in(reasons, kServerVersion))
         rows.push_back(

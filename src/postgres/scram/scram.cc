@@ -80,6 +80,11 @@ bool scram_accepts(std::string_view stored, std::string_view password) {
     return derived && derived->stored == *wanted;
 }
 
+std::string scram_salt(std::string_view stored) {
+    const std::vector<std::string> parts = split(stored, '$');
+    return parts.size() == 3 ? parts[1].substr(parts[1].find(':') + 1) : "";
+}
+
 std::string derived_password(std::string_view secret, std::string_view purpose) {
     std::string text;
     for (const char byte : hmac(secret, purpose))

@@ -22,6 +22,10 @@ Result<std::string> scram_verifier(std::string_view password, std::string_view s
 // for passwords with other than ASCII characters that SASLprep would change.
 bool scram_accepts(std::string_view stored, std::string_view password);
 
+// The salt of a verifier, in base64. Every client is told it, so it can name a password in public. Empty if
+// the value is no verifier.
+std::string scram_salt(std::string_view stored);
+
 // A password that all members work out by themselves from a secret that they share. Who knows it does not
 // know the secret, nor the password for another purpose.
 std::string derived_password(std::string_view secret, std::string_view purpose);

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/scram/scram.h"
 #include "steward/duties/accounts_facts.h"
 #include "steward/policy/pgbouncer_charm.h"
 
@@ -65,13 +66,14 @@ Async<Report> AccountsDuty::attend(News& news) {
 void AccountsDuty::forget() {
     settled_.reset();
     users_.clear();
+    passwords_.clear();
     problems_.clear();
     unfinished_.clear();
     refused_.clear();
 }
 
 // An extension that is missing holds up nobody.
-void AccountsDuty::find_who_can_work(const care::AccountWishes& wishes) {
+void AccountsDuty::find_who_can_work(const care::AccountWishes& wishes, const care::ServerSeen& seen) {
     const auto unfinished = [&](const std::string& database) { return unfinished_.contains(database); };
     users_.clear();
     if (unfinished(std::string(care::kHomeDatabase))) return;
@@ -79,6 +81,13 @@ void AccountsDuty::find_who_can_work(const care::AccountWishes& wishes) {
         if (!user.absent && !refused_.contains(name) && std::ranges::none_of(user.reads, unfinished) &&
             std::ranges::none_of(user.writes, unfinished))
             users_.push_back(name);
+    for (const std::string& name : users_) {
+        const auto role = seen.roles.find(name);
+        const std::string stored = role == seen.roles.end() ? "" : role->second.password;
+        passwords_[name] = stored.empty()                             ? "none"
+                           : stored == wishes.users.at(name).password ? scram_salt(stored)
+                                                                      : "own";
+    }
 }
 
 // An error means that the server is gone, or no primary any more. What it refuses becomes a problem. Gives
@@ -109,7 +118,7 @@ Async<bool> AccountsDuty::settle(News& news, const care::AccountWishes& wishes, 
         if (urgency != Urgency::now) continue;
         for (const std::string& database : for_pgbouncer)
             PGHERD_CO_CHECK(co_await settle_pgbouncer_functions(database));
-        find_who_can_work(wishes);
+        find_who_can_work(wishes, seen);
         on_change();
         if (!care::leaving(wishes).empty())
             PGHERD_CO_CHECK(co_await settle_server(wishes, care::plan_removals));
@@ -204,6 +213,7 @@ Async<void> AccountsDuty::run(sql::Connection& session, const care::Statement& s
 
 void AccountsDuty::show(JsonObject& shown) const {
     shown["users"] = boost::json::array(users_.begin(), users_.end());
+    shown["passwords"] = passwords_;
 }
 
 void AccountsDuty::show_metrics(Exposition& out) const {

@@ -39,7 +39,7 @@ class AccountsDuty : public Duty {
     Async<void> carry_out(sql::Connection& session, const std::string& database,
                           const care::AccountPlan& plan);
     Async<void> run(sql::Connection& session, const care::Statement& statement);
-    void find_who_can_work(const care::AccountWishes& wishes);
+    void find_who_can_work(const care::AccountWishes& wishes, const care::ServerSeen& seen);
 
     const Tools& tools_;
     std::vector<std::string> problems_;           // of the pass that runs, or the last one
@@ -47,6 +47,7 @@ class AccountsDuty : public Duty {
     std::set<std::string> refused_;               // users that it must not change
     std::optional<care::AccountWishes> settled_;  // what the server has had since the last pass
     std::vector<std::string> users_;              // who can log in by now, so that others need not try
+    JsonObject passwords_;                        // of these: "none", "own", or the salt of the wished one
     std::map<std::string, care::Visit> visited_;  // the databases that had no problem
     Instant look_again_;
 };
