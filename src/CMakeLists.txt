@@ -66,7 +66,7 @@ pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/p
   postgres/host steward/policy steward/core)
 pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
   postgres/host steward/policy steward/core)
-pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/sql postgres/host postgres/server steward/policy steward/core)
+pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/scram postgres/sql postgres/host postgres/server steward/policy steward/core)
 pgherd_module(NAME steward/upgrade DEPS lib/eventloop postgres/sql postgres/host postgres/upgrade
   steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
@@ -80,6 +80,10 @@ pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platf
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
+pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
+  platform/rollout)
+pgherd_module(NAME platform/operator_loop OPTIMIZED_TESTS DEPS lib/command_line lib/json lib/eventloop lib/http lib/x509 cluster/client
+  cluster/kube_api platform/kubernetes platform/operator)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
   lib/http postgres/host agent/ha)
@@ -87,7 +91,7 @@ pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluste
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
-  platform/rollout platform/charm)
+  platform/kubernetes platform/rollout platform/charm)
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
@@ -96,7 +100,7 @@ pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports 
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes
-  platform/local platform/container cli/ctl cli/writes)
+  platform/local platform/container platform/operator_loop cli/ctl cli/writes)
 
 # The commit is looked up by every build, and once now for tools that read the sources before anything is built.
 set(commit_header ${CMAKE_BINARY_DIR}/commit/pgherd_commit.h)

@@ -23,17 +23,10 @@ class Api(http.server.BaseHTTPRequestHandler):
             return self._answer(200, OBJECTS[path])
         return self._answer(200, {"items": [entry for name, entry in OBJECTS.items() if name.startswith(path + "/")]})
 
-    def do_POST(self):
-        entry = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        path = f"{self.path}/{entry['metadata']['name']}"
-        if path in OBJECTS:
-            return self._answer(409, {"message": "it exists"})
-        OBJECTS[path] = entry
-        return self._answer(201, entry)
-
     def do_PATCH(self):
-        OBJECTS[self.path].update(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        self._answer(200, OBJECTS[self.path])
+        entry = OBJECTS.setdefault(self.path.split("?")[0], {})
+        entry.update(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+        self._answer(200, entry)
 
     def log_message(self, *_):
         pass

@@ -23,6 +23,7 @@
 #include "lib/version/version.h"
 #include "platform/container/container.h"
 #include "platform/local/local.h"
+#include "platform/operator_loop/operator_main.h"
 #include "steward/backup/draft.h"
 #include "steward/backup/origin.h"
 #include "steward/exporter/exporter.h"
@@ -100,6 +101,7 @@ constexpr std::array kCommands{
             [](const std::vector<std::string>& args) {
                 return container::container_main(args, program_version());
             }},
+    Command{"operator", "manage the PostgresCluster resources of a Kubernetes", kube_operator::operator_main},
     Command{"writes", "write continuously and report what was acknowledged and what was lost",
             [](const std::vector<std::string>& args) { return writes_main(args); }},
     Command{"exporter", "serve PgBouncer's or PostgreSQL's statistics to Prometheus",
@@ -107,6 +109,7 @@ constexpr std::array kCommands{
     Command{"version", "print the version and the commit of this build", print_version},
     Command{"help", "print this text, or a command's", print_help},
     Command{"brain", "", brain_main},
+    Command{"apply-rendered", "", kube_operator::apply_rendered_main},
     Command{"first-data", "", steward::first_data_main},
     Command{"confine-wal", "", steward::confine_wal_main},
     Command{

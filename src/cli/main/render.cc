@@ -82,7 +82,7 @@ Result<ClusterDocument> load_document(const RenderOptions& options) {
     PGHERD_CHECK(
         settle_passwords(document.care.users, {}, {.document = fs::path(path).parent_path(), .made = made}));
     for (const auto& [name, user] : document.care.users)
-        if (!user.absent && user.password.empty())
+        if (!user.absent && user.password.empty() && options.habitat == Habitat::systemd)
             fmt::print(stderr, "user \"{}\" gets no password, because {} names no password_file for it\n",
                        name, path);
     return document;
@@ -204,11 +204,13 @@ int render_main(const std::vector<std::string>& args) {
     parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
         true;
     parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
-        fmt::format("{0}, or {0}-MAJOR", kUsualImage);
+        fmt::format("{0}, or {0}-MAJOR", kubernetes::kUsualImage);
     parser
         .option("--storage", "SIZE", options.kubernetes.storage,
                 "kubernetes: the size of each member's volume")
         .otherwise = options.kubernetes.storage;
+    parser.flag("--assigned-user-ids", options.kubernetes.assigned_user_ids,
+                "kubernetes: leave the pods' user and group to the platform, as OpenShift requires");
     const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
     parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat it for each");
     const auto etcd = [&](const std::string& text) {

@@ -8,6 +8,7 @@
 #include "cluster/kube_api/api.h"
 #include "lib/eventloop/spawn.h"
 #include "lib/json/fields.h"
+#include "platform/kubernetes/objects.h"
 
 namespace pgherd::juju {
 namespace {
@@ -39,34 +40,17 @@ awaitable<Result<JsonObject>> call(kube::Api& api, std::string method, std::stri
         boottime_now() + kPatience / 2);
 }
 
-JsonObject port(std::string_view name, int number) {
-    return {{"name", name}, {"port", number}};
-}
-
 // `role`: of the members that it leads to; empty = all.
 JsonObject service(const std::string& application, std::string_view kind, std::string_view role,
-                   const boost::json::array& ports, const JsonObject& owner) {
-    JsonObject selector{{"app.kubernetes.io/name", application}};
-    if (!role.empty()) selector["role"] = role;
-    return {{"apiVersion", "v1"},
-            {"kind", "Service"},
-            {"metadata", JsonObject{{"name", fmt::format("{}-{}", application, kind)},
-                                    // Members put back what somebody deletes.
-                                    {"labels", JsonObject{{"app.kubernetes.io/name", application},
-                                                          {"pgherd.dev/kept", application}}},
-                                    {"ownerReferences", boost::json::array{owner}}}},
-            {"spec", JsonObject{{"selector", std::move(selector)}, {"ports", ports}}}};
-}
-
-// Makes the object, or changes the one that is there to this.
-awaitable<Status> apply(kube::Api& api, std::string path, JsonObject object) {
-    auto made = co_await call(api, "POST", path, to_text(object));
-    if (made) co_return Status{};
-    if (made.error().code != ErrorCode::conflict) co_return std::unexpected(made.error());
-    const std::string name = text_in(object_or_empty(object, "metadata"), "name");
-    auto changed = co_await call(api, "PATCH", fmt::format("{}/{}", path, name), to_text(object));
-    if (!changed) co_return std::unexpected(changed.error());
-    co_return Status{};
+                   const std::vector<kubernetes::Port>& ports, const JsonObject& owner) {
+    JsonObject object = kubernetes::service(fmt::format("{}-{}", application, kind),
+                                            {{"app.kubernetes.io/name", application}}, role, ports);
+    JsonObject& metadata = kubernetes::make_section(object, {"metadata"});
+    // Members put back what somebody deletes.
+    metadata["labels"] =
+        JsonObject{{"app.kubernetes.io/name", application}, {"pgherd.dev/kept", application}};
+    metadata["ownerReferences"] = boost::json::array{owner};
+    return object;
 }
 
 awaitable<Status> make_all(kube::Api& api, std::string application, bool alone) {
@@ -86,13 +70,16 @@ awaitable<Status> make_all(kube::Api& api, std::string application, bool alone) 
                            {"kind", "StatefulSet"},
                            {"name", application},
                            {"uid", text_in(object_or_empty(*set, "metadata"), "uid")}};
-    const std::string path = fmt::format("/api/v1/namespaces/{}/services", api.name_space());
-    const boost::json::array direct{port("database", 5432), port("api", 8008)};
-    const boost::json::array pooled{port("pooler", 6432), port("standby-pooler", 6433)};
-    for (JsonObject each : {service(application, "primary", "primary", direct, owner),
-                            service(application, "replicas", "replica", direct, owner),
-                            service(application, "pooler", "", pooled, owner)})
-        if (auto made = co_await apply(api, path, std::move(each)); !made) co_return made;
+    const std::vector<kubernetes::Port> direct{{"database", 5432}, {"api", 8008}};
+    const std::vector<kubernetes::Port> pooled{{"pooler", 6432}, {"standby-pooler", 6433}};
+    for (const JsonObject& each : {service(application, "primary", "primary", direct, owner),
+                                   service(application, "replicas", "replica", direct, owner),
+                                   service(application, "pooler", "", pooled, owner)}) {
+        const std::string path =
+            kubernetes::object_path(kubernetes::Kind::service, api.name_space(), kubernetes::name_of(each));
+        const auto made = co_await api.call(kube::apply(path, each), boottime_now() + kPatience / 2);
+        if (!made) co_return std::unexpected(made.error());
+    }
     co_return Status{};
 }
 

@@ -5,15 +5,14 @@
 #include <vector>
 
 #include "cluster/spec/cluster_document.h"
+#include "platform/kubernetes/shape.h"
 
 namespace pgherd {
 
-inline constexpr const char* kUsualImage = "pgherd:dev";
-inline constexpr int kPostgresOfUsualImage = 15;
-
 struct KubernetesChoices {
-    std::string image;            // empty = kUsualImage, with "-MAJOR" for another version
-    std::string storage = "2Gi";  // of each member
+    std::string image;  // empty = kUsualImage, with "-MAJOR" for another version
+    std::string storage = kubernetes::kUsualStorage;  // of each member
+    bool assigned_user_ids = false;                   // as in Shape
 };
 
 // An error says what the document asks for and Kubernetes cannot give.

@@ -34,12 +34,10 @@ TEST(RenderKubernetes, MakesTheQuickstart) {
     EXPECT_EQ(written.str(), now) << "run platform_kubernetes_test with REWRITE=1";
 }
 
-TEST(RenderKubernetes, FillsEveryGapAndLeavesGoodYaml) {
+TEST(RenderKubernetes, PrintsTheChoicesAsGoodYaml) {
     const std::string text = rendered("{name: shop, members: 5, parameters: {work_mem: 16MB}}",
                                       {.image = "registry/pgherd:1", .storage = "50Gi"});
-    for (std::size_t at = text.find('$'); at != std::string::npos; at = text.find('$', at + 1))
-        EXPECT_EQ(text.substr(at, 15), "$(PATRONI_NAME)") << "Kubernetes fills this in, and nothing else";
-    for (const char* expected : {"replicas: 5\n", "image: registry/pgherd:1\n", "storage: 50Gi",
+    for (const char* expected : {"replicas: 5\n", "image: registry/pgherd:1\n", "storage: \"50Gi\"",
                                  "name: shop-primary\n", "            work_mem: \"16MB\"\n"})
         EXPECT_NE(text.find(expected), std::string::npos) << expected;
     std::string object;
@@ -75,6 +73,24 @@ TEST(RenderKubernetes, ChoosesTheImageAndTellsTheMembersTheDocumentsVersion) {
     EXPECT_TRUE(own.contains("image: registry/pgherd:1\n"));
     EXPECT_TRUE(own.contains("\n    steward:\n      postgres: 16\n")) << own;
     EXPECT_FALSE(rendered("").contains("steward:"));
+}
+
+TEST(RenderKubernetes, LetsPodsThatAreNotReadyBeEvicted) {
+    EXPECT_TRUE(rendered("").contains("unhealthyPodEvictionPolicy: AlwaysAllow\n"));
+}
+
+TEST(RenderKubernetes, CanLeaveUserAndGroupToThePlatform) {
+    const std::string text = rendered("", {.assigned_user_ids = true});
+    for (const char* key : {"runAsUser:", "runAsGroup:", "fsGroup:"}) {
+        EXPECT_TRUE(rendered("").contains(key)) << key;
+        EXPECT_FALSE(text.contains(key)) << key;
+    }
+}
+
+TEST(RenderKubernetes, RefusesUsersWhoWouldShareASecret) {
+    const auto text = render_kubernetes(document("users: {a_b: {}, a-b: {}}"), {});
+    ASSERT_FALSE(text);
+    EXPECT_TRUE(text.error().message.contains("pg-a-b")) << text.error().message;
 }
 
 TEST(RenderKubernetes, RefusesANameThatNoServiceMayHave) {

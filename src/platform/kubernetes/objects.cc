@@ -1,0 +1,149 @@
+#include "platform/kubernetes/objects.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/json/yaml.h"
+#include "platform/kubernetes/pod.h"
+
+namespace pgherd::kubernetes {
+namespace {
+
+constexpr int kPostgresPort = 5432;
+
+JsonObject members_of(const Shape& shape) {
+    return {{kScopeLabel, shape.name}};
+}
+
+std::vector<JsonObject> members_account(const Shape& shape) {
+    return account(shape.name, shape.name,
+                   {// The agents' own records, and the annotations and labels of their pods.
+                    {"", "configmaps", {"get", "list", "watch", "create", "patch", "delete"}},
+                    {"", "pods", {"get", "list", "watch", "patch"}},
+                    // A new leader takes the pod of a lost one out of the Services.
+                    {"", "pods/status", {"patch"}},
+                    // The primary's pod sees a changed StatefulSet, and replaces the others before itself.
+                    {"apps", "statefulsets", {"get", "list", "watch"}, {shape.name}},
+                    {"", "pods/eviction", {"create"}}});
+}
+
+JsonObject cluster_service(const Shape& shape, const std::string& purpose, std::string_view role,
+                           const std::vector<Port>& ports) {
+    JsonObject object = service(fmt::format("{}-{}", shape.name, purpose), members_of(shape), role, ports);
+    if (const auto own = shape.services.find(purpose); own != shape.services.end())
+        merge_patch(object, own->second);
+    JsonObject& labels = make_section(object, {"metadata", "labels"});
+    labels[kScopeLabel] = shape.name;
+    labels[kClusterLabel] = shape.name;
+    return object;
+}
+
+// It gives every member a name, ready or not: pg-0.pg-members.
+JsonObject members_service(const Shape& shape) {
+    JsonObject object =
+        cluster_service(shape, "members", "", {{"postgresql", kPostgresPort}, {"restapi", 8008}});
+    JsonObject& spec = make_section(object, {"spec"});
+    spec["clusterIP"] = "None";
+    spec["publishNotReadyAddresses"] = true;
+    return object;
+}
+
+// By default, a pod that is not ready stays while another one is not ready either. Then neither a drain nor
+// the rolling update that would mend both could begin.
+JsonObject disruption_budget(const Shape& shape) {
+    JsonObject object = cluster_object(Kind::disruption_budget, shape.name, shape.name);
+    object["spec"] = JsonObject{{"maxUnavailable", 1},
+                                {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
+                                {"selector", JsonObject{{"matchLabels", members_of(shape)}}}};
+    return object;
+}
+
+JsonObject claim_template(const Shape& shape, std::string_view name, const Volume& volume) {
+    JsonObject spec{{"accessModes", JsonArray{"ReadWriteOnce"}},
+                    {"resources", JsonObject{{"requests", JsonObject{{"storage", volume.size}}}}}};
+    if (volume.storage_class) spec["storageClassName"] = *volume.storage_class;
+    return {{"metadata", JsonObject{{"name", name}, {"labels", members_of(shape)}}},
+            {"spec", std::move(spec)}};
+}
+
+// Kubernetes would update the pods by their numbers, and might change the primary with each. With OnDelete,
+// the primary's pod chooses the order.
+JsonObject stateful_set(const Shape& shape) {
+    JsonObject object = cluster_object(Kind::stateful_set, shape.name, shape.name);
+    make_section(object, {"metadata", "labels"})[kScopeLabel] = shape.name;
+    JsonArray claims{claim_template(shape, "data", shape.data)};
+    if (shape.wal) claims.push_back(claim_template(shape, "wal", *shape.wal));
+    object["spec"] = JsonObject{{"replicas", shape.members},
+                                {"serviceName", shape.name + "-members"},
+                                {"podManagementPolicy", "Parallel"},
+                                {"updateStrategy", JsonObject{{"type", "OnDelete"}}},
+                                {"selector", JsonObject{{"matchLabels", members_of(shape)}}},
+                                {"template", member_pod(shape)},
+                                {"volumeClaimTemplates", std::move(claims)}};
+    return object;
+}
+
+}  // namespace
+
+JsonObject cluster_object(Kind kind, std::string_view cluster, std::string_view name) {
+    JsonObject object = new_object(kind, name);
+    make_section(object, {"metadata", "labels"})[kClusterLabel] = cluster;
+    return object;
+}
+
+std::vector<JsonObject> account(std::string_view cluster, std::string_view name,
+                                const std::vector<Rule>& rules) {
+    JsonArray granted;
+    for (const Rule& rule : rules) {
+        JsonObject one{{"apiGroups", JsonArray{rule.group}},
+                       {"resources", JsonArray{rule.resource}},
+                       {"verbs", JsonArray(rule.verbs.begin(), rule.verbs.end())}};
+        if (!rule.names.empty()) one["resourceNames"] = JsonArray(rule.names.begin(), rule.names.end());
+        granted.push_back(std::move(one));
+    }
+    JsonObject role = cluster_object(Kind::role, cluster, name);
+    role["rules"] = std::move(granted);
+    JsonObject binding = cluster_object(Kind::role_binding, cluster, name);
+    binding["roleRef"] =
+        JsonObject{{"apiGroup", "rbac.authorization.k8s.io"}, {"kind", "Role"}, {"name", name}};
+    binding["subjects"] = JsonArray{JsonObject{{"kind", "ServiceAccount"}, {"name", name}}};
+    return {cluster_object(Kind::service_account, cluster, name), std::move(role), std::move(binding)};
+}
+
+JsonObject service(std::string_view name, JsonObject members, std::string_view role,
+                   const std::vector<Port>& ports) {
+    if (!role.empty()) members["role"] = role;
+    JsonArray listed;
+    for (const Port& port : ports) {
+        JsonObject one{{"name", port.name}, {"port", port.number}};
+        if (!port.target.empty()) one["targetPort"] = port.target;
+        listed.push_back(std::move(one));
+    }
+    JsonObject object = new_object(Kind::service, name);
+    object["spec"] = JsonObject{{"selector", std::move(members)}, {"ports", std::move(listed)}};
+    return object;
+}
+
+std::string settings_file(const JsonObject& dynamic, int postgres) {
+    JsonObject file{{"bootstrap", JsonObject{{"dcs", dynamic}}}};
+    if (postgres != 0) file["steward"] = JsonObject{{"postgres", postgres}};
+    return to_yaml(file);
+}
+
+std::vector<JsonObject> cluster_objects(const Shape& shape, const std::string& settings) {
+    std::vector<JsonObject> objects = members_account(shape);
+    objects.push_back(cluster_object(Kind::config_map, shape.name, shape.name + "-settings"));
+    objects.back()["data"] = JsonObject{{kSettingsFile, settings}};
+    objects.push_back(cluster_service(shape, "primary", "primary", {{"postgresql", kPostgresPort}}));
+    objects.push_back(cluster_service(shape, "replicas", "replica", {{"postgresql", kPostgresPort}}));
+    objects.push_back(
+        cluster_service(shape, "pooler", "",
+                        {{"postgresql", kPostgresPort, "pooler"}, {"standbys", 5433, "standby-pooler"}}));
+    objects.push_back(members_service(shape));
+    objects.push_back(disruption_budget(shape));
+    objects.push_back(stateful_set(shape));
+    return objects;
+}
+
+}  // namespace pgherd::kubernetes

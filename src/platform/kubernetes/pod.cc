@@ -1,0 +1,221 @@
+#include "platform/kubernetes/pod.h"
+
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/json/yaml.h"
+
+namespace pgherd::kubernetes {
+namespace {
+
+constexpr int kUserOfImage = 999;
+constexpr int kGroupMayRead = 0440;
+constexpr const char* kPodSettings = "pgherd.dev/settings";  // an annotation, and a file of the agent
+constexpr const char* kWalVolume = "/var/lib/postgresql-wal";
+
+JsonObject pod_security(const Shape& shape, bool has_volumes) {
+    JsonObject security{{"runAsNonRoot", true}};
+    if (!shape.assigned_user_ids) {
+        security["runAsUser"] = kUserOfImage;
+        security["runAsGroup"] = kUserOfImage;
+        if (has_volumes) security["fsGroup"] = kUserOfImage;
+    }
+    if (has_volumes) security["fsGroupChangePolicy"] = "OnRootMismatch";
+    security["seccompProfile"] = JsonObject{{"type", "RuntimeDefault"}};
+    return security;
+}
+
+JsonObject new_container(const Shape& shape, const std::string& name) {
+    return {{"name", name},
+            {"image", shape.image},
+            {"imagePullPolicy", shape.pull_policy},
+            {"securityContext", JsonObject{{"allowPrivilegeEscalation", false},
+                                           {"readOnlyRootFilesystem", true},
+                                           {"capabilities", JsonObject{{"drop", JsonArray{"ALL"}}}}}}};
+}
+
+JsonObject field_reference(std::string_view path) {
+    return {{"fieldPath", path}};
+}
+
+JsonArray variables(const Shape& shape) {
+    JsonArray all;
+    const auto add = [&](std::string_view name, const std::string& value) {
+        all.push_back(JsonObject{{"name", name}, {"value", value}});
+    };
+    const auto add_field = [&](std::string_view name, std::string_view path) {
+        all.push_back(
+            JsonObject{{"name", name}, {"valueFrom", JsonObject{{"fieldRef", field_reference(path)}}}});
+    };
+    add("PATRONI_SCOPE", shape.name);
+    add_field("PATRONI_NAME", "metadata.name");
+    add_field("PATRONI_KUBERNETES_NAMESPACE", "metadata.namespace");
+    add_field("PATRONI_KUBERNETES_POD_IP", "status.podIP");
+    std::string names =
+        fmt::format("{0}-primary {0}-replicas {0}-pooler $(PATRONI_NAME).{0}-members", shape.name);
+    for (const std::string& name : shape.host_names) names += " " + name;
+    add("PGHERD_HOST_NAMES", names);
+    if (shape.wal) add("POSTGRES_INITDB_WALDIR", fmt::format("{}/pg_wal", kWalVolume));
+    return all;
+}
+
+JsonArray container_ports() {
+    constexpr auto kPorts = std::to_array<std::pair<std::string_view, int>>({{"postgresql", 5432},
+                                                                             {"restapi", 8008},
+                                                                             {"pooler", 6432},
+                                                                             {"standby-pooler", 6433},
+                                                                             {"metrics", 9187},
+                                                                             {"pooler-metrics", 9127}});
+    JsonArray ports;
+    for (const auto& [name, port] : kPorts)
+        ports.push_back(JsonObject{{"name", name}, {"containerPort", port}});
+    return ports;
+}
+
+JsonObject probe(std::string_view path, int period, int timeout, int failures) {
+    return {{"httpGet", JsonObject{{"path", path}, {"port", "restapi"}}},
+            {"periodSeconds", period},
+            {"timeoutSeconds", timeout},
+            {"failureThreshold", failures}};
+}
+
+JsonArray mounts(const Shape& shape) {
+    JsonArray all;
+    const auto add = [&](std::string_view volume, std::string_view path) -> JsonObject& {
+        return all.emplace_back(JsonObject{{"name", volume}, {"mountPath", path}}).get_object();
+    };
+    add("data", "/var/lib/postgresql");
+    if (shape.wal) add("wal", kWalVolume);
+    add("passwords", "/etc/pgherd/secrets")["readOnly"] = true;
+    add("settings", "/etc/pgherd/conf.d")["readOnly"] = true;
+    add("tls", "/etc/pgherd/tls")["readOnly"] = true;
+    add("backup", kBackupFiles)["readOnly"] = true;
+    add("run", "/run/pgherd")["subPath"] = "pgherd";
+    add("run", "/run/postgresql")["subPath"] = "postgresql";
+    add("tmp", "/tmp");
+    add("shm", "/dev/shm");
+    return all;
+}
+
+JsonObject member_container(const Shape& shape) {
+    JsonObject container = new_container(shape, kContainer);
+    container["env"] = variables(shape);
+    container["ports"] = container_ports();
+    container["readinessProbe"] = probe("/readiness", 2, 2, 2);
+    container["livenessProbe"] = probe("/liveness", 10, 5, 6);
+    make_section(container, {"livenessProbe"})["initialDelaySeconds"] = 10;
+    container["resources"] = shape.resources.empty()
+                                 ? JsonObject{{"requests", JsonObject{{"cpu", "100m"}, {"memory", "256Mi"}}}}
+                                 : shape.resources;
+    container["volumeMounts"] = mounts(shape);
+    return container;
+}
+
+JsonObject secret_volume(std::string_view volume, const std::string& secret, bool optional) {
+    JsonObject source{{"secretName", secret}, {"defaultMode", kGroupMayRead}};
+    if (optional) source["optional"] = true;
+    return {{"name", volume}, {"secret", std::move(source)}};
+}
+
+JsonObject empty_volume(std::string_view volume, JsonObject source) {
+    return {{"name", volume}, {"emptyDir", std::move(source)}};
+}
+
+JsonObject settings_volume(const Shape& shape) {
+    JsonArray sources{
+        JsonObject{{"configMap", JsonObject{{"name", shape.name + "-settings"}}}},
+        JsonObject{{"secret", JsonObject{{"name", shape.name + "-hashes"}, {"optional", true}}}}};
+    if (!shape.pod_parameters.empty()) {
+        const JsonObject file{
+            {"path", "pod.yml"},
+            {"fieldRef", field_reference(fmt::format("metadata.annotations['{}']", kPodSettings))}};
+        sources.push_back(JsonObject{{"downwardAPI", JsonObject{{"items", JsonArray{file}}}}});
+    }
+    return {{"name", "settings"},
+            {"projected", JsonObject{{"defaultMode", kGroupMayRead}, {"sources", std::move(sources)}}}};
+}
+
+JsonArray volumes(const Shape& shape) {
+    const bool given = !shape.tls_secret.empty();
+    return {secret_volume("passwords", shape.name + "-passwords", false),
+            settings_volume(shape),
+            secret_volume("tls", given ? shape.tls_secret : shape.name + "-tls", !given),
+            secret_volume("backup", shape.name + "-backup", true),
+            empty_volume("run", {{"medium", "Memory"}, {"sizeLimit", "64Mi"}}),
+            empty_volume("tmp", {}),
+            empty_volume("shm", {{"medium", "Memory"}})};
+}
+
+// A dead node's members may be replaced elsewhere soon, where their volume allows it.
+JsonArray tolerations(const Placement& placement) {
+    JsonArray all = placement.tolerations;
+    for (const char* taint : {"node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"})
+        if (entry_with(all, "key", taint).empty())
+            all.push_back(JsonObject{
+                {"key", taint}, {"operator", "Exists"}, {"effect", "NoExecute"}, {"tolerationSeconds", 30}});
+    return all;
+}
+
+void place(JsonObject& pod, const Shape& shape) {
+    const Placement& placement = shape.placement;
+    const JsonObject members{{"matchLabels", JsonObject{{kScopeLabel, shape.name}}}};
+    const JsonObject apart{{"topologyKey", "kubernetes.io/hostname"}, {"labelSelector", members}};
+    if (placement.nodes == Spread::required)
+        make_section(pod, {"affinity", "podAntiAffinity"})["requiredDuringSchedulingIgnoredDuringExecution"] =
+            JsonArray{apart};
+    if (placement.nodes == Spread::preferred)
+        make_section(pod,
+                     {"affinity", "podAntiAffinity"})["preferredDuringSchedulingIgnoredDuringExecution"] =
+            JsonArray{JsonObject{{"weight", 100}, {"podAffinityTerm", apart}}};
+    if (placement.zones != Spread::ignored)
+        pod["topologySpreadConstraints"] = JsonArray{JsonObject{
+            {"topologyKey", "topology.kubernetes.io/zone"},
+            {"maxSkew", 1},
+            {"whenUnsatisfiable", placement.zones == Spread::required ? "DoNotSchedule" : "ScheduleAnyway"},
+            {"labelSelector", members}}};
+    if (!placement.node_affinity.empty())
+        make_section(pod, {"affinity"})["nodeAffinity"] = placement.node_affinity;
+    if (!placement.node_selector.empty()) pod["nodeSelector"] = placement.node_selector;
+    if (!placement.priority_class.empty()) pod["priorityClassName"] = placement.priority_class;
+    pod["tolerations"] = tolerations(placement);
+}
+
+JsonObject member_metadata(const Shape& shape) {
+    JsonObject metadata{{"labels", shape.pod_labels}};
+    make_section(metadata, {"labels"})[kScopeLabel] = shape.name;
+    if (!shape.pod_annotations.empty()) metadata["annotations"] = shape.pod_annotations;
+    if (shape.pod_parameters.empty()) return metadata;
+    JsonObject settings;
+    for (const auto& [name, value] : shape.pod_parameters)
+        make_section(settings, {"postgresql", "parameters"})[name] = value;
+    make_section(metadata, {"annotations"})[kPodSettings] = to_yaml(settings);
+    return metadata;
+}
+
+}  // namespace
+
+JsonObject member_pod(const Shape& shape) {
+    JsonObject pod{{"serviceAccountName", shape.name}, {"terminationGracePeriodSeconds", 180}};
+    if (!shape.pull_secrets.empty()) pod["imagePullSecrets"] = shape.pull_secrets;
+    place(pod, shape);
+    pod["securityContext"] = pod_security(shape, true);
+    pod["containers"] = JsonArray{member_container(shape)};
+    pod["volumes"] = volumes(shape);
+    return {{"metadata", member_metadata(shape)}, {"spec", std::move(pod)}};
+}
+
+JsonObject job_pod(const Shape& shape, const std::string& account, const std::string& container,
+                   const std::vector<std::string>& command) {
+    JsonObject only = new_container(shape, container);
+    only["command"] = JsonArray(command.begin(), command.end());
+    only["volumeMounts"] = JsonArray{JsonObject{{"name", "tmp"}, {"mountPath", "/tmp"}}};
+    return {{"spec", JsonObject{{"serviceAccountName", account},
+                                {"restartPolicy", "OnFailure"},
+                                {"securityContext", pod_security(shape, false)},
+                                {"containers", JsonArray{only}},
+                                {"volumes", JsonArray{empty_volume("tmp", {{"medium", "Memory"}})}}}}};
+}
+
+}  // namespace pgherd::kubernetes

@@ -1,0 +1,28 @@
+#include "platform/kubernetes/shape.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::kubernetes {
+
+Status check_cluster_name(std::string_view name) {
+    const auto allowed = [](char c) { return (c >= 'a' && c <= 'z') || is_digit(c) || c == '-'; };
+    if (!name.empty() && name.size() <= kLongestClusterName && std::ranges::all_of(name, allowed) &&
+        name.front() >= 'a' && name.back() != '-')
+        return {};
+    return invalid(
+        fmt::format("\"{}\" cannot be the name of a cluster on Kubernetes: expected at most {} small "
+                    "letters, digits and \"-\", a letter first",
+                    name, kLongestClusterName));
+}
+
+std::string image_for(std::string_view base, int postgres) {
+    constexpr int kPostgresOfBase = 15;
+    if (postgres == 0 || postgres == kPostgresOfBase) return std::string(base);
+    return fmt::format("{}-{}", base, postgres);
+}
+
+}  // namespace pgherd::kubernetes

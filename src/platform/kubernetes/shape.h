@@ -1,0 +1,66 @@
+// What Kubernetes must know of a cluster besides its spec: image, volumes, resources, placement, Services.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/base/result.h"
+#include "platform/kubernetes/object.h"
+
+namespace pgherd::kubernetes {
+
+inline constexpr const char* kUsualImage = "pgherd:dev";
+inline constexpr const char* kUsualStorage = "2Gi";
+inline constexpr std::string_view kBackupFiles = "/etc/pgherd/backup";  // the Secret NAME-backup in the pods
+// Kubernetes allows 63, and a Job's or a revision's hash comes behind it.
+inline constexpr std::size_t kLongestClusterName = 40;
+
+struct Volume {
+    std::string size = kUsualStorage;
+    std::optional<std::string> storage_class;  // none = the default one
+};
+
+enum class Spread : std::uint8_t { ignored, preferred, required };
+
+struct Placement {
+    Spread nodes = Spread::preferred;
+    Spread zones = Spread::ignored;
+    JsonObject node_selector;
+    JsonObject node_affinity;
+    JsonArray tolerations;
+    std::string priority_class;
+};
+
+struct Shape {
+    std::string name;
+    int members = 3;
+    std::string image;
+    std::string pull_policy = "IfNotPresent";
+    JsonArray pull_secrets;
+    Volume data;
+    std::optional<Volume> wal;
+    JsonObject resources;  // empty = small requests, and no limits
+    // Parameters that depend on these resources, and therefore come and go with the pod.
+    std::map<std::string, std::string> pod_parameters;
+    Placement placement;
+    bool assigned_user_ids = false;       // the platform chooses user and group, as OpenShift does
+    std::string tls_secret;               // empty = NAME-tls, if that exists
+    std::vector<std::string> host_names;  // for the members' certificates, besides those of the Services
+    JsonObject pod_labels;
+    JsonObject pod_annotations;
+    // By "primary", "replicas" and "pooler": a merge patch for that Service.
+    std::map<std::string, JsonObject> services;
+};
+
+// Refuses what no Service may be called.
+Status check_cluster_name(std::string_view name);
+
+// As `./dev image --postgres MAJOR` names it: `base`, with "-MAJOR" for another version than 15. Such an
+// image has the older versions too, so a cluster goes on running until somebody upgrades it.
+std::string image_for(std::string_view base, int postgres);
+
+}  // namespace pgherd::kubernetes

@@ -1,0 +1,76 @@
+#include "platform/kubernetes/user_secret.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "lib/base/hash.h"
+#include "lib/base/text.h"
+
+namespace pgherd::kubernetes {
+namespace {
+
+bool is_letter_or_digit(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c);
+}
+
+std::string percent_encoded(std::string_view text) {
+    std::string encoded;
+    for (const char c : text)
+        if (is_letter_or_digit(c) || std::string_view("-._~").contains(c))
+            encoded += c;
+        else
+            encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    return encoded;
+}
+
+// The one that the user owns, or else the first that it writes or reads.
+std::string database_of(const std::string& user, const Care& care) {
+    for (const auto& [name, database] : care.databases)
+        if (database.owner == user && !database.absent) return name;
+    const UserWish& wish = care.users.at(user);
+    if (!wish.writes.empty()) return wish.writes.front();
+    return wish.reads.empty() ? "postgres" : wish.reads.front();
+}
+
+}  // namespace
+
+std::string user_secret_name(std::string_view cluster, std::string_view user) {
+    constexpr auto kTaken = std::to_array<std::string_view>({"passwords", "hashes", "tls", "backup"});
+    std::string name = to_lower(user);
+    std::ranges::replace_if(name, [](char c) { return !is_letter_or_digit(c); }, '-');
+    if (name.ends_with('-')) name += fmt::format("{:08x}", hash_of(user) >> 32U);
+    return fmt::format("{}-{}{}", cluster, name, std::ranges::count(kTaken, name) > 0 ? "-user" : "");
+}
+
+Status check_user_secret_names(std::string_view cluster, const Care& care) {
+    std::map<std::string, std::string> users;
+    for (const auto& [user, wish] : care.users) {
+        if (wish.absent) continue;
+        if (const auto [first, fresh] = users.emplace(user_secret_name(cluster, user), user); !fresh)
+            return invalid(fmt::format("the users \"{}\" and \"{}\" would share the Secret {}; rename one",
+                                       first->second, user, first->first));
+    }
+    return {};
+}
+
+std::map<std::string, std::string> user_secret_values(const Login& login, const Care& care) {
+    const std::string host = fmt::format("{}-primary.{}.svc", login.cluster, login.name_space);
+    const std::string database = database_of(login.user, care);
+    const std::string place = fmt::format("{}:5432/{}", host, percent_encoded(database));
+    const std::string user = percent_encoded(login.user);
+    const std::string password = percent_encoded(login.password);
+    const bool known = !password.empty();
+    return {{"username", login.user},
+            {"password", login.password},
+            {"host", host},
+            {"port", "5432"},
+            {"dbname", database},
+            {"uri", known ? fmt::format("postgresql://{}:{}@{}", user, password, place) : ""},
+            {"jdbc-uri",
+             known ? fmt::format("jdbc:postgresql://{}?user={}&password={}", place, user, password) : ""},
+            {"ca.crt", login.ca}};
+}
+
+}  // namespace pgherd::kubernetes

@@ -1,0 +1,21 @@
+// A PostgresBackup: one order to the leader's steward, and its outcome.
+//
+// The order's id is the resource's uid. A steward carries out each id once, so it is safe to send it again.
+#pragma once
+
+#include <optional>
+
+#include "platform/operator/plan.h"
+
+namespace pgherd::kube_operator {
+
+bool has_ended(const JsonObject& backup);
+
+struct BackupStep {
+    std::optional<Call> order;
+    JsonObject status;
+};
+// `cluster`: the one that it names. Its `resource` is empty if there is none.
+BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster);
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,89 @@
+#include "platform/operator/configuration.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cluster/spec/cluster_document.h"
+#include "lib/base/text.h"
+#include "postgres/scram/scram.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+// A cluster that has no leader may need the change to get one.
+std::string member_to_tell(const Observed& observed) {
+    if (observed.config.empty()) return {};
+    if (std::string leader = observed.leader(); !leader.empty()) return leader;
+    for (const auto& [name, answers] : observed.answers)
+        if (answers.silence.empty()) return name;
+    return {};
+}
+
+void wait_for_users(const Observed& observed, Plan& plan) {
+    const std::string leader = observed.leader();
+    if (leader.empty() || observed.config.contains("standby_cluster")) return;
+    const JsonObject& accounts = object_or_empty(observed.answers_of(leader).duties, "accounts");
+    const JsonArray& working = list_in(accounts, "users");
+    const JsonObject* passwords = object_in(accounts, "passwords");  // older stewards do not tell
+    for (const auto& [name, user] : read_care(observed.config).value_or(Care{}).users) {
+        if (user.absent) continue;
+        const bool has_password =
+            !passwords || user.password.empty() || text_in(*passwords, name) == scram_salt(user.password);
+        if (has_password && std::ranges::count(working, Json(name)) > 0) continue;
+        const bool failing = text_in(accounts, "state") == "failing";
+        return plan.wait(failing ? "AccountsFailing" : "Configuring",
+                         fmt::format("The user \"{}\" cannot log in yet{}{}.", name, failing ? ": " : "",
+                                     failing ? text_in(accounts, "text") : ""));
+    }
+}
+
+}  // namespace
+
+JsonObject patch_between(const JsonObject& before, const JsonObject& after) {
+    JsonObject patch;
+    for (const auto& [key, value] : before)
+        if (!after.contains(key)) patch[key] = nullptr;
+    for (const auto& [key, value] : after) {
+        const Json* old = before.if_contains(key);
+        if (old && *old == value) continue;
+        const bool sections = old && old->is_object() && value.is_object();
+        patch[key] = sections ? patch_between(old->get_object(), value.get_object()) : value;
+    }
+    return patch;
+}
+
+void plan_config_check(const Observed& observed, const JsonObject& wanted, Plan& plan) {
+    const std::string member = member_to_tell(observed);
+    if (!member.empty() && wanted != observed.config)
+        plan.changes.emplace_back(Call{member, "POST", "config/check", wanted});
+}
+
+void plan_config(const Observed& observed, const JsonObject& wanted, Plan& plan) {
+    const std::string member = member_to_tell(observed);
+    if (member.empty()) return plan.wait("Starting", "No member runs yet.");
+    if (wanted != observed.config) {
+        plan.changes.emplace_back(Call{member, "PATCH", "config", patch_between(observed.config, wanted)});
+        return plan.wait("Configuring", "The members are getting the new configuration.");
+    }
+    for (const auto& [name, answers] : observed.answers) {
+        if (text_in(answers.status, "state") != "running") continue;
+        if (answers.config != wanted || flag_in(answers.status, "settings_due"))
+            return plan.wait("Configuring",
+                             fmt::format("{} does not work with the new configuration yet.", name));
+        for (const auto& [parameter, why] : object_or_empty(answers.status, "parameters_not_in_force"))
+            return plan.wait("ParameterRefused",
+                             fmt::format("{} runs without {}: {}", name, std::string_view(parameter),
+                                         scalar_text(why).value_or("")));
+    }
+    wait_for_users(observed, plan);
+}
+
+std::string parameters_awaiting_restart(const Answers& answers) {
+    std::vector<std::string> names;
+    for (const auto& [name, values] : object_or_empty(answers.status, "pending_restart_reason"))
+        names.emplace_back(name);
+    return join(names, ", ");
+}
+
+}  // namespace pgherd::kube_operator

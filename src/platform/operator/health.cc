@@ -1,0 +1,107 @@
+#include "platform/operator/health.h"
+
+#include <cctype>
+
+#include <fmt/format.h>
+
+#include "agent/health/troubles.h"
+#include "lib/base/text.h"
+#include "platform/kubernetes/pod.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+// "no_writes" becomes "NoWrites".
+std::string as_reason(std::string_view name) {
+    std::string reason;
+    for (std::string word : split(name, '_')) {
+        if (!word.empty()) word.front() = static_cast<char>(std::toupper(word.front()));
+        reason += word;
+    }
+    return reason;
+}
+
+std::string sentence(std::string_view member, std::string_view text) {
+    text = trim(text);
+    return fmt::format("{}: {}{}", member, text, text.ends_with('.') ? "" : ".");
+}
+
+void add_problems(const Observed& observed, std::string_view only, std::vector<Finding>& findings) {
+    if (!observed.problems) return;
+    for (const Json& entry : *observed.problems)
+        if (const std::string kind = text_in(entry.as_object(), "kind"); only.empty() || kind == only)
+            findings.push_back({as_reason(kind), text_in(entry.as_object(), "text")});
+}
+
+void add_member(const Observed& observed, const std::string& name, std::vector<Finding>& findings) {
+    const JsonObject& pod = observed.find(Kind::pod, name);
+    const Answers& answers = observed.answers_of(name);
+    if (pod.empty())
+        return findings.push_back(
+            {"PodMissing",
+             fmt::format("There is no pod {}. If that lasts, `kubectl describe statefulset {}` says why.",
+                         name, observed.name)});
+    if (kubernetes::is_being_deleted(pod))
+        return findings.push_back(
+            {"PodTerminating",
+             fmt::format("The pod {} is being deleted. If its node {} is gone for good, delete the node.",
+                         name, text_in(object_or_empty(pod, "spec"), "nodeName"))});
+    if (!answers.silence.empty())
+        return findings.push_back({"NoAnswer", sentence(name + " does not answer", answers.silence)});
+    for (const auto& [topic, text] : health::troubles_in(answers.status))
+        findings.push_back({as_reason(topic) + "Failing", sentence(name, text)});
+    if (answers.duties.empty())
+        findings.push_back({"StewardFailing", sentence(name, "no steward has reported")});
+    for (const auto& [duty, told] : answers.duties)
+        if (const JsonObject& report = object_or_empty(answers.duties, duty);
+            text_in(report, "state") != "well")
+            findings.push_back({as_reason(duty) + "Failing", sentence(name, text_in(report, "text"))});
+}
+
+}  // namespace
+
+std::vector<Finding> stuck_pods(const Observed& observed) {
+    std::vector<Finding> findings;
+    for (const JsonObject* pod : observed.all(Kind::pod)) {
+        const std::string name = kubernetes::name_of(*pod);
+        const JsonObject& scheduled = kubernetes::condition_of(*pod, "PodScheduled");
+        if (text_in(scheduled, "status") == "False")
+            findings.push_back({"Unschedulable", sentence(name, text_in(scheduled, "message"))});
+        const JsonArray& containers = list_in(object_or_empty(*pod, "status"), "containerStatuses");
+        const JsonObject& waiting = kubernetes::section_at(
+            kubernetes::entry_with(containers, "name", kubernetes::kContainer), {"state", "waiting"});
+        if (waiting.contains("message"))
+            findings.push_back({text_in(waiting, "reason"), sentence(name, text_in(waiting, "message"))});
+    }
+    return findings;
+}
+
+std::vector<Finding> health_findings(const Observed& observed) {
+    std::vector<Finding> findings = stuck_pods(observed);
+    if (observed.replicas() == 0) findings.push_back({"NoMembers", "No member runs."});
+    for (int ordinal = 0; ordinal < observed.replicas(); ++ordinal)
+        add_member(observed, observed.member_name(ordinal), findings);
+    add_problems(observed, "", findings);
+    if (!findings.empty()) return findings;
+    if (!observed.problems) return {{"NoAnswer", "No member tells how the cluster is."}};
+    for (const JsonObject* pod : observed.all(Kind::pod))
+        if (!is_ready(*pod))
+            findings.push_back(
+                {"PodNotReady", fmt::format("The pod {} is not ready.", kubernetes::name_of(*pod))});
+    return findings.empty() ? availability_findings(observed) : findings;
+}
+
+std::vector<Finding> availability_findings(const Observed& observed) {
+    std::vector<Finding> findings;
+    add_problems(observed, "no_writes", findings);
+    if (!findings.empty()) return findings;
+    const std::string leader = observed.leader();
+    if (leader.empty()) return {{"NoLeader", "No member says that it leads."}};
+    const JsonObject& pod = observed.find(Kind::pod, leader);
+    if (!is_ready(pod) || kubernetes::label_of(pod, "role") == "replica" ||
+        kubernetes::label_of(pod, "role").empty())
+        return {{"PodNotReady", fmt::format("The pod {} is not in the primary's Service yet.", leader)}};
+    return {};
+}
+
+}  // namespace pgherd::kube_operator

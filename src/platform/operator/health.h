@@ -1,0 +1,19 @@
+// What is wrong with a cluster: the proofs of `pgherd ctl status`, and what Kubernetes says of its pods.
+//
+// The operator judges nothing itself. What it cannot hear counts as wrong.
+#pragma once
+
+#include <vector>
+
+#include "platform/operator/plan.h"
+
+namespace pgherd::kube_operator {
+
+// Those that cannot be scheduled or started, with Kubernetes' reason.
+std::vector<Finding> stuck_pods(const Observed& observed);
+// The cause comes before its consequences.
+std::vector<Finding> health_findings(const Observed& observed);
+// Why clients of the primary's Service cannot write.
+std::vector<Finding> availability_findings(const Observed& observed);
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,123 @@
+#include "platform/operator/observed.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "platform/kubernetes/pod.h"
+#include "platform/rollout/rollout.h"
+
+namespace pgherd::kube_operator {
+
+const JsonObject& Observed::find(Kind kind, const std::string& object) const {
+    static const JsonObject none;
+    const auto found = objects.find({kind, object});
+    return found == objects.end() ? none : found->second;
+}
+
+std::vector<const JsonObject*> Observed::all(Kind kind) const {
+    std::vector<const JsonObject*> found;
+    for (const auto& [id, object] : objects)
+        if (id.first == kind) found.push_back(&object);
+    return found;
+}
+
+const Answers& Observed::answers_of(const std::string& member) const {
+    static const Answers none{.silence = "its agent has not begun to work"};
+    const auto found = answers.find(member);
+    return found == answers.end() ? none : found->second;
+}
+
+std::string Observed::member_name(int ordinal) const {
+    return fmt::format("{}-{}", name, ordinal);
+}
+
+int Observed::replicas() const {
+    return static_cast<int>(number_in(object_or_empty(stateful_set(), "spec"), "replicas"));
+}
+
+std::optional<int> Observed::ordinal_of(Kind kind, std::string_view object) const {
+    if (kind == Kind::claim) {
+        if (!object.starts_with("data-") && !object.starts_with("wal-")) return std::nullopt;
+        object.remove_prefix(object.find('-') + 1);
+    }
+    if (!object.starts_with(name + "-")) return std::nullopt;
+    const auto number = parse_uint(object.substr(name.size() + 1));
+    return number ? std::optional(static_cast<int>(*number)) : std::nullopt;
+}
+
+std::vector<MemberSeen> Observed::members() const {
+    std::vector<MemberSeen> seen;
+    for (const Json& entry : list_in(cluster, "members"))
+        if (entry.is_object()) seen.push_back(parse_member_seen(entry.get_object()));
+    return seen;
+}
+
+std::string Observed::leader() const {
+    for (const MemberSeen& member : members()) {
+        const JsonObject& own = answers_of(member.name).status;
+        const std::string role = text_in(own, "role");
+        if (member.leads() && text_in(own, "state") == "running" &&
+            (role == "primary" || role == "standby_leader"))
+            return member.name;
+    }
+    return {};
+}
+
+bool Observed::is_well(const MemberSeen& member) const {
+    constexpr std::int64_t kSmallLag = std::int64_t{16} << 20U;
+    const JsonObject& own = answers_of(member.name).status;
+    if (!is_ready(find(Kind::pod, member.name)) || text_in(own, "state") != "running") return false;
+    return member.leads() ||
+           (text_in(own, "replication_state") == "streaming" && member.lag.value_or(kSmallLag) < kSmallLag);
+}
+
+bool Observed::is_upgrading() const {
+    return rollout::is_under_way(text_in(upgrade, "phase"));
+}
+
+bool Observed::primary_has_changed() const {
+    const std::string now_leading = leader();
+    if (now_leading.empty() || !status().contains("primary")) return false;
+    return now_leading != text_in(status(), "primary") ||
+           number_in(answers_of(now_leading).status, "timeline") != number_in(status(), "timeline");
+}
+
+int Observed::running_postgres() const {
+    const std::int64_t told = number_in(answers_of(leader()).status, "server_version") / 10000;
+    return static_cast<int>(told != 0 ? told : number_in(status(), "postgres"));
+}
+
+std::string tls_secret_of(const JsonObject& pod) {
+    const JsonObject& volume =
+        kubernetes::entry_with(list_in(object_or_empty(pod, "spec"), "volumes"), "name", "tls");
+    return text_in(object_or_empty(volume, "secret"), "secretName");
+}
+
+std::string image_of(const JsonObject& pod) {
+    const JsonArray& containers = list_in(object_or_empty(pod, "spec"), "containers");
+    return text_in(kubernetes::entry_with(containers, "name", kubernetes::kContainer), "image");
+}
+
+bool is_ready(const JsonObject& pod) {
+    return text_in(kubernetes::condition_of(pod, "Ready"), "status") == "True" &&
+           !kubernetes::is_being_deleted(pod);
+}
+
+bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set) {
+    return kubernetes::label_of(pod, "controller-revision-hash") !=
+           text_in(object_or_empty(stateful_set, "status"), "updateRevision");
+}
+
+Trust trust_of(const Observed& observed, const std::string& tls_secret) {
+    const JsonObject& given =
+        observed.find(Kind::secret, tls_secret.empty() ? observed.name + "-tls" : tls_secret);
+    if (!kubernetes::secret_value(given, "tls.crt").empty())
+        return {kubernetes::secret_value(given, "ca.crt"), true};
+    const auto renewed = observed.authority.find("ca.crt");
+    return {
+        renewed != observed.authority.end()
+            ? renewed->second
+            : kubernetes::secret_value(observed.find(Kind::secret, observed.name + "-passwords"), "ca.crt")};
+}
+
+}  // namespace pgherd::kube_operator

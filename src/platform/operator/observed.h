@@ -1,0 +1,84 @@
+// All that is known of one cluster at the beginning of a pass: its objects, and what its members say.
+//
+// It is read anew for each pass. The operator keeps no cache that could be behind its own writes.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/patroni/member_seen.h"
+#include "lib/base/time.h"
+#include "platform/kubernetes/object.h"
+
+namespace pgherd::kube_operator {
+
+using kubernetes::JsonArray;
+using kubernetes::Kind;
+
+struct Answers {
+    std::string silence;  // why the member gave none; empty = it answered
+    JsonObject status;    // GET /patroni
+    JsonObject duties;    // GET /steward; empty = no steward has reported
+    JsonObject config;    // GET /config
+};
+
+struct Observed {
+    std::string name_space;
+    std::string name;
+    JsonObject resource;  // empty for a cluster of plain manifests
+    std::map<std::pair<Kind, std::string>, JsonObject> objects;
+    JsonObject config;                  // the dynamic configuration in the store; empty = a new cluster
+    std::set<std::string> lost_claims;  // whose volumes are bound to a node that no longer exists
+
+    std::map<std::string, Answers> answers;  // of each pod that has an address
+    JsonObject cluster;                      // GET /cluster
+    JsonObject upgrade;                      // GET /upgrade; empty = there was none
+    JsonObject history;                      // GET /why, if primary_has_changed()
+    std::optional<JsonArray> problems;       // from the members' events; none = these are not heard
+
+    // The operator's only memory: the restarts that it has ordered, so that one which does not help is not
+    // ordered for ever.
+    std::set<std::string> restarts;
+    std::map<std::string, std::string> authority;  // ca.crt and ca.key of NAME-passwords, as they should be
+    std::string entropy;                           // random, for new passwords
+    std::string usual_image;
+    WallTime now;
+
+    const JsonObject& find(Kind kind, const std::string& object) const;  // empty if there is none
+    std::vector<const JsonObject*> all(Kind kind) const;
+    const JsonObject& stateful_set() const { return find(Kind::stateful_set, name); }
+    const JsonObject& status() const { return object_or_empty(resource, "status"); }
+    const Answers& answers_of(const std::string& member) const;
+    std::string member_name(int ordinal) const;
+    int replicas() const;  // of the StatefulSet
+
+    // The number of a member's pod or claim. None for another name, as other programs use the label, too.
+    std::optional<int> ordinal_of(Kind kind, std::string_view object) const;
+
+    std::vector<MemberSeen> members() const;
+    // The member that holds the lock, and says itself that it runs in that role; empty = none.
+    std::string leader() const;
+    // Its pod is ready, and it leads or streams with little lag.
+    bool is_well(const MemberSeen& member) const;
+    bool is_upgrading() const;
+    bool primary_has_changed() const;  // since the resource's status was written
+    int running_postgres() const;      // the major version; 0 = not known
+};
+
+// The Secret that a pod's volume "tls" names. `pod`: a pod or a template.
+std::string tls_secret_of(const JsonObject& pod);
+std::string image_of(const JsonObject& pod);
+bool is_ready(const JsonObject& pod);
+bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set);
+// The CA certificates with which members are verified, and whether the members' own are given by the user.
+struct Trust {
+    std::string ca;
+    bool given = false;
+};
+Trust trust_of(const Observed& observed, const std::string& tls_secret);
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,125 @@
+#include "platform/operator/resource.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "lib/base/hash.h"
+#include "lib/base/text.h"
+#include "lib/json/difference.h"
+#include "platform/kubernetes/user_secret.h"
+#include "platform/operator/quantity.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+using kubernetes::Spread;
+
+constexpr std::int64_t kMegabyte = std::int64_t{1} << 20U;
+constexpr std::int64_t kLeastMegabytes = 128;  // for a member with its agent, pooler and exporters
+
+kubernetes::Volume read_volume(const JsonObject& keys) {
+    kubernetes::Volume volume;
+    if (keys.contains("size")) volume.size = text_in(keys, "size");
+    if (keys.contains("storageClassName")) volume.storage_class = text_in(keys, "storageClassName");
+    return volume;
+}
+
+kubernetes::Placement read_placement(const JsonObject& keys) {
+    kubernetes::Placement placement{.node_selector = object_or_empty(keys, "nodeSelector"),
+                                    .node_affinity = object_or_empty(keys, "nodeAffinity"),
+                                    .tolerations = list_in(keys, "tolerations"),
+                                    .priority_class = text_in(keys, "priorityClassName")};
+    for (const auto& [key, spread] :
+         {std::pair{"acrossNodes", &placement.nodes}, {"acrossZones", &placement.zones}})
+        if (const std::string word = text_in(keys, key); !word.empty())
+            *spread = word == "Required"    ? Spread::required
+                      : word == "Preferred" ? Spread::preferred
+                                            : Spread::ignored;
+    return placement;
+}
+
+JsonObject service_patch(const JsonObject& keys) {
+    JsonObject patch;
+    for (const auto& [key, value] : keys)
+        kubernetes::make_section(patch, {value.is_object() ? "metadata" : "spec"})[key] = value;
+    return patch;
+}
+
+kubernetes::Shape read_shape(const JsonObject& spec) {
+    const JsonObject& tls = object_or_empty(spec, "tls");
+    kubernetes::Shape shape{.image = text_in(spec, "image"),
+                            .pull_secrets = list_in(spec, "imagePullSecrets"),
+                            .data = read_volume(object_or_empty(spec, "storage")),
+                            .resources = object_or_empty(spec, "resources"),
+                            .placement = read_placement(object_or_empty(spec, "placement")),
+                            .assigned_user_ids = flag_in(spec, "assignedUserIds"),
+                            .tls_secret = text_in(tls, "secretName"),
+                            .pod_labels = object_or_empty(spec, "podLabels"),
+                            .pod_annotations = object_or_empty(spec, "podAnnotations")};
+    if (spec.contains("imagePullPolicy")) shape.pull_policy = text_in(spec, "imagePullPolicy");
+    if (const JsonObject* wal = object_in(spec, "walStorage")) shape.wal = read_volume(*wal);
+    for (const Json& name : list_in(tls, "hostNames")) shape.host_names.emplace_back(name.as_string());
+    for (const auto& [purpose, keys] : object_or_empty(spec, "services"))
+        shape.services[std::string(purpose)] = service_patch(keys.as_object());
+    return shape;
+}
+
+// shared_buffers goes with the pod. In the cluster's configuration, it would reach a small pod that restarts
+// before its turn.
+Status follow_memory(Resource& resource) {
+    const Json* limit = object_or_empty(resource.shape.resources, "limits").if_contains("memory");
+    const Json* memory =
+        limit ? limit : object_or_empty(resource.shape.resources, "requests").if_contains("memory");
+    if (!memory) return {};
+    const auto megabytes = static_cast<std::int64_t>(quantity_of(*memory).value_or(0)) / kMegabyte;
+    if (megabytes < kLeastMegabytes)
+        return invalid(fmt::format("spec.resources: a member needs at least {}Mi of memory, got {}",
+                                   kLeastMegabytes, describe(*memory)));
+    std::map<std::string, std::string>& parameters = resource.document.parameters;
+    const auto choose = [&](std::map<std::string, std::string>& place, const char* name, std::int64_t size) {
+        if (std::ranges::none_of(parameters, [&](const auto& given) { return iequals(given.first, name); }))
+            place[name] = fmt::format("{}MB", size);
+    };
+    choose(resource.shape.pod_parameters, "shared_buffers", megabytes / 4);
+    choose(parameters, "effective_cache_size", megabytes * 3 / 4);
+    choose(parameters, "maintenance_work_mem", std::min<std::int64_t>(megabytes / 16, 1024));
+    return {};
+}
+
+// Only what the resource has counts, so that a key of a later version changes no hash.
+std::string hash_of_pod_keys(const JsonObject& spec, const kubernetes::Shape& shape) {
+    JsonObject keys;
+    for (const char* key : {"image", "imagePullPolicy", "imagePullSecrets", "postgres", "resources",
+                            "placement", "podLabels", "podAnnotations", "assignedUserIds"})
+        if (const Json* value = spec.if_contains(key)) keys[key] = *value;
+    for (const char* key : {"secretName", "hostNames"})
+        if (const Json* value = object_or_empty(spec, "tls").if_contains(key)) keys[key] = *value;
+    if (shape.wal) keys["walStorage"] = true;
+    if (shape.pod_parameters.contains("shared_buffers")) keys["shared_buffers"] = true;
+    return fmt::format("{:016x}", hash_of(to_text(sorted_keys(keys))));
+}
+
+}  // namespace
+
+Result<Resource> read_resource(const JsonObject& object) {
+    const JsonObject& spec = object_or_empty(object, "spec");
+    PGHERD_TRY(DocumentInResource keys, read_document_keys(spec));
+    Resource resource{std::move(keys), read_shape(spec)};
+    resource.shape.name = kubernetes::name_of(object);
+    resource.shape.members = resource.document.members;
+    resource.allow_upgrade_to = static_cast<int>(number_in(spec, "allowUpgradeTo"));
+    resource.hibernated = flag_in(spec, "hibernated");
+    resource.deletes_data = text_in(spec, "deletionPolicy") == "Delete";
+    PGHERD_CHECK(kubernetes::check_cluster_name(resource.shape.name));
+    PGHERD_CHECK(kubernetes::check_user_secret_names(resource.shape.name, resource.document.care));
+    if (resource.shape.pod_labels.contains("role") || resource.shape.pod_annotations.contains("status"))
+        return invalid(
+            "the agents set the pods' label `role` and their annotation `status`; remove that key");
+    PGHERD_CHECK(follow_memory(resource));
+    resource.pod_keys = hash_of_pod_keys(spec, resource.shape);
+    return resource;
+}
+
+}  // namespace pgherd::kube_operator

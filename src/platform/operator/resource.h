@@ -1,0 +1,23 @@
+// What a PostgresCluster asks for, as values.
+#pragma once
+
+#include <string>
+
+#include "platform/kubernetes/shape.h"
+#include "platform/operator/document_keys.h"
+
+namespace pgherd::kube_operator {
+
+struct Resource : DocumentInResource {
+    kubernetes::Shape shape;  // its image is empty unless the resource names one
+    int allow_upgrade_to = 0;
+    bool hibernated = false;
+    bool deletes_data = false;
+    // A hash of the keys that shape the pods. It stays the same from one version of the operator to the next.
+    std::string pod_keys;
+};
+
+// `object`: the whole resource, which has passed its schema.
+Result<Resource> read_resource(const JsonObject& object);
+
+}  // namespace pgherd::kube_operator

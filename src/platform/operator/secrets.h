@@ -1,0 +1,38 @@
+// The Secrets of a cluster: its own passwords and CA, one for each user, and the files for backups.
+//
+// A password is generated once. It is stored in its Secret before PostgreSQL hears of it, and a Secret is
+// only created where there is none and only changed as it was read, so no password is ever overwritten.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "platform/operator/plan.h"
+#include "platform/operator/resource.h"
+
+namespace pgherd::kube_operator {
+
+// The password in a key of a Secret. Most keys are made from files or by `echo`, so the rule for such files
+// applies.
+std::string first_line(const std::string& bytes);
+
+void plan_cluster_secret(const Observed& observed, Plan& plan);
+
+struct UserSecrets {
+    std::map<std::string, SecretKey> passwords;  // by user, where the user names a Secret
+    std::string ca;
+    // A user without a Secret gets a new password, even if it has one. Otherwise it keeps that, and gets a
+    // Secret without it.
+    bool replaces_passwords = false;
+};
+// Also gives the users of `care` the verifiers of their passwords. An error names the Secret that is of no
+// use.
+Status plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan);
+
+// Copies them into the Secret NAME-backup, which the pods mount already. So new backups need no new pods.
+Status plan_backup_files(const Observed& observed, const std::map<std::string, SecretKey>& files, Plan& plan);
+
+// A kubelet brings changed Secrets into a pod within a minute or two, but at once when the pod changes.
+void plan_delivery(const Observed& observed, Plan& plan);
+
+}  // namespace pgherd::kube_operator

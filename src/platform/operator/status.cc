@@ -1,0 +1,99 @@
+#include "platform/operator/status.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "platform/operator/events.h"
+#include "platform/operator/health.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+constexpr std::size_t kMostMessages = 5;
+
+void add_primary(const Observed& observed, JsonObject& status) {
+    const std::string leader = observed.leader();
+    if (!leader.empty() && (observed.primary_has_changed() || !observed.status().contains("primary"))) {
+        const JsonArray& changes = list_in(observed.history, "changes");
+        status["primary"] = leader;
+        status["timeline"] = number_in(observed.answers_of(leader).status, "timeline");
+        status["primarySince"] =
+            changes.empty() ? to_iso(observed.now) : text_in(changes.back().as_object(), "time");
+    } else if (!observed.all(Kind::pod).empty()) {
+        for (const char* key : {"primary", "timeline", "primarySince"})
+            if (const Json* value = observed.status().if_contains(key)) status[key] = *value;
+    }
+}
+
+JsonArray conditions(const Observed& observed, std::vector<Finding> unsynced) {
+    const bool stopped = flag_in(object_or_empty(observed.resource, "spec"), "hibernated") &&
+                         !observed.stateful_set().empty() && observed.replicas() == 0;
+    const std::vector<Finding> asleep{{"Hibernated", "The cluster is hibernated."}};
+    const std::vector<Finding> unhealthy = stopped ? asleep : health_findings(observed);
+    const std::vector<Finding> unavailable = stopped ? asleep : availability_findings(observed);
+    // A pod that cannot start is the cause of whatever else waits.
+    std::vector<Finding> all = stopped ? std::vector<Finding>() : stuck_pods(observed);
+    all.insert(all.end(), unsynced.begin(), unsynced.end());
+    all.insert(all.end(), unhealthy.begin(), unhealthy.end());
+    const int standbys = observed.replicas() - 1;
+    const std::string serves =
+        fmt::format("{} leads, with {} standby{}.", observed.leader(), standbys, standbys == 1 ? "" : "s");
+    const JsonObject& resource = observed.resource;
+    return {condition(resource, "Ready", all, {"Ready", serves}, observed.now),
+            condition(resource, "Synced", unsynced, {"Synced", "The spec is at work."}, observed.now),
+            condition(resource, "Healthy", unhealthy, {"Healthy", "Nothing needs an administrator."},
+                      observed.now),
+            condition(resource, "Available", unavailable, {"Available", observed.leader() + " leads."},
+                      observed.now)};
+}
+
+}  // namespace
+
+JsonObject condition(const JsonObject& resource, std::string_view type, const std::vector<Finding>& findings,
+                     const Finding& fine, WallTime now) {
+    std::vector<std::string> messages;
+    for (const Finding& finding : findings)
+        if (messages.size() < kMostMessages && std::ranges::count(messages, finding.message) == 0)
+            messages.push_back(finding.message);
+    const char* value = findings.empty() ? "True" : "False";
+    const JsonObject& before = kubernetes::condition_of(resource, type);
+    return {{"type", type},
+            {"status", value},
+            {"reason", findings.empty() ? fine.reason : findings.front().reason},
+            {"message", findings.empty() ? fine.message : join(messages, " ")},
+            {"observedGeneration", number_in(object_or_empty(resource, "metadata"), "generation")},
+            {"lastTransitionTime",
+             text_in(before, "status") == value ? text_in(before, "lastTransitionTime") : api_time(now)}};
+}
+
+JsonObject cluster_status(const Observed& observed, const Plan& plan, const std::optional<Finding>& failure) {
+    const std::vector<const JsonObject*> pods = observed.all(Kind::pod);
+    JsonObject status{
+        {"conditions", conditions(observed, failure ? std::vector{*failure} : plan.pending)},
+        {"observedGeneration", number_in(object_or_empty(observed.resource, "metadata"), "generation")},
+        {"members", pods.size()},
+        {"readyMembers", std::ranges::count_if(pods, [](const JsonObject* pod) { return is_ready(*pod); })},
+        {"selector", fmt::format("{}={}", kubernetes::kScopeLabel, observed.name)}};
+    add_primary(observed, status);
+    if (const int postgres = observed.running_postgres(); postgres != 0) status["postgres"] = postgres;
+    if (const std::string image =
+            image_of(kubernetes::section_at(observed.stateful_set(), {"spec", "template"}));
+        !image.empty())
+        status["image"] = image;
+    const JsonObject& order =
+        plan.upgrade_order.empty() ? object_or_empty(observed.status(), "upgradeOrder") : plan.upgrade_order;
+    if (!order.empty()) status["upgradeOrder"] = order;
+    return status;
+}
+
+std::optional<Write> status_write(Kind kind, const JsonObject& resource, const JsonObject& status) {
+    if (status == object_or_empty(resource, "status")) return std::nullopt;
+    JsonObject body = kubernetes::new_object(kind, kubernetes::name_of(resource));
+    kubernetes::make_section(body, {"metadata"})["uid"] = kubernetes::uid_of(resource);
+    body["status"] = status;
+    return Write{Write::Verb::apply_status, kind, kubernetes::name_of(resource), std::move(body)};
+}
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,199 @@
+#include "platform/operator_loop/observe.h"
+
+#include <fmt/format.h>
+
+#include "cluster/spec/care.h"
+#include "lib/base/endpoint.h"
+#include "lib/base/random_password.h"
+#include "lib/base/text.h"
+#include "lib/x509/authorities.h"
+#include "platform/operator/reconcile.h"
+#include "platform/operator/resource.h"
+#include "platform/operator/secrets.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+using kubernetes::name_of;
+using kubernetes::secret_value;
+
+constexpr Duration kAnswerLimit = std::chrono::seconds(2);
+constexpr Duration kHistoryLimit = std::chrono::seconds(5);  // the member waits for the others
+
+Async<void> read_labelled(World& world, Kind kind, std::string label, Observed& observed) {
+    const std::string path =
+        fmt::format("{}?labelSelector={}%3D{}", kubernetes::collection_path(kind, observed.name_space), label,
+                    observed.name);
+    PGHERD_CO_TRY(const JsonObject list, co_await world.call({.method = "GET", .path = path}));
+    for (const Json& item : list_in(list, "items")) {
+        const std::string name = name_of(item.as_object());
+        if ((kind != Kind::pod && kind != Kind::claim) || observed.ordinal_of(kind, name))
+            observed.objects[{kind, name}] = item.as_object();
+    }
+    co_return Status{};
+}
+
+Async<void> read_named(World& world, std::set<std::pair<Kind, std::string>> ids, Observed& observed) {
+    std::set<std::string> secrets;
+    for (const auto& [kind, name] : ids)
+        if (kind == Kind::secret) secrets.insert(name);
+    world.follow_secrets(std::move(secrets));
+    for (const auto& id : ids) {
+        PGHERD_CO_TRY(JsonObject object,
+                      co_await read_object(world, id.first, observed.name_space, id.second));
+        if (!object.empty()) observed.objects[id] = std::move(object);
+    }
+    co_return Status{};
+}
+
+// An empty object where the member has nothing to tell.
+Async<JsonObject> fetch(World& world, std::string api_url, std::string route, Duration limit = kAnswerLimit) {
+    PGHERD_CO_TRY(const HttpClientResponse answer,
+                  co_await world.ask(std::move(api_url), "GET", std::move(route), "", limit));
+    co_return parse_json_object(answer.body).value_or(JsonObject());
+}
+
+Async<Answers> ask_member(World& world, std::string api_url, std::string name) {
+    Answers answers;
+    PGHERD_CO_TRY(answers.status, co_await fetch(world, api_url, "patroni"));
+    if (text_in(object_or_empty(answers.status, "patroni"), "name") != name)
+        co_return fail("something else answers at its address");
+    PGHERD_CO_TRY(answers.duties, co_await fetch(world, api_url, "steward"));
+    PGHERD_CO_TRY(answers.config, co_await fetch(world, api_url, "config"));
+    co_return answers;
+}
+
+Contact contact_of(const Observed& observed) {
+    Contact contact;
+    for (const JsonObject* pod : observed.all(Kind::pod))
+        if (std::string url = api_url_of(*pod); !url.empty()) {
+            contact.api_urls.push_back(std::move(url));
+            contact.trust = trust_of(observed, tls_secret_of(*pod));
+        }
+    contact.password = first_line(
+        secret_value(observed.find(Kind::secret, observed.name + "-passwords"), "restapi-password"));
+    return contact;
+}
+
+// The cluster as a whole is taken from the one who says that it leads, or else from anybody.
+Async<void> ask_members(World& world, Observed& observed) {
+    world.meet(contact_of(observed));
+    std::string speaker;
+    for (const JsonObject* pod : observed.all(Kind::pod)) {
+        const std::string url = api_url_of(*pod);
+        if (url.empty()) continue;
+        const Result<Answers> answers = co_await ask_member(world, url, name_of(*pod));
+        observed.answers[name_of(*pod)] = answers ? *answers : Answers{.silence = answers.error().message};
+        if (answers && (speaker.empty() || text_in(answers->status, "role") == "primary")) speaker = url;
+    }
+    if (speaker.empty()) co_return Status{};
+    PGHERD_CO_TRY(observed.cluster, co_await fetch(world, speaker, "cluster"));
+    PGHERD_CO_TRY(observed.upgrade, co_await fetch(world, speaker, "upgrade"));
+    if (observed.primary_has_changed()) {
+        PGHERD_CO_TRY(observed.history, co_await fetch(world, speaker, "why", kHistoryLimit));
+    }
+    observed.problems = world.problems();
+    co_return Status{};
+}
+
+// A volume's affinity names a single node by a label such as kubernetes.io/hostname or
+// topology.topolvm.io/node. A zone may have no node for a while, and keeps its disks.
+std::string node_selector_of(const JsonObject& volume) {
+    const JsonArray& terms =
+        list_in(kubernetes::section_at(volume, {"spec", "nodeAffinity", "required"}), "nodeSelectorTerms");
+    if (terms.size() != 1) return {};
+    for (const Json& entry : list_in(terms.front().as_object(), "matchExpressions")) {
+        const std::string key = text_in(entry.as_object(), "key");
+        const JsonArray& values = list_in(entry.as_object(), "values");
+        const bool of_node =
+            key.ends_with("/hostname") || key.ends_with("/node") || key.ends_with("/nodename");
+        if (of_node && text_in(entry.as_object(), "operator") == "In" && values.size() == 1)
+            return fmt::format("{}%3D{}", key, std::string_view(values.front().as_string()));
+    }
+    return {};
+}
+
+Async<bool> is_lost(World& world, JsonObject claim) {
+    if (text_in(object_or_empty(claim, "status"), "phase") == "Lost") co_return true;
+    const std::string bound = text_in(object_or_empty(claim, "spec"), "volumeName");
+    if (bound.empty()) co_return false;
+    PGHERD_CO_TRY(const JsonObject volume, co_await read_object(world, Kind::volume, "", bound));
+    const std::string selector = node_selector_of(volume);
+    if (selector.empty()) co_return false;
+    const std::string path =
+        fmt::format("{}?labelSelector={}", kubernetes::collection_path(Kind::node, ""), selector);
+    PGHERD_CO_TRY(const JsonObject nodes,
+                  co_await world.call({.method = "GET", .path = path, .metadata_only = true}));
+    co_return list_in(nodes, "items").empty();
+}
+
+// An operator of one namespace may lack the right to read nodes and volumes. Then the pod's own status must
+// do.
+Async<void> find_lost_claims(World& world, Observed& observed) {
+    for (const JsonObject* claim : observed.all(Kind::claim)) {
+        const std::string name = name_of(*claim);
+        const JsonObject& pod = observed.find(Kind::pod, name.substr(name.find('-') + 1));
+        if (text_in(kubernetes::condition_of(pod, "PodScheduled"), "status") != "False") continue;
+        const Result<bool> lost = co_await is_lost(world, *claim);
+        if (!lost && lost.error().code != ErrorCode::denied) co_return std::unexpected(lost.error());
+        if (lost.value_or(false)) observed.lost_claims.insert(name);
+    }
+    co_return Status{};
+}
+
+// A CA whose key somebody else keeps is left alone, and so is one that cannot be read: the members say so.
+void tend_authority(Observed& observed) {
+    const std::string name = observed.name + "-passwords";
+    const std::string certificates = secret_value(observed.find(Kind::secret, name), "ca.crt");
+    const std::string keys = secret_value(observed.find(Kind::secret, name), "ca.key");
+    const Result<Resource> resource = read_resource(observed.resource);
+    auto authorities = Authorities::read(certificates, keys, name);
+    if (!resource || !authorities || (keys.empty() && !certificates.empty())) return;
+    const TlsWish& tls = resource->document.care.tls;
+    if (authorities->tend("pgherd " + observed.name, {tls.lifetime, tls.ca_lifetime}, observed.now))
+        observed.authority = {{"ca.crt", authorities->certificates()}, {"ca.key", authorities->keys()}};
+}
+
+}  // namespace
+
+// The address is Kubernetes' word, since the operator sends a password there.
+std::string api_url_of(const JsonObject& pod) {
+    const std::string address = text_in(object_or_empty(pod, "status"), "podIP");
+    const auto record = parse_json_object(kubernetes::annotation_of(pod, "status"));
+    if (address.empty() || !record) return {};
+    const bool plain = text_in(*record, "api_url").starts_with("http:");
+    return fmt::format("{}://{}/patroni", plain ? "http" : "https", to_string(Endpoint{address, 8008}));
+}
+
+Async<JsonObject> read_object(World& world, Kind kind, std::string name_space, std::string name) {
+    auto object =
+        co_await world.call({.method = "GET", .path = kubernetes::object_path(kind, name_space, name)});
+    if (!object && object.error().code == ErrorCode::not_found) co_return JsonObject();
+    co_return object;
+}
+
+Async<void> observe_members(World& world, std::set<std::pair<Kind, std::string>> ids, Observed& observed) {
+    PGHERD_CO_TRY(observed.entropy, random_password());
+    PGHERD_CO_CHECK(co_await read_labelled(world, Kind::pod, kubernetes::kScopeLabel, observed));
+    for (const JsonObject* pod : observed.all(Kind::pod))
+        if (std::string secret = tls_secret_of(*pod); !secret.empty())
+            ids.emplace(Kind::secret, std::move(secret));
+    PGHERD_CO_CHECK(co_await read_named(world, std::move(ids), observed));
+    const JsonObject& record = observed.find(Kind::config_map, observed.name + "-config");
+    observed.config = parse_json_object(kubernetes::annotation_of(record, "config")).value_or(JsonObject());
+    co_return co_await ask_members(world, observed);
+}
+
+Async<void> observe_cluster(World& world, Observed& observed) {
+    PGHERD_CO_CHECK(co_await observe_members(world, objects_to_read(observed.resource), observed));
+    // After the pods: a pod's claims are older than it, so one that is missing here has been deleted.
+    PGHERD_CO_CHECK(co_await read_labelled(world, Kind::claim, kubernetes::kScopeLabel, observed));
+    if (kubernetes::is_being_deleted(observed.resource)) {
+        PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));
+        co_return co_await read_labelled(world, Kind::secret, kubernetes::kClusterLabel, observed);
+    }
+    tend_authority(observed);
+    co_return co_await find_lost_claims(world, observed);
+}
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,25 @@
+// Reads a cluster's objects and asks its members. It writes nothing.
+#pragma once
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "platform/operator_loop/world.h"
+
+namespace pgherd::kube_operator {
+
+// An empty object if there is none.
+Async<JsonObject> read_object(World& world, Kind kind, std::string name_space, std::string name);
+
+// Adds these objects, the pods, the configuration and the members' answers to `observed`, which has its
+// names.
+Async<void> observe_members(World& world, std::set<std::pair<Kind, std::string>> ids, Observed& observed);
+
+// Adds all that reconcile() needs to `observed`, which has its resource.
+Async<void> observe_cluster(World& world, Observed& observed);
+
+// Where a pod's agent listens. Empty until it has published its record.
+std::string api_url_of(const JsonObject& pod);
+
+}  // namespace pgherd::kube_operator

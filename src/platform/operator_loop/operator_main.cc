@@ -1,0 +1,102 @@
+#include "platform/operator_loop/operator_main.h"
+
+#include <csignal>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "lib/command_line/argument_parser.h"
+#include "lib/eventloop/log.h"
+#include "lib/eventloop/signals.h"
+#include "lib/eventloop/spawn.h"
+#include "platform/kubernetes/shape.h"
+#include "platform/operator_loop/scheduler.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+constexpr const char* kOperatorFooter =
+    "It takes no part in a failover, so clusters go on while it is stopped. It must reach the members' port "
+    "8008.\n"
+    "\nexamples:\n"
+    "  kubectl apply -f deploy/kubernetes/operator.yaml     runs it in Kubernetes\n"
+    "  pgherd operator --namespace shop                     for one namespace";
+
+// After so long, the Job's pod fails with the reason, and Kubernetes starts it again.
+constexpr Duration kJobPatience = std::chrono::seconds(60);
+constexpr Duration kBetweenJobPasses = std::chrono::milliseconds(500);
+
+asio::awaitable<void> apply_until_done(RealWorld& world, Subject subject, Log& log,
+                                       std::optional<Status>& result) {
+    const Instant deadline = after(kJobPatience);
+    for (std::string said; !result; co_await pause_for(kBetweenJobPasses)) {
+        const auto pending = co_await pass_over_rendered(world, subject, log);
+        if (!pending)
+            result = std::unexpected(pending.error());
+        else if (!*pending)
+            result = Status{};
+        else if (boottime_now() > deadline)
+            result = fail((*pending)->message);
+        else if (std::exchange(said, (*pending)->message) != (*pending)->message)
+            log.info("waiting", said);
+    }
+}
+
+int give_up(std::string_view what, const Error& error) {
+    fmt::print(stderr, "{}: {}\n", what, error.message);
+    return 1;
+}
+
+}  // namespace
+
+int operator_main(const std::vector<std::string>& args) {
+    KubernetesConfig config;
+    std::string name_space;
+    std::string image = kubernetes::kUsualImage;
+    ArgumentParser parser("pgherd operator",
+                          "Manages the PostgresCluster and PostgresBackup resources of a Kubernetes.",
+                          kOperatorFooter);
+    parser.option("--namespace", "NAME", name_space, "manage only this namespace").otherwise = "all";
+    parser
+        .option("--image", "IMAGE", image,
+                "for new clusters that name none; -MAJOR is added for another version than 15")
+        .otherwise = image;
+    parser.option("--kubeconfig", "FILE", config.kubeconfig, "how to reach the API").otherwise =
+        "the pod's account, or kubectl's file";
+    if (const auto code = parser.read(args)) return *code;
+    auto access = kube::find_access(config, current_environment());
+    if (!access) return give_up("pgherd operator", access.error());
+    EventLoop loop;
+    LogWriter log("operator");
+    const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    kube::Api api(loop, std::move(*access), config);
+    log.info("started",
+             name_space.empty() ? "managing all namespaces" : "managing the namespace " + name_space);
+    const Scheduler scheduler(loop, api, log, name_space, image);
+    loop.run();
+    return 0;
+}
+
+int apply_rendered_main(const std::vector<std::string>& args) {
+    std::string cluster;
+    ArgumentParser parser("pgherd apply-rendered",
+                          "Brings the spec of `render --for kubernetes` into its running cluster.");
+    parser.word("CLUSTER", cluster, "its name").required = true;
+    if (const auto code = parser.read(args)) return *code;
+    constexpr std::string_view kFailed = "The spec is not at work";
+    const KubernetesConfig config;
+    auto access = kube::find_access(config, current_environment());
+    if (!access) return give_up(kFailed, access.error());
+    EventLoop loop;
+    LogWriter log("spec");
+    const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    kube::Api api(loop, std::move(*access), config);
+    RealWorld world(loop, api);
+    std::optional<Status> result;
+    spawn(loop, apply_until_done(world, {api.name_space(), cluster}, log, result));
+    loop.run_until([&] { return result.has_value(); }, 2 * kJobPatience);
+    const Status done = result.value_or(fail("it was stopped"));
+    return done ? 0 : give_up(kFailed, done.error());
+}
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,167 @@
+#include "platform/operator_loop/pass.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "platform/operator/backup.h"
+#include "platform/operator/events.h"
+#include "platform/operator/reconcile.h"
+#include "platform/operator/rendered.h"
+#include "platform/operator/status.h"
+#include "platform/operator_loop/observe.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+constexpr Duration kCallLimit =
+    std::chrono::seconds(60);  // a switchover or a restart is answered when it has ended
+constexpr const char* kRefused = "ConfigurationRefused";
+
+kube::Request request_for(const Write& write, const std::string& name_space) {
+    using enum Write::Verb;
+    const std::string collection = kubernetes::collection_path(write.kind, name_space);
+    const std::string path = kubernetes::object_path(write.kind, name_space, write.name);
+    switch (write.verb) {
+        case create: return {"POST", collection, to_text(write.body)};
+        case validate: return {"POST", collection + "?dryRun=All", to_text(write.body)};
+        case apply: return kube::apply(path, write.body);
+        case apply_status: return kube::apply(path + "/status", write.body);
+        case patch: return {"PATCH", path, to_text(write.body)};
+        case remove: break;
+    }
+    return {"DELETE", path, to_text(write.body)};
+}
+
+// The log never has a body, which may hold a secret.
+Async<void> carry_out(World& world, Write write, const Subject& subject, Log& log) {
+    using enum Write::Verb;
+    const kube::Request request = request_for(write, subject.name_space);
+    const auto done = co_await world.call(request);
+    if (done && write.verb != validate && write.verb != apply_status)
+        log.info("changed", fmt::format("{}/{}: {} {} {}", subject.name_space, subject.name, request.method,
+                                        to_string(write.kind), write.name));
+    if (done) co_return Status{};
+    const ErrorCode code = done.error().code;
+    const bool was_there =
+        code == ErrorCode::conflict && (write.verb == validate || write.kind == Kind::event);
+    const bool is_gone = code == ErrorCode::not_found &&
+                         (write.verb == remove || write.verb == apply_status || write.kind == Kind::pod);
+    co_return was_there || is_gone ? Status{} : std::unexpected(done.error());
+}
+
+Async<void> carry_out(World& world, Call call, const Observed& observed, Subject& subject, Log& log) {
+    const std::string url = api_url_of(observed.find(Kind::pod, call.member));
+    const std::string what = fmt::format("{} /{}", call.method, call.route);
+    auto answer = co_await world.ask(url, call.method, call.route, to_text(call.body), kCallLimit);
+    if (!answer)
+        co_return fail(fmt::format("{} does not answer {}: {}", call.member, what, answer.error().message));
+    if (answer->status == 400 && call.route.starts_with("config"))
+        co_return invalid(std::string(trim(answer->body)));
+    if (answer->status / 100 != 2)
+        co_return fail(
+            fmt::format("{} answers {} to {}: {}", call.member, answer->status, what, trim(answer->body)));
+    if (!call.restart.empty()) subject.restarts.insert(call.restart);
+    if (call.route != "config/check")
+        log.info("changed",
+                 fmt::format("{}/{}: {} at {}", subject.name_space, subject.name, what, call.member));
+    co_return Status{};
+}
+
+// Gives the first failure. A member that cannot be reached holds up no other change, since that may be the
+// cure. A conflict is no failure: the object has changed meanwhile, and the next pass sees that.
+asio::awaitable<std::optional<Finding>> carry_out(World& world, const Plan& plan, const Observed& observed,
+                                                  Subject& subject, Log& log) {
+    std::optional<Finding> failure;
+    for (const Change& change : plan.changes) {
+        if (const auto* call = std::get_if<Call>(&change)) {
+            const Status done = co_await carry_out(world, *call, observed, subject, log);
+            if (!done && done.error().code == ErrorCode::invalid)
+                co_return Finding{kRefused, done.error().message};
+            if (!done && !failure) failure = Finding{"MemberCallFailed", done.error().message};
+            continue;
+        }
+        const Status done = co_await carry_out(world, std::get<Write>(change), subject, log);
+        if (done) continue;
+        if (done.error().code == ErrorCode::conflict)
+            co_return Finding{"Applying", "An object has changed meanwhile."};
+        co_return Finding{"ApplyFailed", done.error().message};
+    }
+    co_return failure;
+}
+
+Observed begin_observing(const Subject& subject, const std::string& cluster) {
+    return {.name_space = subject.name_space,
+            .name = cluster,
+            .restarts = subject.restarts,
+            .usual_image = subject.usual_image,
+            .now = wall_now()};
+}
+
+Outcome outcome_of(const JsonObject& status, const Observed& observed) {
+    const auto condition = [&](const char* type) {
+        return kubernetes::entry_with(list_in(status, "conditions"), "type", type);
+    };
+    const bool asleep = text_in(condition("Ready"), "reason") == "Hibernated" &&
+                        text_in(condition("Synced"), "status") == "True";
+    if (asleep || text_in(condition("Ready"), "status") == "True") return Outcome::settled;
+    return observed.answers.empty() ? Outcome::waiting : Outcome::watching;
+}
+
+}  // namespace
+
+Async<Outcome> pass_over_cluster(World& world, Subject& subject, Log& log) {
+    Observed observed = begin_observing(subject, subject.name);
+    PGHERD_CO_TRY(observed.resource,
+                  co_await read_object(world, Kind::cluster, subject.name_space, subject.name));
+    if (observed.resource.empty()) co_return Outcome::gone;
+    PGHERD_CO_CHECK(co_await observe_cluster(world, observed));
+    const Plan plan = reconcile(observed);
+    const std::optional<Finding> failure = co_await carry_out(world, plan, observed, subject, log);
+    for (const Write& event : primary_events(observed))
+        if (const Status told = co_await carry_out(world, event, subject, log); !told)
+            log.warning("event", told.error().message);
+    const JsonObject status = cluster_status(observed, plan, failure);
+    if (const auto write = status_write(Kind::cluster, observed.resource, status))
+        PGHERD_CO_CHECK(co_await carry_out(world, *write, subject, log));
+    const Outcome outcome = outcome_of(status, observed);
+    if (outcome == Outcome::settled) subject.restarts.clear();
+    co_return outcome;
+}
+
+Async<Outcome> pass_over_backup(World& world, Subject& subject, Log& log) {
+    PGHERD_CO_TRY(const JsonObject backup,
+                  co_await read_object(world, Kind::backup, subject.name_space, subject.name));
+    if (backup.empty() || has_ended(backup)) co_return Outcome::gone;
+    Observed cluster =
+        begin_observing(subject, text_in(kubernetes::section_at(backup, {"spec", "cluster"}), "name"));
+    PGHERD_CO_TRY(cluster.resource,
+                  co_await read_object(world, Kind::cluster, subject.name_space, cluster.name));
+    if (!cluster.resource.empty())
+        PGHERD_CO_CHECK(
+            co_await observe_members(world, {{Kind::secret, cluster.name + "-passwords"}}, cluster));
+    const BackupStep step = reconcile_backup(backup, cluster);
+    if (const auto write = status_write(Kind::backup, backup, step.status))
+        PGHERD_CO_CHECK(co_await carry_out(world, *write, subject, log));
+    if (step.order) PGHERD_CO_CHECK(co_await carry_out(world, *step.order, cluster, subject, log));
+    co_return cluster.answers.empty() ? Outcome::waiting : Outcome::watching;
+}
+
+Async<std::optional<Finding>> pass_over_rendered(World& world, Subject& subject, Log& log) {
+    Observed observed = begin_observing(subject, subject.name);
+    const std::string name = subject.name + "-settings";
+    PGHERD_CO_TRY(const JsonObject settings,
+                  co_await read_object(world, Kind::config_map, subject.name_space, name));
+    if (!settings.empty()) observed.objects[{Kind::config_map, name}] = settings;
+    PGHERD_CO_TRY(auto ids, rendered_objects_to_read(subject.name, settings));
+    if (const Status seen = co_await observe_members(world, std::move(ids), observed); !seen)
+        co_return Finding{"NotObserved", seen.error().message};
+    PGHERD_CO_TRY(const Plan plan, reconcile_rendered(observed));
+    const std::optional<Finding> failure = co_await carry_out(world, plan, observed, subject, log);
+    if (failure && failure->reason == kRefused) co_return invalid(failure->message);
+    if (failure) co_return failure;
+    if (!plan.pending.empty()) co_return plan.pending.front();
+    co_return plan.changes.empty() ? std::nullopt
+                                   : std::optional(Finding{"Applying", "The changes are being made."});
+}
+
+}  // namespace pgherd::kube_operator

@@ -1,0 +1,35 @@
+// One pass over a resource: observe, decide, carry out, and write the status.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "lib/ports/log.h"
+#include "platform/operator/plan.h"
+#include "platform/operator_loop/world.h"
+
+namespace pgherd::kube_operator {
+
+struct Subject {
+    std::string name_space;
+    std::string name;
+    std::string usual_image = {};
+    std::set<std::string> restarts = {};  // as in Observed
+};
+
+enum class Outcome : std::uint8_t {
+    gone,      // nothing will ever be to do
+    settled,   // nothing is to do until something changes
+    waiting,   // for Kubernetes, whose changes are mostly heard
+    watching,  // members are at work, and do not tell of each step
+};
+
+// An error means that the pass could not observe, or could not write the status.
+Async<Outcome> pass_over_cluster(World& world, Subject& subject, Log& log);
+Async<Outcome> pass_over_backup(World& world, Subject& subject, Log& log);
+
+// For the Job of plain manifests. Gives what it waits for; none = it is done. An error is final.
+Async<std::optional<Finding>> pass_over_rendered(World& world, Subject& subject, Log& log);
+
+}  // namespace pgherd::kube_operator
