@@ -3,7 +3,8 @@
 usage: python3 -m testbed.provisioner STATE
 
 Class `local` (the default) ties the volume to the node that the scheduler picked, as a disk in it would be; class `network`
-lets every node reach it, as a network disk. Volumes outlive pods and nodes, and are deleted with their claims."""
+lets every node reach it, as a network disk. Volumes outlive pods and nodes, and are deleted with their claims.
+Those of class `local` can grow. A folder has no size, so only the capacity that Kubernetes shows does."""
 import os
 import shutil
 import sys
@@ -19,7 +20,7 @@ CLASSES = {"local": True, "network": False}  # tied to a node?
 def storage_class(name):
     return {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": NAME,
             "metadata": {"name": name, "annotations": {"storageclass.kubernetes.io/is-default-class": str(name == "local").lower()}},
-            "volumeBindingMode": "WaitForFirstConsumer", "reclaimPolicy": "Delete"}
+            "volumeBindingMode": "WaitForFirstConsumer", "reclaimPolicy": "Delete", "allowVolumeExpansion": name == "local"}
 
 
 def volume(claim, node, folder):
@@ -46,6 +47,8 @@ class Provisioner:
             node = notes.get("volume.kubernetes.io/selected-node")
             if claim["status"]["phase"] == "Pending" and node and notes.get("volume.kubernetes.io/storage-provisioner") == NAME:
                 self._make(claim, node)
+            if claim["status"]["phase"] == "Bound" and claim["status"]["capacity"] != claim["spec"]["resources"]["requests"]:
+                self._grow(claim)
         for made in self.api.get("/api/v1/persistentvolumes")["items"]:
             if made["status"]["phase"] == "Released" and made["metadata"].get("annotations", {}).get("pv.kubernetes.io/provisioned-by") == NAME:
                 self._delete(made)
@@ -58,6 +61,11 @@ class Provisioner:
         except ApiError as error:
             if error.status != 409:  # made by the pass before, and not bound yet
                 raise
+
+    def _grow(self, claim):
+        meta, size = claim["metadata"], claim["spec"]["resources"]["requests"]
+        self.api.merge(f"/api/v1/persistentvolumes/{claim['spec']['volumeName']}", {"spec": {"capacity": size}})
+        self.api.merge(f"/api/v1/namespaces/{meta['namespace']}/persistentvolumeclaims/{meta['name']}/status", {"status": {"capacity": size}})
 
     def _delete(self, made):
         folder = os.path.join(self.folder, made["metadata"]["name"])
