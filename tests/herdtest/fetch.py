@@ -3,7 +3,7 @@
 usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
   s3        the S3 server
-  kube      Kubernetes, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
+  kube      Kubernetes, Helm, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that upgrades begin with
   postgres  every major version of PostgreSQL, and the newest of the other programs
@@ -17,7 +17,7 @@ import os
 import subprocess
 import sys
 
-from . import charm_libraries, conda, drivers, minors, ops, paths, patroni, programs, s3, workload_images
+from . import charm_libraries, conda, drivers, helm, minors, ops, paths, patroni, programs, s3, workload_images
 
 SKIPPED = 77
 
@@ -32,7 +32,7 @@ def _kube():
 
 GROUPS = {
     "s3": [s3.program],
-    "kube": [_kube],
+    "kube": [_kube, helm.program],
     "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
     "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian, minors.fetch,

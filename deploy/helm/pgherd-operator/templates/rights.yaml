@@ -1,0 +1,74 @@
+{{- $name := include "pgherd-operator.wideName" . }}
+{{- $kind := ternary "ClusterRole" "Role" (empty .Values.watchNamespace) -}}
+# The operator's account, and what it may do.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .Release.Name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "pgherd-operator.labels" . | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $name | quote }}
+  {{- with .Values.watchNamespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    {{- include "pgherd-operator.labels" . | nindent 4 }}
+rules:
+  # It changes a cluster's resource only for the finalizer of `deletionPolicy: Delete`.
+  - {apiGroups: [pgherd.dev], resources: [postgresclusters], verbs: [get, list, watch, patch]}
+  - {apiGroups: [pgherd.dev], resources: [postgresbackups], verbs: [get, list, watch]}
+  - {apiGroups: [pgherd.dev], resources: [postgresclusters/status, postgresbackups/status], verbs: [patch]}
+  # These go with their resource, by Kubernetes' garbage collection.
+  - {apiGroups: [""], resources: [serviceaccounts, services], verbs: [get, list, watch, create, patch]}
+  - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [get, list, watch, create, patch]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch]}
+  # A StatefulSet is made anew when its volumes change.
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [""], resources: [configmaps, secrets], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, watch, patch, delete]}
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+  # Only the members use these. Kubernetes lets nobody grant a right that they lack themselves.
+  - {apiGroups: [""], resources: [pods], verbs: [get]}
+  - {apiGroups: [""], resources: [pods/status], verbs: [patch]}
+  - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}Binding
+metadata:
+  name: {{ $name | quote }}
+  {{- with .Values.watchNamespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    {{- include "pgherd-operator.labels" . | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ $name | quote }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ .Release.Name | quote }}, namespace: {{ .Release.Namespace | quote }}}
+{{- if .Values.readNodes }}
+---
+# With these it sees that the node of a member's volume is gone, and replaces the member.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: "{{ $name }}:nodes"
+  labels:
+    {{- include "pgherd-operator.labels" . | nindent 4 }}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [list]}
+  - {apiGroups: [""], resources: [persistentvolumes], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: "{{ $name }}:nodes"
+  labels:
+    {{- include "pgherd-operator.labels" . | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "{{ $name }}:nodes"}
+subjects:
+  - {kind: ServiceAccount, name: {{ .Release.Name | quote }}, namespace: {{ .Release.Namespace | quote }}}
+{{- end }}
