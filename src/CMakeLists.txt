@@ -78,7 +78,7 @@ pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
 pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
-pgherd_module(NAME platform/rollout PURE DEPS lib/json)
+pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/patroni)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
 pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
   platform/rollout)

@@ -6,6 +6,7 @@ import tempfile
 
 import pytest
 
+from herdtest import paths, processes
 from herdtest.cluster import Cluster
 from herdtest.waiting import wait_for
 
@@ -102,6 +103,19 @@ def test_a_standby_cluster_of_two(clusters):
             wait_for("the remote cluster's rows", lambda m=member: m.sql("SELECT string_agg(n::text, ',' ORDER BY n) FROM t") == "1,3", 60)
         except AssertionError as error:
             raise AssertionError(f"{member.name}: {error}\n{ours.story()}") from None
+
+
+def test_the_stewards_of_a_standby_cluster_restart_its_members_for_a_parameter(clusters):
+    remote, ours = clusters
+    with contextlib.ExitStack() as stack:
+        for member in ours.members:
+            member.start()
+            steward = subprocess.Popen([paths.PGHERD, "steward", member.config_file], stdin=subprocess.DEVNULL)
+            stack.callback(processes.end, steward)
+        leader = wait_for_roles(ours, remote["r"].port)
+        change = {"pgherd": {"restart_when_needed": True}, "postgresql": {"parameters": {"max_files_per_process": 900}}}
+        assert leader.request("PATCH", "/config", change)[0] == 200
+        wait_for("both restarts", lambda: all(member.sql("SHOW max_files_per_process") == "900" for member in ours.members), 60)
 
 
 def test_a_demoted_cluster_follows_its_successor_through_the_archive():

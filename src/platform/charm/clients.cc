@@ -398,7 +398,7 @@ class Server {
 
     // Whether the login works by now. If that is a matter of moments, another hook looks again.
     bool is_ready(const Request& request, const UserWish& user) {
-        if (!facts_.cluster || !facts_.cluster->leader()) return false;
+        if (!facts_.cluster || !facts_.cluster->takes_writes()) return false;
         if (user.password.empty() && facts_.cluster->ready_users.contains(user_of(request))) return true;
         if (!facts_.cluster->accounts_fail) changes_.again = true;
         return false;

@@ -22,10 +22,13 @@ int Cluster::major() const {
 }
 
 const Member* Cluster::leader() const {
-    const auto found = std::ranges::find_if(members, [](const Member& member) {
-        return member.role.ends_with("leader") && member.state == "running";
-    });
+    const auto found = std::ranges::find_if(
+        members, [](const Member& member) { return member.role.ends_with("leader") && member.runs(); });
     return found == members.end() ? nullptr : &*found;
+}
+
+bool Cluster::takes_writes() const {
+    return leader() && !leader()->leads_standby_cluster();
 }
 
 const Member* Cluster::find(const std::string& name) const {

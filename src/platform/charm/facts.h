@@ -42,7 +42,11 @@ struct Member {
     std::string role;   // as in GET /cluster: "leader", "replica", …
     std::string state;  // "running", "streaming", …
 
-    bool runs() const { return state == "running" || state == "streaming"; }
+    bool leads_standby_cluster() const { return role == "standby_leader"; }
+    bool runs() const {
+        return state == "running" || state == "streaming" ||
+               (leads_standby_cluster() && state == "in archive recovery");
+    }
 };
 
 // What this unit's agent says.
@@ -61,8 +65,9 @@ struct Cluster {
     // is of an older build and cannot.
     std::string mark;
 
-    int major() const;  // of PostgreSQL; 0 = not known
-    const Member* leader() const;
+    int major() const;             // of PostgreSQL; 0 = not known
+    const Member* leader() const;  // if it runs
+    bool takes_writes() const;     // it has a leader, and is no standby cluster
     const Member* find(const std::string& name) const;
 };
 

@@ -42,8 +42,9 @@ UnitStatus member_status(const Cluster& cluster, const Member& member, int units
         return waiting("awaiting for primary endpoint to be ready");
     if (!cluster.ailment.empty()) return waiting(cluster.ailment);
     if (leader != &member) return {"active", "Standby"};
-    return {"active",
-            std::ranges::count_if(cluster.members, &Member::runs) < units ? "Primary (degraded)" : "Primary"};
+    const bool degraded = std::ranges::count_if(cluster.members, &Member::runs) < units;
+    return {"active", fmt::format("{}{}", member.leads_standby_cluster() ? "Standby leader" : "Primary",
+                                  degraded ? " (degraded)" : "")};
 }
 
 }  // namespace

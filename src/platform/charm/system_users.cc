@@ -44,7 +44,7 @@ bool copy_passwords(const Facts& facts, const Bag& passwords, Changes& changes) 
     }
     const auto number = parse_int(value_in(facts.peers->own, "passwords"));
     // Only a primary can change a password. A second change of the secret in this hook would undo the first.
-    if (!number || !facts.cluster || !facts.cluster->leader() || !changes.changed_secrets.empty())
+    if (!number || !facts.cluster || !facts.cluster->takes_writes() || !changes.changed_secrets.empty())
         return false;
     const auto former = facts.contents.find(label);
     if (former == facts.contents.end()) {

@@ -95,7 +95,7 @@ Result<Results> set_password(Call& call) {
     PGHERD_TRY(const std::string user, system_user(call));
     PGHERD_TRY(charm::Facts facts, call.world.gather());
     if (!facts.leader) return fail("The action can be run only on leader unit");
-    if (!facts.peers || !facts.cluster || !facts.cluster->leader())
+    if (!facts.peers || !facts.cluster || !facts.cluster->takes_writes())
         return fail("Not all members healthy or finished initial sync.");
     if (const std::string chosen = charm::Options(facts.config).text(charm::kSystemUsersOption);
         !chosen.empty()) {

@@ -25,6 +25,7 @@
 #include "platform/container/kept_services.h"
 #include "platform/rollout/pause.h"
 #include "platform/rollout/rollout.h"
+#include "platform/rollout/strength.h"
 
 namespace pgherd::container {
 namespace {
@@ -35,7 +36,6 @@ constexpr Duration kAgain = 5s;     // after an error, or while changes of the S
 constexpr Duration kUnderWay = 1s;  // between two looks while a rollout is under way
 constexpr Duration kCallLimit = 10s;
 constexpr Duration kSwitchoverLimit = 60s;
-constexpr std::int64_t kSmallLag = 16 * 1024 * 1024;  // bytes; a standby that is so close is at full strength
 
 bool is_ready(const JsonObject& pod) {
     return std::ranges::any_of(
@@ -43,11 +43,6 @@ bool is_ready(const JsonObject& pod) {
             return condition.is_object() && text_in(condition.get_object(), "type") == "Ready" &&
                    text_in(condition.get_object(), "status") == "True";
         });
-}
-
-bool is_well(const MemberSeen& member) {
-    if (member.leads()) return member.state == "running";
-    return member.state == "streaming" && member.lag.value_or(kSmallLag) < kSmallLag;
 }
 
 // What GET /cluster says.
@@ -187,7 +182,7 @@ class Rollout {
             pod.leaving = metadata.contains("deletionTimestamp");
             if (const auto member = cluster.members.find(name); member != cluster.members.end()) {
                 pod.leads = member->second.leads();
-                pod.well = is_well(member->second) && is_ready(entry.get_object());
+                pod.well = rollout::is_well(member->second) && is_ready(entry.get_object());
                 pod.can_lead = pod.well && member->second.may_lead &&
                                (member->second.synchronous() || !cluster.any_synchronous);
             }

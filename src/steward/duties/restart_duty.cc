@@ -18,11 +18,18 @@ constexpr std::string_view kRestartFailed = "restart failed";  // the answer of 
 constexpr std::string_view kSwitchoverFailed = "Switchover ";  // the same
 constexpr Duration kInstallationEnds = 30s;  // libraries and extensions may arrive later than the server
 
+// A standby cluster has no primary. Its leader counts while it runs, which it shows by how it gets WAL.
+bool is_beside_leader(const Situation& now) {
+    const MemberSeen* self = now.member(now.self);
+    if (!self || self->role != "standby_leader") return now.beside_primary();
+    return self->state == "running" || self->state == "streaming" || self->state == "in archive recovery";
+}
+
 }  // namespace
 
 Async<Report> RestartDuty::attend(News& news) {
     const SituationPtr now = news.latest();
-    if (!now->beside_primary() || now->upgrading) {
+    if (!is_beside_leader(*now) || now->upgrading) {
         restarted_.clear();
         upgrade_ = {};
         co_return Report{.text = "", .again = {}, .elsewhere = true};
