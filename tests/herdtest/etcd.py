@@ -10,6 +10,7 @@ import time
 import urllib.request
 
 from . import paths, processes
+from .net import endpoint
 from .waiting import wait_for
 
 
@@ -17,13 +18,13 @@ class Etcd:
     def __init__(self, host, directory, client_port=2379, peer_port=2380):
         self.host, self.directory = host, directory
         self.client_port, self.peer_port = client_port, peer_port
-        self.endpoint = f"{host.address}:{client_port}"
+        self.endpoint = endpoint(host.address, client_port)
         self.process = None
         self.flags = []
 
     def start(self):
         os.makedirs(self.directory, exist_ok=True)
-        client, peer = f"http://{self.endpoint}", f"http://{self.host.address}:{self.peer_port}"
+        client, peer = f"http://{self.endpoint}", f"http://{endpoint(self.host.address, self.peer_port)}"
         log = open(os.path.join(self.directory, "etcd.log"), "ab")
         self.process = subprocess.Popen(
             self.host.command([paths.etcd_binary(), "--name", "e", "--data-dir", os.path.join(self.directory, "data"),

@@ -11,6 +11,10 @@ from .namespaces import call_inside, sh
 _serial = itertools.count()
 
 
+def endpoint(address, port):
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+
+
 class Loopback:
     """A host that is this machine itself."""
     name = "loopback"
@@ -27,7 +31,7 @@ class Host:
     def __init__(self, net, name, number):
         self.net, self.name = net, name
         self.namespace = f"{net.prefix}{name}"
-        self.address = f"{net.subnet}.{10 + number}"
+        self.address = f"fd00:90::{10 + number}" if net.ipv6 else f"{net.subnet}.{10 + number}"
         self.port = f"v{net.prefix}{number}"[:15]
 
     def command(self, words):
@@ -59,7 +63,9 @@ class Host:
 
 
 class Net:
-    def __init__(self, names):
+    def __init__(self, names, ipv6=False):
+        """With `ipv6`, the hosts have no IPv4 address but that of loopback."""
+        self.ipv6 = ipv6
         self.prefix = f"p{os.getpid() % 100000}x{next(_serial)}"
         self.subnet = f"10.{90 + os.getpid() % 100}.{next(_serial) % 200}"
         self.switch = f"{self.prefix}sw"
@@ -75,7 +81,8 @@ class Net:
         sh("ip", "netns", "add", host.namespace)
         sh("ip", "-n", host.namespace, "link", "add", "eth0", "type", "veth", "peer", "name", host.port, "netns", self.switch)
         sh("ip", "-n", self.switch, "link", "set", host.port, "master", "br0", "up")
-        sh("ip", "-n", host.namespace, "addr", "add", f"{host.address}/24", "dev", "eth0")
+        address = [f"{host.address}/64", "nodad"] if self.ipv6 else [f"{host.address}/24"]
+        sh("ip", "-n", host.namespace, "addr", "add", *address, "dev", "eth0")
         sh("ip", "-n", host.namespace, "link", "set", "eth0", "up")
         sh("ip", "-n", host.namespace, "link", "set", "lo", "up")
 

@@ -1,117 +1,16 @@
 """`pgherd container` as an image starts it: PID 1 of its own namespaces, a few variables, mounted passwords and certificates.
 
 tests/kube runs the image itself; here the program is this machine's, and so are PostgreSQL, PgBouncer and the exporters."""
-import json
 import os
 import shutil
-import signal
-import socket
-import ssl
-import struct
 import subprocess
 import tempfile
-import urllib.request
 
 import pytest
 
-from herdtest import paths, processes
+from herdtest.containers import NAME, REST, SECRETS, STREAMS, Container, until, write_secrets
 from herdtest.etcd import Etcd
 from herdtest.net import Net
-from herdtest.waiting import wait_for
-
-SECRETS = {"superuser-password": "secret", "replication-password": "of the standbys", "rewind-password": "rewind", "restapi-password": "rest"}
-NAME = "db.example"
-REST = 8008
-START = """
-set -e
-mount -t tmpfs tmpfs /run
-install -d -o postgres /run/pgherd /run/postgresql
-mount --bind "$place/mounted" "$place/mounted"
-mount -o remount,ro,bind "$place/mounted"
-cd /
-exec setpriv --reuid postgres --regid postgres --init-groups env --ignore-environment "PATH=$PATH" "PGDATA=$place/state/data" \\
-    "PGHERD_SECRETS=$place/mounted" "PGHERD_TLS=$place/mounted/tls" "PGHERD_HOST_NAMES=db.example" "$@"
-"""
-
-
-class Container:
-    def __init__(self, host, folder, mounted, **variables):
-        self.host, self.place = host, os.path.join(folder, host.name)
-        os.makedirs(os.path.join(self.place, "state"))
-        shutil.chown(os.path.join(self.place, "state"), "postgres", "postgres")
-        self.words = [f"{name}={value}" for name, value in variables.items()]
-        self.mount(mounted)
-        self.start()
-
-    def mount(self, files, where=""):
-        """Gives the container these files, also while it runs."""
-        shutil.copytree(files, os.path.join(self.place, "mounted", where), symlinks=True, dirs_exist_ok=True)
-        subprocess.run(["chown", "-R", "root:postgres", os.path.join(self.place, "mounted")], check=True)
-        subprocess.run(["chmod", "-R", "u=rX,g=rX,o=", os.path.join(self.place, "mounted")], check=True)
-
-    def start(self):
-        with open(os.path.join(self.place, "log"), "ab") as log:
-            self.process = subprocess.Popen(
-                self.host.command(["unshare", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child=TERM", "sh", "-c", START, "sh",
-                                   *self.words, paths.PGHERD, "container"]),
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, env={"PATH": os.environ["PATH"], "place": self.place})
-
-    def log(self):
-        with open(os.path.join(self.place, "log"), errors="replace") as file:
-            return file.read()[-6000:]
-
-    def ask(self, authority, statement, port=5432):
-        """The answer to a client that verifies the server, if it has an authority to do so; None while there is none."""
-        dsn = (f"host={NAME} hostaddr={self.host.address} port={port} user=postgres dbname=postgres connect_timeout=5 "
-               + (f"sslmode=verify-full sslrootcert={authority}" if authority else "sslmode=prefer"))
-        done = subprocess.run(self.host.command(["psql", "-XAtqw", dsn, "-c", statement]), capture_output=True, text=True,
-                              env={**os.environ, "PGPASSWORD": SECRETS["superuser-password"]}, timeout=30)
-        return done.stdout.strip() if done.returncode == 0 else None
-
-    def certificate(self, port):
-        """What the server at this port shows; None while it shows none."""
-        def fetch():
-            with socket.create_connection((self.host.address, port), 5) as connection:
-                if port != REST:
-                    connection.sendall(struct.pack("!ii", 8, 80877103))  # SSLRequest
-                    if connection.recv(1) != b"S":
-                        return None
-                with ssl._create_unverified_context().wrap_socket(connection) as session:
-                    return ssl.DER_cert_to_PEM_cert(session.getpeercert(True)).split()
-        try:
-            return self.host.call(fetch)
-        except OSError:
-            return None
-
-    def metrics(self, port):
-        def fetch():
-            with urllib.request.urlopen(f"http://{self.host.address}:{port}/metrics", timeout=5) as answer:
-                return answer.read().decode()
-        return self.host.call(fetch)
-
-    def published(self):
-        """How members of the cluster say that they are reached."""
-        def fetch():
-            with urllib.request.urlopen(f"http://{self.host.address}:{REST}/cluster", timeout=5) as answer:
-                return {member["api_url"].split(":")[0] for member in json.load(answer)["members"]}
-        return self.host.call(fetch)
-
-    def stop(self):
-        # unshare ignores SIGTERM; the first process in it is the supervisor.
-        for pid in processes.descendants(self.process.pid)[:1]:
-            processes.send(pid, signal.SIGTERM)
-        try:
-            self.process.wait(60)
-        finally:
-            processes.end(self.process, 5)
-
-
-def until(container, what, condition):
-    try:
-        return wait_for(what, condition, 90)
-    except AssertionError:
-        print(container.log())
-        raise
 
 
 @pytest.fixture(scope="module")
@@ -131,14 +30,7 @@ def net():
 
 @pytest.fixture(scope="module")
 def secrets(folder):
-    """Mounted passwords, with the authority that `render` has made."""
-    subprocess.run([paths.PGHERD, "render", "--for", "systemd", "--etcd", "e:2379", "--into", "machines",
-                    *(f"--machine=m{number}=10.0.0.{number}" for number in (1, 2, 3))], cwd=folder, check=True)
-    path = os.path.join(folder, "machines", "authority")
-    for name, value in SECRETS.items():
-        with open(os.path.join(path, name), "w") as file:
-            file.write(value + "\n")
-    return path
+    return write_secrets(folder)
 
 
 def cluster_secret(folder, secrets, serial):
@@ -178,7 +70,6 @@ def members(folder, net, secrets):
         etcd.stop()
 
 
-STREAMS = "select count(*) from pg_stat_replication where state = 'streaming'"
 ENCRYPTED = "select count(*) from pg_stat_replication join pg_stat_ssl using (pid) where ssl and state = 'streaming'"
 
 

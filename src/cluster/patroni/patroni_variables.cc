@@ -214,6 +214,13 @@ class Reader {
     static Result<Json> parse(const std::string& variable, const std::string& text, Kind kind) {
         if (kind == Kind::text) return Json(text);
         auto trimmed = trim(text);
+        // YAML would take the brackets of "[fd00::1]:2379" for a list. In a list of YAML, it is quoted.
+        if (kind == Kind::list && trimmed.contains("]:") && !trimmed.starts_with('-') &&
+            trimmed.find_first_of("'\"") == std::string_view::npos) {
+            boost::json::array items;
+            for (const std::string& item : split(trimmed, ',')) items.emplace_back(trim(item));
+            return Json(std::move(items));
+        }
         std::string yaml(trimmed);
         if (kind == Kind::list && !trimmed.starts_with('-') && !trimmed.starts_with('['))
             yaml = "[" + yaml + "]";

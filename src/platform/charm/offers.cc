@@ -68,9 +68,10 @@ void make_offers(const Facts& facts, Changes& changes) {
                      {{"scrape_jobs", scrape_jobs(facts)},
                       {"scrape_metadata", to_text(metadata)},
                       {"alert_rules", rules_about(facts, facts.alert_rules)}});
+            // The other side appends the port to it.
+            const std::string host = facts.address.contains(':') ? "[" + facts.address + "]" : facts.address;
             tell(changes, relation, false,
-                 {{"prometheus_scrape_unit_address", facts.address},
-                  {"prometheus_scrape_unit_name", facts.unit}});
+                 {{"prometheus_scrape_unit_address", host}, {"prometheus_scrape_unit_name", facts.unit}});
         }
         if (!facts.leader) continue;
         if (relation.endpoint == "grafana-dashboard")

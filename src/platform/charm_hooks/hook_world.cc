@@ -17,6 +17,7 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
+#include "platform/charm/address.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/options.h"
 #include "platform/charm/tls.h"
@@ -35,22 +36,25 @@ constexpr const char* kData = "/var/lib/postgresql/data";
 constexpr std::array<std::string_view, 4> kCloseLooks{"leader-elected", "upgrade-charm", "start",
                                                       "update-status"};
 
-// The first address that others can reach: a pod has one.
 std::string own_address() {
     ifaddrs* all = nullptr;
     if (::getifaddrs(&all) != 0) return {};
-    std::string found;
-    for (const ifaddrs* one = all; one && found.empty(); one = one->ifa_next) {
+    std::vector<std::string> found;
+    for (const ifaddrs* one = all; one; one = one->ifa_next) {
         if (!one->ifa_addr || (one->ifa_flags & IFF_LOOPBACK)) continue;
         char text[INET6_ADDRSTRLEN] = {};
         if (one->ifa_addr->sa_family == AF_INET) {
             sockaddr_in address;
             std::memcpy(&address, one->ifa_addr, sizeof address);
-            if (::inet_ntop(AF_INET, &address.sin_addr, text, sizeof text)) found = text;
+            if (::inet_ntop(AF_INET, &address.sin_addr, text, sizeof text)) found.emplace_back(text);
+        } else if (one->ifa_addr->sa_family == AF_INET6) {
+            sockaddr_in6 address;
+            std::memcpy(&address, one->ifa_addr, sizeof address);
+            if (::inet_ntop(AF_INET6, &address.sin6_addr, text, sizeof text)) found.emplace_back(text);
         }
     }
     ::freeifaddrs(all);
-    return found;
+    return charm::choose_address(found);
 }
 
 std::string random_seed() {

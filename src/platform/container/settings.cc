@@ -75,6 +75,13 @@ std::vector<std::string> read_host_names(const Reader& variables) {
     return names;
 }
 
+// Outside of Kubernetes, Patroni's variable may give an address in place of the container's name.
+std::string choose_listen_host(const Reader& variables, const std::string& host) {
+    const std::string address = variables.get("PATRONI_POSTGRESQL_CONNECT_ADDRESS");
+    const std::string published = address.substr(0, address.rfind(':'));
+    return all_addresses_for(published.contains(':') ? published : host);
+}
+
 // What runs beside PostgreSQL. On Kubernetes the manifests say it.
 void choose_services(Settings& settings) {
     if (std::holds_alternative<KubernetesStore>(settings.cluster.store)) return;
@@ -145,7 +152,7 @@ Result<Settings> read_settings(const Environment& environment, const std::string
                     fmt::format("PATRONI_NAME: expected the name of this member, got \"{}\"", name));
     member.name = MemberName(std::move(name));
     member.host = variables.get("PATRONI_KUBERNETES_POD_IP", settings.shared ? host_name : "127.0.0.1");
-    member.listen_host = "0.0.0.0";
+    member.listen_host = choose_listen_host(variables, member.host);
     member.clone_from = settings.shared;
     member.socket_dir = kSockets;
     member.steward_dir = member.data_dir.substr(0, member.data_dir.rfind('/')) + "/steward";

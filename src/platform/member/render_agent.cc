@@ -114,6 +114,9 @@ JsonObject steward(const ClusterSpec& cluster, const MemberSpec& member, const T
         listen("standby_pooler", member.pooler_port + 1);
     }
     if (member.backup_port) listen("backup_server", member.backup_port);
+    // pgBackRest listens on one address, and takes "*" for IPv4.
+    if (member.backup_port && member.listen_host == "*")
+        object["backup_server"] = to_string(Endpoint{"::", member.backup_port});
     if (member.metrics_port) {
         listen("metrics", member.metrics_port);
         listen("pooler_metrics",

@@ -23,6 +23,10 @@ TlsFiles tls_files_in(const std::string& directory) {
             .key_file = directory + "/server.key"};
 }
 
+std::string all_addresses_for(const std::string& host) {
+    return host.contains(':') ? "*" : "0.0.0.0";
+}
+
 void use_usual_ports(MemberSpec& member) {
     member.postgres_port = 5432;
     member.rest_port = 8008;

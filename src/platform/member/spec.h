@@ -87,6 +87,10 @@ struct MemberSpec {
 // server.crt, server.key and ca.crt.
 TlsFiles tls_files_in(const std::string& directory);
 
+// The `listen_host` of a member that others reach at `host`, and that listens on all its addresses. With an
+// IPv6 address it listens on IPv4 too, as probes and forwarded ports come from 127.0.0.1.
+std::string all_addresses_for(const std::string& host);
+
 // For a member that has its machine or container for itself: the ports that everybody knows.
 void use_usual_ports(MemberSpec& member);
 

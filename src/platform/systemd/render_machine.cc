@@ -73,7 +73,7 @@ MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) 
     MemberSpec member{
         .name = machine.name,
         .host = machine.address,
-        .listen_host = "0.0.0.0",
+        .listen_host = all_addresses_for(machine.address),
         .data_dir = fmt::format("{}/data", kMachineState),
         .bin_dir = document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "",
         .steward_dir = fmt::format("{}/steward", kMachineState),

@@ -254,6 +254,16 @@ TEST(AgentConfig, ReadsEveryFormOfEtcdHosts) {
     EXPECT_EQ(endpoints("etcd3: {hosts: [c]}", {{"PATRONI_ETCD3_HOSTS", "- a\n- b:2380"}}), two);
 }
 
+TEST(AgentConfig, TakesIpv6AddressesInAVariableThatIsAList) {
+    const std::vector<Endpoint> both{{"fd00::1", 2379}, {"fd00::2", 2380}};
+    for (const char* hosts : {"[fd00::1]:2379, [fd00::2]:2380", "'[fd00::1]:2379','[fd00::2]:2380'"}) {
+        const auto config = parse_agent_config("{scope: c1, name: a, postgresql: {data_dir: d}}", "",
+                                               {{"PATRONI_ETCD3_HOSTS", hosts}});
+        ASSERT_TRUE(config) << config.error().message;
+        EXPECT_EQ(config->store.endpoints, both);
+    }
+}
+
 TEST(AgentConfig, LetsVariablesWin) {
     auto config = parse_agent(kSmall, {{"PATRONI_NAME", "b"},
                                        {"PATRONI_SCOPE", ""},

@@ -20,6 +20,15 @@ TEST(ContainerSettings, AreAClusterOfOneMemberWithoutAStoreOfOthers) {
     EXPECT_EQ(settings->member.supervisor_socket, "/run/pgherd/.pebble.socket");
 }
 
+TEST(ContainerSettings, ListenByTheFamilyOfTheMembersAddress) {
+    const auto listen_host = [](const char* variable, const char* value) {
+        return read_settings({{"PATRONI_SCOPE", "c1"}, {variable, value}}, "db1").value().member.listen_host;
+    };
+    EXPECT_EQ(listen_host("PATRONI_KUBERNETES_POD_IP", "fd00::7"), "*");
+    EXPECT_EQ(listen_host("PATRONI_POSTGRESQL_CONNECT_ADDRESS", "[fd00::7]:5432"), "*");
+    EXPECT_EQ(listen_host("PATRONI_POSTGRESQL_CONNECT_ADDRESS", "10.0.0.7:5432"), "0.0.0.0");
+}
+
 TEST(ContainerSettings, OfAPodUseKubernetes) {
     auto settings = read_settings({{"PATRONI_KUBERNETES_NAMESPACE", "db"},
                                    {"PATRONI_KUBERNETES_POD_IP", "10.1.2.3"},

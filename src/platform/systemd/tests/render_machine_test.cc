@@ -40,6 +40,18 @@ TEST(RenderMachine, GivesTheAgentAFileThatItUnderstands) {
     EXPECT_TRUE(read_care(config.document).value().pooler.enabled);
 }
 
+TEST(RenderMachine, WithAnIpv6AddressListensOnBothFamilies) {
+    const auto all = render_machine(read_cluster_document("{name: shop}", "cluster.yml").value(),
+                                    {MemberName("db1"), "fd00::11"}, {.endpoints = {{"fd00::1", 2379}}});
+    const auto file = std::ranges::find(all, "/etc/pgherd/agent.yml", &MemberFile::path);
+    ASSERT_NE(file, all.end());
+    const auto yaml = parse_yaml(file->text, "agent.yml").value().get_object();
+    EXPECT_EQ(yaml.at("postgresql").at("listen"), "*:5432");
+    EXPECT_EQ(yaml.at("postgresql").at("connect_address"), "[fd00::11]:5432");
+    EXPECT_EQ(yaml.at("restapi").at("listen"), "*:8008");
+    EXPECT_EQ(yaml.at("steward").at("backup_server"), "[::]:8432");
+}
+
 // To be read by people: REWRITE=1 writes it anew.
 TEST(RenderMachine, MakesTheseFiles) {
     const std::string path = PGHERD_TESTDATA "/machine.txt";
