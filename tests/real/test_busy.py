@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -182,6 +183,23 @@ def test_a_database_that_is_small_beside_its_wal_is_copied_instead_of_rewound(co
         directory = os.stat(old.data_dir).st_ino
         diverge_and_return(cluster, old)
         assert (os.stat(old.data_dir).st_ino != directory) == copy_works
+
+
+@pytest.mark.parametrize(("megabytes", "copied"), [(32, False), (160, True)])
+def test_the_wal_stays_on_its_volume_through_a_rewind_and_through_a_copy_in_its_place(megabytes, copied):
+    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"})) as cluster:
+        for member in cluster.members:
+            config = json.loads(pathlib.Path(member.config_file).read_text())
+            config["postgresql"]["wal_dir"] = f"{member.directory}/wal"
+            member.write_configuration(config)
+        old = with_common_rows(cluster.start())
+        write_wal(old, megabytes)
+        wait_for_replay(old)
+        before = pathlib.Path(old.data_dir, "pg_wal").resolve()
+        diverge_and_return(cluster, old)
+        after = pathlib.Path(old.data_dir, "pg_wal").resolve()
+        assert list(pathlib.Path(old.directory, "wal", old.name).iterdir()) == [after]
+        assert (after != before) == copied
 
 
 @pytest.mark.parametrize(("tls", "keep"), [(True, "1GB"), (False, "16MB")])

@@ -379,3 +379,15 @@ def test_a_logical_slot_and_its_subscriber_are_carried_over():
         wait_for("a good status", lambda: subprocess.run(on_leader(publisher)("status"), check=False).returncode == 0, 180, every=2)
         ctl(publisher, "switchover", "--force")
         replicates(publisher.wait_leader(other_than=source, deadline=120), target)
+
+
+# --- two members with `wal_dir` ---------------------------------------------------------------------------------------------------
+def test_the_wal_stays_in_the_directory_that_pgherd_keeps_it_in():
+    with contextlib.closing(Cluster(dcs=TIMING, names=("a", "b"))) as cluster:
+        for member in cluster.members:
+            with edited(member) as config:
+                config["postgresql"]["wal_dir"] = os.path.join(member.directory, "wal")
+        cluster.start(300).wait_healthy().sql(orders())
+        replicates(upgrade(cluster, 16), *cluster.standbys())
+        for member in cluster.members:
+            assert list(pathlib.Path(member.directory, "wal", member.name).iterdir()) == [pathlib.Path(member.data_dir, "pg_wal").resolve()]

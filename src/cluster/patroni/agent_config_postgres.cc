@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/wal_dir.h"
 #include "cluster/patroni/agent_config.h"
 #include "cluster/patroni/agent_config_sections.h"
 #include "cluster/patroni/known_keys.h"
@@ -51,6 +52,11 @@ void read_directories(const Section& postgresql, const MemberName& name, Postgre
     if (config.data_dir.empty())
         return postgresql.mistake("data_dir", "missing; expected the path of the data directory");
     while (config.data_dir.size() > 1 && config.data_dir.back() == '/') config.data_dir.pop_back();
+    std::string wal_dir;
+    read_line(postgresql, "wal_dir", wal_dir);
+    if (!wal_dir.empty() && !may_keep_wal(wal_dir, config.data_dir))
+        postgresql.mistake("wal_dir",
+                           fmt::format("expected an absolute path outside of data_dir, got \"{}\"", wal_dir));
     config.config_dir = config.data_dir;
     postgresql.read("config_dir", config.config_dir);
     postgresql.read("bin_dir", config.bin_dir);
@@ -163,10 +169,10 @@ namespace {
 // Settings that only a member's own file can have, and those that are more than the sum of both documents
 // (postgres/server/rendering.h, DynamicConfig).
 bool stands_apart(std::string_view key) {
-    constexpr std::array<std::string_view, 13> keys{
+    constexpr std::array<std::string_view, 14> keys{
         "connect_address", "proxy_address",  "listen",     "config_dir", "data_dir",
         "pgpass",          "authentication", "parameters", "pg_hba",     "pg_ident",
-        "recovery_conf",   "use_pg_rewind",  "use_slots"};
+        "recovery_conf",   "use_pg_rewind",  "use_slots",  "wal_dir"};
     return std::ranges::find(keys, key) != keys.end();
 }
 

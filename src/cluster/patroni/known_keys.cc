@@ -43,7 +43,7 @@ constexpr auto kKnownSections = std::to_array<KnownSection>({
     {"ctl", "authentication cacert certfile keyfile keyfile_password insecure verify_host"},
     {"ctl.authentication", kRestLoginKeys},
     {"postgresql",
-     "listen connect_address proxy_address data_dir config_dir bin_dir bin_name pgpass run_as "
+     "listen connect_address proxy_address data_dir wal_dir config_dir bin_dir bin_name pgpass run_as "
      "use_unix_socket use_unix_socket_repl authentication parameters custom_conf pg_hba pg_ident "
      "recovery_conf pg_ctl_timeout callbacks before_stop pre_promote create_replica_methods "
      "create_replica_method basebackup rewind use_pg_rewind use_slots "

@@ -39,6 +39,7 @@ constexpr const char* kFooter =
     "  POSTGRES_USER, POSTGRES_DB                  the superuser's name (postgres), a first database (the "
     "user's name)\n"
     "  POSTGRES_INITDB_ARGS, PGDATA                as of the postgres image\n"
+    "  POSTGRES_INITDB_WALDIR                      a directory on another volume, where the WAL is kept\n"
     "  POSTGRES_HOST_AUTH_METHOD                   scram-sha-256, md5 or trust: how clients log in over TCP\n"
     "  PATRONI_SCOPE, PATRONI_NAME                 the cluster, and this member (the host's name)\n"
     "  PATRONI_KUBERNETES_…, PATRONI_ETCD3_…       the store of the cluster's state (default: a one-member "

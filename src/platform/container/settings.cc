@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/wal_dir.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
 #include "platform/container/initdb_arguments.h"
@@ -98,10 +99,15 @@ Status read_first_start(const Reader& variables, Settings& settings) {
     auto arguments = initdb_arguments(variables.get("POSTGRES_INITDB_ARGS"));
     if (!arguments) return std::unexpected(with_context(arguments.error(), "POSTGRES_INITDB_ARGS"));
     cluster.initdb.insert(cluster.initdb.end(), arguments->begin(), arguments->end());
-    if (!variables.get("POSTGRES_INITDB_WALDIR").empty())
-        return fail(ErrorCode::invalid,
-                    "POSTGRES_INITDB_WALDIR: WAL outside of the data directory is not supported; unset it");
     return {};
+}
+
+Status read_wal_directory(const Reader& variables, MemberSpec& member) {
+    member.wal_dir = variables.get("POSTGRES_INITDB_WALDIR");
+    if (member.wal_dir.empty() || may_keep_wal(member.wal_dir, member.data_dir)) return {};
+    return fail(ErrorCode::invalid,
+                fmt::format("POSTGRES_INITDB_WALDIR: expected an absolute path outside of PGDATA, got \"{}\"",
+                            member.wal_dir));
 }
 
 Status read_client_authentication(const Reader& variables, ClusterSpec& cluster) {
@@ -158,6 +164,7 @@ Result<Settings> read_settings(const Environment& environment, const std::string
     member.steward_dir = member.data_dir.substr(0, member.data_dir.rfind('/')) + "/steward";
     member.supervisor_socket = settings.run_dir + "/.pebble.socket";
     use_usual_ports(member);
+    PGHERD_CHECK(read_wal_directory(variables, member));
     PGHERD_CHECK(read_first_start(variables, settings));
     PGHERD_CHECK(read_client_authentication(variables, cluster));
     cluster.rest_username = "pgherd";

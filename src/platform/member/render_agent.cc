@@ -89,6 +89,7 @@ JsonObject postgresql(const ClusterSpec& cluster, const MemberSpec& member, cons
                       {"data_dir", member.data_dir}};
     // Others learn from it that a pooler is here, which wants to know of a switchover beforehand.
     if (member.pooler_port) object["proxy_address"] = to_string(Endpoint{member.host, member.pooler_port});
+    put(object, "wal_dir", member.wal_dir);
     put(object, "bin_dir", member.bin_dir);
     put(object, "run_as", member.run_as);
     object["authentication"] = authentication(cluster, tls);

@@ -64,6 +64,7 @@ struct MemberSpec {
     std::uint16_t postgres_port = 5432;
     std::uint16_t rest_port = 8008;
     std::string data_dir;
+    std::string wal_dir;      // where pg_wal is kept; empty = in the data directory
     std::string bin_dir;      // empty = search
     std::string socket_dir;   // empty = PostgreSQL's default
     std::string run_as;       // user of the PostgreSQL processes when the agent is root; empty = "postgres"

@@ -13,7 +13,15 @@ std::string rewind_scratch(const std::string& data_dir) {
     std::error_code error;
     const std::string place =
         std::filesystem::is_symlink(wal, error) ? std::filesystem::canonical(wal, error).string() : data_dir;
-    return (place.empty() ? data_dir : place) + ".pgherd-rewind";
+    return copy_scratch(place.empty() ? data_dir : place);
+}
+
+std::string copy_scratch(const std::string& data_dir) {
+    return data_dir + ".pgherd-rewind";
+}
+
+bool has_rewind_scratch(const std::string& data_dir) {
+    return exists(rewind_scratch(data_dir)) || exists(copy_scratch(data_dir));
 }
 
 Status keep_wal(const Identity& identity, const std::string& data_dir,
@@ -50,10 +58,11 @@ Status put_kept_wal_back(const Identity& identity, const std::string& data_dir) 
 }
 
 Status drop_rewind_scratch(const std::string& data_dir) {
-    const std::filesystem::path kept = rewind_scratch(data_dir);
-    std::error_code error;
-    std::filesystem::remove_all(kept, error);
-    if (error) return fail(fmt::format("cannot remove {}: {}", kept.string(), error.message()));
+    for (const std::string& place : {rewind_scratch(data_dir), copy_scratch(data_dir)}) {
+        std::error_code error;
+        std::filesystem::remove_all(place, error);
+        if (error) return fail(fmt::format("cannot remove {}: {}", place, error.message()));
+    }
     return {};
 }
 

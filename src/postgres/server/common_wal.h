@@ -12,9 +12,12 @@
 
 namespace pgherd::postgres {
 
-// That directory, beside the data directory or beside what pg_wal links to. A copy in place of a rewind is
-// made there, too.
+// That directory, beside the data directory or beside what pg_wal links to.
 std::string rewind_scratch(const std::string& data_dir);
+// Where a copy in place of a rewind is made: always beside the data directory.
+std::string copy_scratch(const std::string& data_dir);
+// These two are about both places.
+bool has_rewind_scratch(const std::string& data_dir);
 Status drop_rewind_scratch(const std::string& data_dir);
 
 Status keep_wal(const Identity& identity, const std::string& data_dir, const std::vector<std::string>& names);

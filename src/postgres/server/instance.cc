@@ -166,7 +166,7 @@ Result<bool> Instance::in_use() const {
 // next copy, so they are killed here.
 Async<void> Instance::take_directory(std::string_view purpose) {
     PGHERD_CO_TRY(const bool interrupted, is_there(journal_path(data_dir())));
-    if (interrupted || exists(rewind_scratch(data_dir())))
+    if (interrupted || has_rewind_scratch(data_dir()))
         if (const Status ended = co_await end_processes_with(fill_mark(data_dir())); !ended)
             co_return std::unexpected(with_context(ended.error(), fmt::format("cannot {}", purpose)));
     PGHERD_CO_TRY(const bool used, in_use());

@@ -214,6 +214,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> send_signal(int number);
     Async<void> adopt(pid_t pid);
     Async<void> await_ready(Instant deadline);
+    Async<void> move_wal_to_volume(std::string wal_dir);
     Async<void> launch_once(bool as_primary, Instant deadline);
     Async<void> launch(bool as_primary, Instant deadline);  // with former settings if it fails for new ones
 

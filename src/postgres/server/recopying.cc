@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "cluster/model/wal_dir.h"
 #include "lib/base/files.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/common_wal.h"
@@ -18,15 +19,17 @@ namespace {
 
 constexpr std::uint64_t kQuickRewind = 128 << 20;  // bytes of WAL
 
-// The bytes without the WAL, if they are fewer than `limit` and no link leads to more.
-std::optional<std::uint64_t> size_below(const std::string& data_dir, std::uint64_t limit) {
+// The bytes without the WAL, if they are fewer than `limit` and no link leads to more. A copy would lose a
+// link pg_wal, unless the next start makes it again (`links_wal`).
+std::optional<std::uint64_t> size_below(const std::string& data_dir, std::uint64_t limit, bool links_wal) {
     std::error_code error;
     if (std::filesystem::is_symlink(data_dir, error)) return std::nullopt;
     std::uint64_t total = 0;
     for (std::filesystem::recursive_directory_iterator entry(data_dir, error), end; !error && entry != end;
          entry.increment(error)) {
-        if (entry->is_symlink(error)) return std::nullopt;
-        if (entry->path().filename() == "pg_wal") entry.disable_recursion_pending();
+        const bool is_wal = entry->path().filename() == "pg_wal";
+        if (entry->is_symlink(error) && !(is_wal && links_wal)) return std::nullopt;
+        if (is_wal) entry.disable_recursion_pending();
         if (entry->is_regular_file(error)) total += entry->file_size(error);
         if (error || total >= limit) return std::nullopt;
     }
@@ -48,7 +51,7 @@ Async<bool> Instance::copy_is_quicker(const Upstream& source) {
     if (left == history.switchpoints.end()) co_return false;
     const std::uint64_t wal = bytes_between(control_->redo, left->second);
     if (wal <= kQuickRewind) co_return false;
-    const auto size = size_below(data_dir(), 2 * wal);
+    const auto size = size_below(data_dir(), 2 * wal, !wal_dir_of(config_).empty());
     // The source has grown by no more than its WAL, as a rule.
     if (!size || room_left(data_dir()) < 2 * (*size + bytes_between(left->second, history.position)))
         co_return false;
@@ -57,7 +60,7 @@ Async<bool> Instance::copy_is_quicker(const Upstream& source) {
 }
 
 Async<void> Instance::replace_by_copy(const Upstream& source, const Progress& progress) {
-    const std::string place = rewind_scratch(data_dir());
+    const std::string place = copy_scratch(data_dir());
     PGHERD_CO_CHECK(make_directory(identity_, place));
     PGHERD_CO_CHECK(co_await run_basebackup(source, "", progress, place));
     PGHERD_CO_CHECK(write_file(identity_, place + "/standby.signal", ""));

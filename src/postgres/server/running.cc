@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/wal_dir.h"
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
@@ -22,6 +23,8 @@
 #include "postgres/server/slots.h"
 #include "postgres/server/unarchived_wal.h"
 #include "postgres/server/wal_files.h"
+#include "postgres/server/wal_volume.h"
+#include "postgres/upgrade/job.h"
 
 namespace pgherd::postgres {
 
@@ -167,8 +170,25 @@ Async<void> Instance::launch_once(bool as_primary, Instant deadline) {
     co_return ready;
 }
 
+Async<void> Instance::move_wal_to_volume(std::string wal_dir) {
+    PGHERD_CO_TRY(const WalMove move,
+                  WalMove::plan(identity_, data_dir(), wal_dir, config_.name.text(), loop_.clock().wall()));
+    if (move.has_work())
+        PGHERD_CO_CHECK(co_await upgrade::with_files(loop_, identity_, [move] { return move.prepare(); }));
+    if (move.place().empty()) co_return Status{};
+    PGHERD_CO_CHECK(move.finish());
+    log_.info("wal-moved", "pg_wal is now in " + move.place());
+    co_return co_await upgrade::with_files(loop_, identity_, [move] { return move.tidy(); });
+}
+
 // If the server ends instead of starting, new settings may be the cause. Then it is started with former ones.
 Async<void> Instance::launch(bool as_primary, Instant deadline) {
+    if (const std::string wal_dir = wal_dir_of(config_); !wal_dir.empty()) {
+        const Duration limit = left_until(deadline);  // the time of the copy does not count
+        if (const Status moved = co_await move_wal_to_volume(wal_dir); !moved)
+            co_return std::unexpected(with_context(moved.error(), "cannot keep the WAL in " + wal_dir));
+        deadline = after(limit);
+    }
     const Status first = co_await launch_once(as_primary, deadline);
     Status started = first;
     for (const bool everything : {false, true}) {
@@ -199,7 +219,8 @@ Async<void> Instance::start(StartSpec spec, Duration timeout) {
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
                        fmt::format("cannot start PostgreSQL: {} is no complete instance", data_dir()));
-    if (exists(rewind_scratch(data_dir()))) PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
+    PGHERD_CO_CHECK(check_linked_wal(data_dir(), wal_dir_of(config_)));
+    if (has_rewind_scratch(data_dir())) PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
     PGHERD_CO_CHECK(remove_dangling_timelines(data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
     spec_ = spec;

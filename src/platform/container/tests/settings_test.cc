@@ -132,8 +132,10 @@ TEST(ContainerSettings, MistakesNameTheVariable) {
               "POSTGRES_INITDB_ARGS: the closing quote is missing");
     EXPECT_EQ(message({{"POSTGRES_INITDB_ARGS", "-D /data"}}),
               "POSTGRES_INITDB_ARGS: \"-D\" cannot be used here");
-    EXPECT_EQ(message({{"POSTGRES_INITDB_WALDIR", "/wal"}}),
-              "POSTGRES_INITDB_WALDIR: WAL outside of the data directory is not supported; unset it");
+    for (const std::string wal :
+         {"wal", "/var/lib/postgresql/data", "/var/lib//postgresql/data/wal", "/a/../b"})
+        EXPECT_EQ(message({{"POSTGRES_INITDB_WALDIR", wal}}),
+                  "POSTGRES_INITDB_WALDIR: expected an absolute path outside of PGDATA, got \"" + wal + "\"");
     EXPECT_EQ(
         message({{"POSTGRES_HOST_AUTH_METHOD", "peer"}}),
         "POSTGRES_HOST_AUTH_METHOD: expected scram-sha-256, md5 or trust, got \"peer\"; for others, list "

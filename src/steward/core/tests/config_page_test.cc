@@ -159,6 +159,7 @@ Defaults postgres_defaults() {
         {"postgresql.bin_dir", shown(pg.bin_dir)},
         {"postgresql.bin_name", shown(pg.bin_name)},
         {"postgresql.pgpass", shown(pg.pgpass)},
+        {"postgresql.wal_dir", kNoDefault},
         {"postgresql.run_as", shown(pg.run_as)},
         {"postgresql.use_unix_socket", shown(pg.use_unix_socket)},
         {"postgresql.parameters", shown(pg.parameters)},
