@@ -51,6 +51,7 @@ parts:
       - prometheus-postgres-exporter
       - xz-utils
       - zstd
+      - libnss-extrausers
       - libssl3t64
     overlay-script: $CRAFT_PART_SRC/before "$CRAFT_OVERLAY"
     override-prime: |

@@ -33,6 +33,7 @@ SCRIPTS = {
     "README": b"neither SQL nor a script: left alone",
 }
 NOTED = "shop's admin, bash, run, gz, xz, zst"
+ASSIGNED = 1000680000
 
 
 def pod(name, environment, mounts=(), volumes=()):
@@ -45,6 +46,17 @@ def pod(name, environment, mounts=(), volumes=()):
         "volumes": [{"name": "data", "emptyDir": {}}, *volumes]}}
 
 
+def as_on_openshift():
+    """Its user id is not in /etc/passwd, and it can write only to its volumes, of which one is for WAL."""
+    folders = {"wal": "/var/lib/postgresql-wal", "run": "/run/pgherd", "sockets": "/run/postgresql", "tmp": "/tmp"}
+    made = pod("assigned", {"POSTGRES_PASSWORD": "secret", "POSTGRES_INITDB_WALDIR": "/var/lib/postgresql-wal/pg_wal"},
+               [{"name": name, "mountPath": path} for name, path in folders.items()], [{"name": name, "emptyDir": {}} for name in folders])
+    made["spec"]["securityContext"] = {"runAsUser": ASSIGNED, "runAsGroup": 0, "fsGroup": ASSIGNED}
+    made["spec"]["containers"][0]["securityContext"] = {"readOnlyRootFilesystem": True, "allowPrivilegeEscalation": False,
+                                                        "capabilities": {"drop": ["ALL"]}}
+    return made
+
+
 def manifest():
     packed = {name: base64.b64encode(text).decode() for name, text in SCRIPTS.items()}
     files = [{"key": name, "path": name, "mode": 0o755 if "run" in name else 0o644} for name in SCRIPTS]
@@ -54,7 +66,7 @@ def manifest():
                        "POSTGRES_INITDB_ARGS": "--wal-segsize 4"},
             [{"name": "scripts", "mountPath": "/docker-entrypoint-initdb.d"}],
             [{"name": "scripts", "configMap": {"name": "scripts", "items": files}}]),
-        pod("open", {"POSTGRES_USER": "kim", "POSTGRES_HOST_AUTH_METHOD": "trust"})]})
+        pod("open", {"POSTGRES_USER": "kim", "POSTGRES_HOST_AUTH_METHOD": "trust"}), as_on_openshift()]})
 
 
 @pytest.fixture(scope="module")
@@ -176,3 +188,23 @@ def test_without_a_password_it_says_what_is_missing(kubectl):
     kubectl("run", "bare", "--image=pgherd:dev", "--image-pull-policy=IfNotPresent", "--restart=Never")
     wait_for("its end", lambda: kubectl("get", "pod", "bare", "--output=jsonpath={.status.phase}") == "Failed", 60)
     assert "set POSTGRES_PASSWORD" in kubectl("logs", "bare")
+
+
+def test_it_works_with_a_user_id_that_the_image_does_not_know(kubectl):
+    def run(*words):
+        return kubectl("exec", "assigned", "--", *words).strip()
+
+    def answer(dsn, statement):
+        return wait_for(statement, lambda: once_there(kubectl, dsn, statement, where="assigned"), 90,
+                        hint=lambda: kubectl("logs", "--tail=50", "assigned"))
+    assert answer("host=127.0.0.1 port=6432 password=secret", "select current_user") == "postgres"
+    assert run("id", "-u") == str(ASSIGNED)
+    assert "postgres" in run("pgherd", "ctl", "query", "-c", "select current_user")
+    run("pgherd", "ctl", "psql", "-c", "create table kept as select 1 as n")
+    run("pgherd", "ctl", "edit-config", "--force", "--set", "pgherd.backup.repositories.here.path=/var/lib/postgresql/backups")
+    wait_for("a backup", lambda: "full" in kubectl("exec", "assigned", "--", "pgherd", "ctl", "backups", check=False), 90,
+             hint=lambda: kubectl("logs", "--tail=50", "assigned"))
+    run("psql", "-c", "select pg_create_restore_point('whole')", "-c", "delete from kept")
+    run("pgherd", "ctl", "restore", "--force", "--to", "whole")
+    assert answer("dbname=postgres", "select n from kept") == "1"
+    assert run("readlink", "/var/lib/postgresql/data/pg_wal").startswith("/var/lib/postgresql-wal/pg_wal/")

@@ -20,6 +20,7 @@
 #include "platform/container/first_database.h"
 #include "platform/container/first_secret.h"
 #include "platform/container/named_files.h"
+#include "platform/container/own_user.h"
 #include "platform/container/postgres_versions.h"
 #include "platform/container/rollout_run.h"
 #include "platform/container/settings.h"
@@ -147,6 +148,7 @@ Status write_files(Settings& settings) {
     if (error) return fail(fmt::format("cannot create {}: {}", run.string(), error.message()));
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
     if (error) return fail(fmt::format("cannot find this program's own file: {}", error.message()));
+    PGHERD_CHECK(name_own_user());
     PGHERD_CHECK(find_passwords(settings));
     PGHERD_CHECK(prepare_certificates(settings));
     settings.cluster.post_bootstrap =
