@@ -12,6 +12,7 @@
 #include "lib/eventloop/no_throw.h"
 #include "lib/eventloop/resolve.h"
 #include "lib/http/chunked.h"
+#include "lib/http/held_socket.h"
 
 namespace pgherd {
 
@@ -168,7 +169,7 @@ asio::awaitable<Status> Exchange::connect() {
     const auto cannot = [&](const Error& why) {
         return std::unexpected(with_context(why, "cannot reach " + peer()));
     };
-    if (over_unix()) {
+    if (over_unix() || path_of_held_socket(url_.host)) {
         Status connected = co_await connect_to_path();
         if (!connected) co_return cannot(connected.error());
         co_return connected;
@@ -192,7 +193,7 @@ std::string Exchange::peer() const {
 }
 
 asio::awaitable<Status> Exchange::connect_to_path() {
-    const std::string& path = pool_->options.unix_socket;
+    const std::string path = over_unix() ? pool_->options.unix_socket : *path_of_held_socket(url_.host);
     if (url_.tls) co_return fail(ErrorCode::invalid, "https is not spoken over a unix socket");
     if (path.size() >= sizeof(sockaddr_un::sun_path))
         co_return fail(ErrorCode::invalid, "the path of the socket is too long");
@@ -206,7 +207,7 @@ asio::awaitable<Status> Exchange::connect_to(const asio::generic::stream_protoco
     error_code error;
     socket.open(address.protocol(), error);
     if (error) co_return fail(ErrorCode::unavailable, "cannot open a socket: " + error.message());
-    if (!over_unix()) notice_silence(socket, pool_->options.silence_timeout);
+    if (address.protocol().family() != AF_UNIX) notice_silence(socket, pool_->options.silence_timeout);
     transport_ = std::make_unique<Transport>(std::move(socket));
     limit(std::min(deadline_, begin + pool_->options.connect_timeout));
     const auto [failed] = co_await transport_->socket().async_connect(address, kNoThrow);

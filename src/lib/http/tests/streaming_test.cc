@@ -1,12 +1,15 @@
 // Bodies that are too long for memory, answers that last, clients that go away, and unix sockets.
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <fcntl.h>
 #include <malloc.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
 #include "http_testing.h"
+#include "lib/base/descriptor.h"
 #include "lib/eventloop/wakeup.h"
+#include "lib/http/held_socket.h"
 
 namespace pgherd {
 namespace {
@@ -316,6 +319,21 @@ TEST_F(UnixSocketTest, LeavesAFileAloneThatIsNoSocket) {
     std::fclose(std::fopen(path.c_str(), "w"));
     EXPECT_FALSE(HttpServer::listen(loop_, {.unix_socket = path}, HttpHandler([](HttpRequest, auto) {})));
     EXPECT_TRUE(std::filesystem::exists(path));
+}
+
+TEST_F(UnixSocketTest, AUrlLeadsToASocketWithoutANameAsLongAsItsFileIsHeld) {
+    const std::string path = dir_.file("socket");
+    serve({.unix_socket = path});
+    Descriptor held(::open(path.c_str(), O_PATH | O_CLOEXEC));
+    ASSERT_TRUE(std::filesystem::remove(path));
+    const std::string held_url = url_of_held_socket(held.get()) + "/x";
+    HttpClient client(loop_);
+    const auto answer = request(client, "POST", held_url, "hello");
+    ASSERT_TRUE(answer) << answer.error().message;
+    EXPECT_EQ(answer->status, 200);
+    held.reset();
+    HttpClient later(loop_);
+    EXPECT_FALSE(request(later, "GET", held_url));
 }
 
 TEST_F(UnixSocketTest, NamesTheSocketThatIsNotThere) {
