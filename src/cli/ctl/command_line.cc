@@ -98,8 +98,8 @@ void VerbLine::examples(const std::string& lines) {
         "`pgherd ctl --help`.");
 }
 
-CommandLine::CommandLine()
-    : parser_("pgherd ctl", "Inspects and manages a cluster. The commands include those of patronictl.",
+CommandLine::CommandLine(std::string program)
+    : parser_(std::move(program), "Inspects and manages a cluster. The commands include those of patronictl.",
               kFooter) {
     // An empty one is a variable that is not set, and must not find the default cluster.
     parser_.option("--dir", "DIR", location_.dir, "Directory of `pgherd up`").may_be_empty = false;

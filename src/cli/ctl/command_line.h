@@ -61,7 +61,7 @@ class VerbLine {
 
 class CommandLine {
   public:
-    CommandLine();
+    explicit CommandLine(std::string program = "pgherd ctl");
 
     // A verb with the name of the cluster as an optional argument, as patronictl has it.
     VerbLine verb(const std::string& name, const std::string& about);

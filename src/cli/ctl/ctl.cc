@@ -10,10 +10,7 @@ using namespace ctl;
 
 Status run(const CommandLine& line, Terminal& terminal) {
     PGHERD_TRY(auto location, locate(line.location(), current_environment()));
-    if (const auto& verb = line.chosen_without_store()) return verb(location, terminal);
-    PGHERD_TRY(auto remote, connect(location));
-    Context context{*remote, terminal, location.scope, location.login, location.agent};
-    return line.chosen()(context);
+    return run_verb(line, location, terminal);
 }
 
 }  // namespace

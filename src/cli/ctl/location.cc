@@ -158,14 +158,13 @@ Result<Location> choose(const LocationOptions& options, const Environment& envir
     return from_directory(of_user);
 }
 
-// What the user's environment says goes before what the cluster's files say.
+}  // namespace
+
 void respect_libpq_variables(Credentials& login, const Environment& environment) {
     const std::string user = variable(environment, "PGUSER");
     if (!user.empty() && user != login.username) login = {};
     if (!variable(environment, "PGPASSWORD").empty()) login.password.clear();
 }
-
-}  // namespace
 
 Result<Location> parse_store_url(const std::string& url) {
     Location location{.source = url};

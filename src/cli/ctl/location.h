@@ -9,6 +9,8 @@
 
 namespace pgherd::ctl {
 
+class Detour;
+
 // As given on the command line; empty = not given.
 struct LocationOptions {
     std::string dir;     // of `pgherd up`
@@ -27,6 +29,7 @@ struct Location {
     Credentials login;                 // for queries; without a username libpq's own defaults apply
     std::optional<AgentConfig> agent;  // if that is what said so
     std::string directory;             // of `pgherd up`, likewise
+    Detour* detour = nullptr;          // where the members' addresses cannot be reached
 
     std::string key_prefix() const { return "/" + namespace_ + "/" + scope + "/"; }
 };
@@ -35,6 +38,9 @@ struct Location {
 // Errors: invalid (the options contradict each other, a file is wrong), not_found (no such directory or
 // file).
 Result<Location> locate(const LocationOptions& options, const Environment& environment);
+
+// What the user's environment says goes before what the cluster's files say.
+void respect_libpq_variables(Credentials& login, const Environment& environment);
 
 // "etcd://a:2379,b:2379[/namespace]" (etcds:// with TLS; etcd3:// as Patroni writes it) or "sqlite:/path".
 Result<Location> parse_store_url(const std::string& url);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cli/ctl/detour.h"
 #include "cluster/client/member_client.h"
 #include "cluster/patroni/records.h"
 #include "cluster/store_etcd/store_etcd.h"
@@ -62,10 +63,11 @@ Result<std::unique_ptr<Store>> open_store(EventLoop& loop, const StoreConfig& co
 
 class ConnectedRemote final : public Remote {
   public:
-    ConnectedRemote(std::unique_ptr<EventLoop> loop, std::unique_ptr<Store> store, const CtlConfig& rest)
+    ConnectedRemote(std::unique_ptr<EventLoop> loop, std::unique_ptr<Store> store, const Location& location)
         : loop_(std::move(loop)),
           store_(std::move(store)),
-          members_(*loop_, rest, [this](const auto& event) { heard(event); }) {}
+          detour_(location.detour),
+          members_(*loop_, location.rest, [this](const auto& event) { heard(event); }) {}
 
     Result<Loaded> load() override {
         auto snapshot = wait_for<SnapshotPtr>(
@@ -87,10 +89,7 @@ class ConnectedRemote final : public Remote {
     Result<HttpResponse> call(const Member& member, const RestCall& call) override {
         if (member.api_url.empty())
             return fail(fmt::format("cannot ask \"{}\": it has published no address", member.name.text()));
-        auto answer = wait_for<HttpClientResponse>(
-            *loop_, call.timeout, member.name.text(), [&](Instant deadline, auto done) {
-                members_.call(call.method, member.api_url, call.path, call.body, deadline, std::move(done));
-            });
+        auto answer = detour_ ? detour_->call(member, call) : call_directly(member, call);
         if (!answer)
             return fail(ErrorCode::failed,
                         fmt::format("cannot ask \"{}\": {}", member.name.text(), answer.error().message),
@@ -108,6 +107,7 @@ class ConnectedRemote final : public Remote {
     int interrupts() const override { return interrupts_; }
 
     void wait_for_change(const ClusterView& view, Duration otherwise) override {
+        if (detour_) return sleep(otherwise);
         std::vector<std::string> urls;
         for (const auto& [name, member] : view.members)
             if (!member.api_url.empty()) urls.push_back(member.api_url);
@@ -124,6 +124,13 @@ class ConnectedRemote final : public Remote {
     }
 
   private:
+    Result<HttpClientResponse> call_directly(const Member& member, const RestCall& call) {
+        return wait_for<HttpClientResponse>(
+            *loop_, call.timeout, member.name.text(), [&](Instant deadline, auto done) {
+                members_.call(call.method, member.api_url, call.path, call.body, deadline, std::move(done));
+            });
+    }
+
     // A member that has lost the store does not know what happens; another one may.
     void heard(const ServerEvent& event) {
         if (event.type == "decision") return;
@@ -138,6 +145,7 @@ class ConnectedRemote final : public Remote {
 
     std::unique_ptr<EventLoop> loop_;
     std::unique_ptr<Store> store_;
+    Detour* detour_;
     bool changed_ = false;
     std::optional<Signals> signals_;
     int interrupts_ = 0;
@@ -205,7 +213,7 @@ Result<std::unique_ptr<Remote>> connect(Location& location) {
     PGHERD_CHECK(choose_scope(loop, location));
     PGHERD_TRY(auto store, open_store(loop, location.store, location.key_prefix(), location.scope));
     std::unique_ptr<Remote> remote =
-        std::make_unique<ConnectedRemote>(std::move(owned_loop), std::move(store), location.rest);
+        std::make_unique<ConnectedRemote>(std::move(owned_loop), std::move(store), location);
     PGHERD_CHECK(require_records(loop, location, *remote));
     return remote;
 }

@@ -6,6 +6,13 @@
 
 namespace pgherd::ctl {
 
+Status run_verb(const CommandLine& line, Location& location, Terminal& terminal) {
+    if (const auto& verb = line.chosen_without_store()) return verb(location, terminal);
+    PGHERD_TRY(auto remote, connect(location));
+    Context context{*remote, terminal, location.scope, location.login, location.agent, location.detour};
+    return line.chosen()(context);
+}
+
 int exit_code(ErrorCode code) {
     switch (code) {
         case ErrorCode::invalid: return 2;

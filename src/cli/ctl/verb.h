@@ -19,6 +19,7 @@ struct Context {
     std::string scope;
     Credentials login;                 // of PostgreSQL's superuser, where the cluster's files tell it
     std::optional<AgentConfig> agent;  // from which `login` is, if it is from one
+    Detour* detour = nullptr;
 
     template <class... Arguments>
     void say(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
@@ -26,6 +27,8 @@ struct Context {
     }
 };
 
+// Runs the verb that the command line has chosen.
+Status run_verb(const CommandLine& line, Location& location, Terminal& terminal);
 int exit_code(ErrorCode code);
 
 // `names` without the first one, if that is the cluster's name and no member's.

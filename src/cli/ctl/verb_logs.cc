@@ -6,6 +6,7 @@
 #include <functional>
 #include <set>
 
+#include "cli/ctl/detour.h"
 #include "cli/ctl/log_readers.h"
 #include "cli/ctl/members_here.h"
 #include "cli/ctl/verb.h"
@@ -63,12 +64,15 @@ class Logs {
         const std::vector<MemberHere> here = members_here(location_);
         std::map<std::string, std::function<void()>> known;
         for (const MemberHere& member : here) known[member.name] = [&] { add_here(member); };
+        if (location_.detour)
+            for (const std::string& name : location_.detour->members())
+                known[name] = [this, name] { add_by_detour(name); };
         if (!names.empty() && names.front() == location_.scope && !known.contains(names.front()))
             names.erase(names.begin());
         const bool all_known = !names.empty() && std::ranges::all_of(names, [&](const auto& name) {
             return known.contains(name);
         });
-        if (!all_known && (location_.directory.empty() || here.empty())) {
+        if (!all_known && !location_.detour && (location_.directory.empty() || here.empty())) {
             const auto others = members_in_store();
             if (!others && (here.empty() || !names.empty())) return std::unexpected(others.error());
             if (!others) terminal_.complain("Other members are not shown: " + others.error().message);
@@ -149,6 +153,15 @@ class Logs {
              collected ? +[](std::string_view text) { return !repeats_postgres(text); } : +anything});
         for (const char* pooler : {"pooler", "standby-pooler"})
             add({name, "pooler", of_service(member.service_prefix + pooler), true});
+    }
+
+    void add_by_detour(const std::string& name) {
+        const auto of_service = std::bind_front(&Detour::service_reader, location_.detour, name);
+        add({name, "agent", of_service("postgresql"), true, is_written_by_pgherd});
+        add({name, "postgres", of_service("postgresql"), true, std::not_fn(is_written_by_pgherd)});
+        add({name, "steward", of_service("steward"), true});
+        for (const char* pooler : {"pooler", "standby-pooler"})
+            add({name, "pooler", of_service(pooler), true});
     }
 
     void add_elsewhere(const Member& member) {

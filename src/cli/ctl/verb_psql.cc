@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/ctl/detour.h"
 #include "cli/ctl/members_here.h"
 #include "cli/ctl/psql_call.h"
 #include "cli/ctl/verb.h"
@@ -93,10 +94,12 @@ Status psql(Location& location, const PsqlOptions& options) {
     if (auto agent = location.agent;
         agent && view.config && !login.options.empty() && yield_to_users_certificate(*agent, *view.config))
         login.options = agent->postgres.superuser.options;
-    Environment environment = psql_environment(current_environment(), *member, login);
+    Member server = *member;
+    if (location.detour) PGHERD_CHECK(location.detour->lead_to_postgres(view, server, login));
+    Environment environment = psql_environment(current_environment(), server, login);
     PGHERD_TRY(const std::string program, find_psql(location, environment));
     PGHERD_TRY(const Descriptor passwords,
-               password_file(password_line(*member, login), location, environment));
+               password_file(password_line(server, login), location, environment));
     environment["PGPASSFILE"] = fmt::format("/proc/self/fd/{}", passwords.get());
     std::vector<std::string> words{program};
     words.insert(words.end(), options.arguments.begin(), options.arguments.end());

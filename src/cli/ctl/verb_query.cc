@@ -1,4 +1,5 @@
 // query: SQL on one member.
+#include "cli/ctl/detour.h"
 #include "cli/ctl/named_file.h"
 #include "cli/ctl/verb.h"
 #include "cluster/spec/platform_settings.h"
@@ -69,9 +70,11 @@ Status run_once(Context& context, const QueryOptions& options, Credentials login
     if (auto agent = context.agent; agent && loaded.view.config && !login.options.empty() &&
                                     yield_to_users_certificate(*agent, *loaded.view.config))
         login.options = agent->postgres.superuser.options;
+    Member server = *member;
+    if (context.detour) PGHERD_CHECK(context.detour->lead_to_postgres(loaded.view, server, login));
     EventLoop loop;
     PGHERD_TRY(auto answer,
-               complete(loop, ask(address_of(*member, options.database, login), sql, member->name.text())));
+               complete(loop, ask(address_of(server, options.database, login), sql, member->name.text())));
     Table table;
     for (const std::string& column : answer.columns) table.columns.push_back({column});
     for (const auto& row : answer.rows) {
