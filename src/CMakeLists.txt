@@ -97,10 +97,12 @@ pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
   cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
   steward/policy lib/process postgres/host supervisor/client platform/local platform/adopt)
+pgherd_module(NAME cli/kubectl DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/model cluster/spec cluster/client
+  cluster/kube_api cli/ctl)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes
-  platform/local platform/container platform/operator_loop cli/ctl cli/writes)
+  platform/local platform/container platform/operator_loop cli/ctl cli/kubectl cli/writes)
 
 # The commit is looked up by every build, and once now for tools that read the sources before anything is built.
 set(commit_header ${CMAKE_BINARY_DIR}/commit/pgherd_commit.h)

@@ -12,6 +12,7 @@ import agents
 from herdtest import patroni
 from herdtest.s3 import S3Server
 from pg import Pg
+from plugin import Plugin
 from testbed.network import CONTROL_PLANE
 from testbed.waiting import wait_for
 
@@ -31,6 +32,11 @@ def bucket(pg, tmp_path_factory):
                f"--from-file={server.path('secret')}", f"--from-file={server.ca_file}")
     yield server
     server.stop()
+
+
+@pytest.fixture
+def plugin(pg, tmp_path):
+    return Plugin(pg, tmp_path)
 
 
 def patronictl_in(pg, pod, *words):
@@ -111,6 +117,55 @@ def test_our_patronictl_in_a_pod(pg):
     rows = json.loads(patronictl_in(pg, "pg-0", "list", "-f", "json"))
     assert sorted(row["Member"] for row in rows) == ["pg-0", "pg-1", "pg-2"]
     assert [row["Member"] for row in rows if row["Role"] == "Leader"] == [pg.wait_leader()]
+
+
+def test_the_plugin_shows_the_cluster_and_switches_over(pg, plugin):
+    leader = pg.wait_whole()
+    rows = json.loads(plugin.run("list", "-f", "json")[0])
+    assert {row["Member"]: row["Host"] for row in rows} == {name: pod["status"]["podIP"] for name, pod in pg.pods().items()}
+    assert "there is: pg" in plugin.run("list", "shop", code=3)[1]
+    lines = plugin.run("logs", "pg", leader, "-s", "postgres", "--lines", "3")[0].splitlines()
+    assert [line.split(" | ")[0] for line in lines] == [f"{leader} postgres"] * 3
+    plugin.run("switchover", "pg", "--force")
+    assert pg.wait_whole() != leader
+    pg.wait_service()
+
+
+def test_the_plugin_runs_sql_and_leaves_no_process_when_it_is_killed(pg, plugin):
+    assert plugin.run("query", "-c", "select ssl from pg_stat_ssl where pid = pg_backend_pid()")[0].split() == ["ssl", "true"]
+    with plugin.start("psql", "pg", "-XAtq", stdin=subprocess.PIPE, stdout=subprocess.PIPE) as psql:
+        # The end of the first session must not take the second one with it.
+        print("\\connect template1\nselect current_database() from pg_sleep(1);", file=psql.stdin, flush=True)
+        assert psql.stdout.readline() == "template1\n"
+        running = " ".join(plugin.processes())
+        psql.kill()
+    assert "port-forward" in running
+    assert pg.password() not in running
+    wait_for("the plugin's processes to end", lambda: not plugin.processes(), 5)
+
+
+def test_the_plugin_reads_with_few_rights_and_names_those_that_it_lacks(plugin):
+    listing, forwarding = "--verb=list --resource=pods,configmaps", "--verb=get,create --resource=pods,pods/portforward"
+    viewer, prober = plugin.user("viewer", listing), plugin.user("prober", listing, forwarding)
+    assert "Leader" in plugin.run("list", viewer)[0]
+    assert "pods/portforward" in plugin.run("status", viewer, code=3)[1]
+    assert "first primary" in plugin.run("why", prober)[0]
+    assert "cannot read the Secret pg-passwords" in plugin.run("psql", prober, code=3)[1]
+    assert "cannot read the Secret pg-passwords" in plugin.run("pause", prober, code=1)[1]
+
+
+def test_the_plugin_changes_the_configuration_and_warns_where_the_operator_would_revert_it(pg, plugin):
+    def set_owners(*owners):
+        pg.kubectl("patch", "statefulset", pg.name, "--type=merge", "--patch", json.dumps({"metadata": {"ownerReferences": owners}}))
+
+    assert plugin.run("edit-config", "--force", "-p", "work_mem=5MB")[1] == ""
+    # The garbage collector leaves an object alone whose owner is of a kind that it does not know.
+    set_owners({"apiVersion": "test.invalid/v1", "kind": "PostgresCluster", "name": "shop", "uid": "1"})
+    try:
+        assert "kubectl edit postgrescluster shop" in plugin.run("edit-config", "--force", "-p", "work_mem=6MB")[1]
+    finally:
+        set_owners()
+    assert json.loads(plugin.run("show-config", "-f", "json")[0])["postgresql"]["parameters"]["work_mem"] == "6MB"
 
 
 def test_it_is_backed_up_in_a_bucket_and_goes_back_to_a_moment(pg, bucket):

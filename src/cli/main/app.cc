@@ -13,6 +13,7 @@
 #include "agent/brain/state.h"
 #include "agent/main/agent_main.h"
 #include "cli/ctl/ctl.h"
+#include "cli/kubectl/plugin.h"
 #include "cli/main/document_parameters.h"
 #include "cli/main/installed_files.h"
 #include "cli/main/supervisor_outline.h"
@@ -176,6 +177,7 @@ int run(const std::vector<std::string>& args) {
     std::vector<std::string> rest(args.begin() + (args.empty() ? 0 : 1), args.end());
     const std::filesystem::path called = args.empty() ? "" : std::filesystem::path(args[0]).filename();
     if (called == "patronictl") return ctl_main(rest);
+    if (called == "kubectl-pgherd") return kubectl::plugin_main(rest);
     if (called == "pebble") return pebble("pebble", rest);
     if (called == "prometheus-pgbouncer-exporter") return exporter::exporter_main(rest);
     if (rest.empty()) {
