@@ -22,6 +22,10 @@ else()
   endforeach()
 endif()
 
+# kubectl finds its plugins by their names.
+file(CREATE_LINK pgherd ${CMAKE_BINARY_DIR}/kubectl-pgherd SYMBOLIC)
+install(FILES ${CMAKE_BINARY_DIR}/kubectl-pgherd DESTINATION bin)
+
 install(FILES docs/cluster.schema.json DESTINATION share/pgherd)
 install(DIRECTORY deploy/monitoring DESTINATION share/pgherd)
 install(FILES README.md CHANGELOG.md deploy/debian/copyright DESTINATION share/doc/pgherd)

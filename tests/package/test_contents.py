@@ -47,7 +47,7 @@ def test_cmake_installs_what_the_package_holds(unpacked, tmp_path):
     del packed["share/doc/pgherd/changelog"]
     assert sorted(installed) == sorted(packed)
     # Debian strips a little more.
-    assert [name for name in installed if installed[name] != packed[name]] in ([], ["bin/pgherd"])
+    assert {name for name in installed if installed[name] != packed[name]} <= {"bin/pgherd", "bin/kubectl-pgherd"}
     assert output(tmp_path / "opt/herd/bin/pgherd", "version") == output(unpacked / "usr/bin/pgherd", "version")
 
 
@@ -60,8 +60,13 @@ def test_it_has_the_rules_the_dashboards_the_schema_and_examples_that_are_valid(
 
 
 def test_it_takes_no_name_of_patroni_or_pebble(unpacked):
-    assert os.listdir(unpacked / "usr/bin") == ["pgherd"]
+    assert sorted(os.listdir(unpacked / "usr/bin")) == ["kubectl-pgherd", "pgherd"]
     assert [name for name in files_below(unpacked) if "pgherd" not in name and not name.startswith("DEBIAN/")] == []
+
+
+def test_the_plugin_for_kubectl_is_a_link_to_the_program(unpacked):
+    assert os.readlink(unpacked / "usr/bin/kubectl-pgherd") == "pgherd"
+    assert "usage: kubectl pgherd" in output(unpacked / "usr/bin/kubectl-pgherd", "--help")
 
 
 def test_the_program_is_hardened_and_its_libraries_are_shared_and_declared(unpacked):
