@@ -101,7 +101,11 @@ cluster:
             type: array
             description: As in a pod.
             items: {type: object, required: [name], properties: {name: {type: string}}}
-          storage: {type: object, description: "The volume for the data. Default size: 2Gi.", properties: *volume}
+          storage:
+            type: object
+            description: "The volume for the data. Default size: 2Gi."
+            default: {}
+            properties: {<<: *volume, size: {<<: *size, default: 2Gi}}
           walStorage:
             type: object
             description: A volume for WAL. It can be added later, but not removed.

@@ -122,16 +122,17 @@ int plan_replicas(const Observed& observed, const Resource& resource, Plan& plan
     return obstacle.empty() ? replicas - 1 : replicas;
 }
 
-// The leader keeps WAL for a member that is gone, and misses it, for member_slots_ttl. If all that should be
-// there are, such a member was removed on purpose, and the time is 0 until the leader has forgotten it.
+// The leader keeps WAL for a member that is gone, and misses it, for member_slots_ttl. So that time is 0
+// while a removed member stops, and whenever somebody is missed although all that should be there are.
 void count_members(const Observed& observed, int replicas, JsonObject& config) {
     if (replicas == 0) return;
     config["members"] = replicas;
     const std::vector<MemberSeen> members = observed.members();
     const bool whole =
         std::cmp_equal(members.size(), replicas) && count_by_ordinals(observed, Kind::pod) == replicas;
-    const bool forgets = whole && observed.problems && number_in(observed.config, "members") == replicas &&
-                         !kubernetes::entry_with(*observed.problems, "kind", "member_gone").empty();
+    const bool misses = whole && observed.problems && number_in(observed.config, "members") == replicas &&
+                        !kubernetes::entry_with(*observed.problems, "kind", "member_gone").empty();
+    const bool forgets = misses || count_by_ordinals(observed, Kind::pod) > replicas;
     if (forgets == config.contains(kFormerSlotsTtl)) return;
     if (forgets) {
         const Json former = config.contains(kSlotsTtl) ? config[kSlotsTtl] : Json(false);

@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "platform/kubernetes/pod.h"
 #include "platform/rollout/rollout.h"
+#include "platform/rollout/strength.h"
 
 namespace pgherd::kube_operator {
 
@@ -64,11 +65,8 @@ std::string Observed::leader() const {
 }
 
 bool Observed::is_well(const MemberSeen& member) const {
-    constexpr std::int64_t kSmallLag = std::int64_t{16} << 20U;
-    const JsonObject& own = answers_of(member.name).status;
-    if (!is_ready(find(Kind::pod, member.name)) || text_in(own, "state") != "running") return false;
-    return member.leads() ||
-           (text_in(own, "replication_state") == "streaming" && member.lag.value_or(kSmallLag) < kSmallLag);
+    return rollout::is_well(member) && is_ready(find(Kind::pod, member.name)) &&
+           text_in(answers_of(member.name).status, "state") == "running";
 }
 
 bool Observed::is_upgrading() const {

@@ -88,6 +88,19 @@ Status follow_memory(Resource& resource) {
     return {};
 }
 
+// `kubectl apply` takes a key without a value for one that is to be removed, and says nothing.
+Status check_nothing_was_dropped(const JsonObject& object) {
+    const JsonObject written =
+        parse_json_object(kubernetes::annotation_of(object, kLastApplied)).value_or(JsonObject());
+    for (const char* section : {"users", "databases"})
+        for (const auto& [name, value] : kubernetes::section_at(written, {"spec", section}))
+            if (value.is_null() && !kubernetes::section_at(object, {"spec", section}).contains(name))
+                return invalid(fmt::format(
+                    "spec.{0}.{1}: kubectl has dropped it, because it has no value; write `{1}: {{}}`",
+                    section, std::string_view(name)));
+    return {};
+}
+
 // Only what the resource has counts, so that a key of a later version changes no hash.
 std::string hash_of_pod_keys(const JsonObject& spec, const kubernetes::Shape& shape) {
     JsonObject keys;
@@ -105,6 +118,7 @@ std::string hash_of_pod_keys(const JsonObject& spec, const kubernetes::Shape& sh
 
 Result<Resource> read_resource(const JsonObject& object) {
     const JsonObject& spec = object_or_empty(object, "spec");
+    PGHERD_CHECK(check_nothing_was_dropped(object));
     PGHERD_TRY(DocumentInResource keys, read_document_keys(spec));
     Resource resource{std::move(keys), read_shape(spec)};
     resource.shape.name = kubernetes::name_of(object);

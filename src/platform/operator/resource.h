@@ -8,6 +8,9 @@
 
 namespace pgherd::kube_operator {
 
+// What the user has written, if `kubectl apply` has brought the resource. read_resource() depends on it.
+inline constexpr const char* kLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
+
 struct Resource : DocumentInResource {
     kubernetes::Shape shape;  // its image is empty unless the resource names one
     int allow_upgrade_to = 0;

@@ -46,9 +46,12 @@ bool has_all_of(const Json* seen, const Json& wanted, bool quantities = false) {
            (quantities && quantity_of(wanted) && quantity_of(wanted) == quantity_of(*seen));
 }
 
+// What others add mostly stays theirs. But a longer selector would lose the pods, and more rules grant more.
 bool is_as_wanted(const JsonObject& seen, const JsonObject& wanted) {
     const Json whole = seen;
-    return has_all_of(&whole, wanted);
+    return has_all_of(&whole, wanted) && list_in(seen, "rules") == list_in(wanted, "rules") &&
+           list_in(seen, "subjects") == list_in(wanted, "subjects") &&
+           section_at(seen, {"spec", "selector"}) == section_at(wanted, {"spec", "selector"});
 }
 
 double size_in(const JsonObject& sizes) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/hash.h"
 #include "lib/eventloop/spawn.h"
 #include "platform/operator/workload.h"
 
@@ -67,7 +68,10 @@ void Scheduler::watch_resources(Kind kind) {
             if (kind == Kind::cluster) changed = [this, key] { wake(key); };
             unit.world = std::make_unique<RealWorld>(loop_, api_, std::move(changed));
         }
-        const std::string version = deleted ? "" : fmt::format("{} {}", object.uid, object.generation);
+        const std::string* written = object.annotation(kLastApplied);
+        const std::string version =
+            deleted ? ""
+                    : fmt::format("{} {} {}", object.uid, object.generation, written ? hash_of(*written) : 0);
         if (std::exchange(unit.version, version) != version || deleted) wake(key);
     };
     const auto on_list = [this, hear](const kube::ObjectList& list) {

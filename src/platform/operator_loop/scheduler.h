@@ -36,7 +36,7 @@ class Scheduler {
     struct Unit {
         Subject subject;
         std::unique_ptr<RealWorld> world;
-        std::string version = {};  // uid and generation
+        std::string version = {};  // changes with the spec
         bool due = false;          // for a whole pass; otherwise its members' marks decide
         bool queued = false;       // or with a worker
         Duration pause = {};

@@ -527,8 +527,10 @@ spec:
               storage:
                 type: object
                 description: "The volume for the data. Default size: 2Gi."
+                default: {}
                 properties:
                   size:
+                    default: "2Gi"
                     type: string
                     maxLength: 20
                     pattern: "^[1-9][0-9]*(\\.[0-9]+)?[MGTP]i?$"

@@ -1,0 +1,168 @@
+// A cluster for the tests of the operator's decisions. It takes a plan's writes as the API server would, and
+// its pods and members are as the test says.
+#pragma once
+
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "lib/base/text.h"
+#include "lib/json/yaml.h"
+#include "platform/kubernetes/objects.h"
+#include "platform/operator/reconcile.h"
+#include "postgres/scram/scram.h"
+
+namespace pgherd::kube_operator {
+
+using Texts = std::vector<std::string>;
+using kubernetes::make_section;
+using kubernetes::section_at;
+
+inline JsonObject yaml(std::string_view text) {
+    const auto parsed = parse_yaml(text, "test");
+    EXPECT_TRUE(parsed) << parsed.error().message;
+    return parsed ? parsed->as_object() : JsonObject();
+}
+
+// Such as "apply Service shop-primary" or "POST switchover at shop-2". Checks and deliveries are left out.
+inline Texts changes_of(const Plan& plan) {
+    constexpr auto kVerbs = std::to_array({"create", "validate", "apply", "apply_status", "patch", "remove"});
+    Texts texts;
+    for (const Change& change : plan.changes) {
+        const auto* write = std::get_if<Write>(&change);
+        const auto* call = std::get_if<Call>(&change);
+        if (call && call->route != "config/check")
+            texts.push_back(fmt::format("{} {} at {}", call->method, call->route, call->member));
+        if (!write || write->verb == Write::Verb::validate ||
+            (write->verb == Write::Verb::patch && write->kind == Kind::pod))
+            continue;
+        texts.push_back(fmt::format("{} {}{}", kVerbs.at(std::to_underlying(write->verb)),
+                                    to_string(write->kind),
+                                    write->kind == Kind::event ? "" : " " + write->name));
+    }
+    return texts;
+}
+
+inline std::string reason_of(const Plan& plan) {
+    return plan.pending.empty() ? "" : plan.pending.front().reason;
+}
+
+struct Example : Observed {
+    // A resource that the operator has not seen yet.
+    explicit Example(std::string_view spec = "{}")
+        : Observed{.name_space = "prod",
+                   .name = "shop",
+                   .authority = {{"ca.crt", "CA"}, {"ca.key", "KEY"}},
+                   .entropy = "first",
+                   .usual_image = "pgherd:1"} {
+        resource = kubernetes::new_object(Kind::cluster, name);
+        merge_patch(resource,
+                    {{"metadata", JsonObject{{"uid", "u1"}}}, {"spec", JsonObject{{"members", 3}}}});
+        change(spec);
+    }
+
+    static Example running(std::string_view spec = "{}") {
+        Example cluster(spec);
+        cluster.step();
+        cluster.config = yaml("ttl: 8");
+        cluster.run("shop-0");
+        cluster.settle();
+        return cluster;
+    }
+
+    void change(std::string_view patch) {
+        merge_patch(resource, {{"spec", yaml(patch)}});
+        make_section(resource, {"metadata"})["generation"] =
+            number_in(section_at(resource, {"metadata"}), "generation") + 1;
+    }
+
+    JsonObject& object(Kind kind, const std::string& object_name) {
+        JsonObject& found = objects[{kind, object_name}];
+        if (found.empty()) found = kubernetes::new_object(kind, object_name);
+        return found;
+    }
+    void put_secret(const std::string& secret, const std::string& key, const std::string& value) {
+        make_section(object(Kind::secret, secret), {"data"})[key] = base64_encode(value);
+    }
+    std::string secret(const std::string& secret_name, const std::string& key) const {
+        return kubernetes::secret_value(find(Kind::secret, secret_name), key);
+    }
+    std::string verifier(const std::string& user) const {
+        return text_in(section_at(config, {"pgherd", "users", user}), "password");
+    }
+
+    // The StatefulSet's pods are there and well, and `primary` leads.
+    void run(const std::string& primary) {
+        std::erase_if(objects, [](const auto& entry) { return entry.first.first == Kind::pod; });
+        answers.clear();
+        JsonArray listed;
+        for (int ordinal = 0; ordinal < replicas(); ++ordinal) {
+            const std::string member = member_name(ordinal);
+            const bool leads = member == primary;
+            merge_patch(object(Kind::pod, member), section_at(stateful_set(), {"spec", "template"}));
+            merge_patch(object(Kind::pod, member),
+                        yaml("{spec: {nodeName: n}, status: {conditions: [{type: Ready, status: 'True'}]}}"));
+            make_section(object(Kind::pod, member), {"metadata", "labels"})["role"] =
+                leads ? "primary" : "replica";
+            object(Kind::claim, "data-" + member);
+            answers[member].status = {{"state", "running"},
+                                      {"role", leads ? "primary" : "replica"},
+                                      {"server_version", 150010},
+                                      {"timeline", 1}};
+            listed.push_back(JsonObject{{"name", member},
+                                        {"role", leads ? "leader" : "quorum_standby"},
+                                        {"state", leads ? "running" : "streaming"},
+                                        {"lag", 0}});
+        }
+        cluster["members"] = listed;
+        problems = JsonArray();
+        tell_members();
+    }
+
+    void tell_members() {
+        JsonObject accounts = yaml("{state: well, users: [], passwords: {}}");
+        for (const auto& [user, keys] : section_at(config, {"pgherd", "users"})) {
+            accounts["users"].as_array().emplace_back(user);
+            const std::string stored = verifier(std::string(user));
+            accounts["passwords"].as_object()[user] = stored.empty() ? "none" : scram_salt(stored);
+        }
+        for (auto& [member, told] : answers) {
+            told.config = config;
+            told.duties["accounts"] = accounts;
+        }
+    }
+
+    void carry_out(const Change& one) {
+        if (const auto* call = std::get_if<Call>(&one)) {
+            if (call->method == "PATCH") merge_patch(config, call->body);
+            if (!call->restart.empty()) restarts.insert(call->restart);
+            return tell_members();
+        }
+        const auto& write = std::get<Write>(one);
+        if (write.verb == Write::Verb::remove) objects.erase({write.kind, write.name});
+        if (write.verb == Write::Verb::create)
+            EXPECT_TRUE(find(write.kind, write.name).empty()) << write.name;
+        if (write.verb == Write::Verb::create || write.verb == Write::Verb::apply)
+            objects[{write.kind, write.name}] = write.body;
+        if (write.verb == Write::Verb::patch)
+            merge_patch(write.kind == Kind::cluster ? resource : object(write.kind, write.name), write.body);
+    }
+
+    Plan step() {
+        entropy += "+";
+        Plan plan = reconcile(*this);
+        for (const Change& one : plan.changes) carry_out(one);
+        return plan;
+    }
+    void settle() {
+        for (int passes = 0; passes < 5; ++passes)
+            if (step().changes.empty()) return;
+        ADD_FAILURE() << "it goes on with " << join(changes_of(step()), ", ");
+    }
+};
+
+}  // namespace pgherd::kube_operator

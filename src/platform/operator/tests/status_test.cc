@@ -1,0 +1,102 @@
+#include "platform/operator/status.h"
+
+#include <functional>
+
+#include "example.h"
+#include "platform/operator/backup.h"
+#include "platform/operator/events.h"
+
+namespace pgherd::kube_operator {
+namespace {
+
+void write_status(Example& cluster) {
+    cluster.resource["status"] = cluster_status(cluster, reconcile(cluster), std::nullopt);
+}
+
+TEST(Status, IsWrittenOnlyWhenItChanges) {
+    Example cluster = Example::running();
+    write_status(cluster);
+    EXPECT_EQ(text_in(kubernetes::condition_of(cluster.resource, "Ready"), "status"), "True");
+    cluster.now += std::chrono::hours(1);
+    EXPECT_FALSE(status_write(Kind::cluster, cluster.resource,
+                              cluster_status(cluster, reconcile(cluster), std::nullopt)));
+}
+
+TEST(Status, NamesTheCauseOfWhateverIsNotKnownToBeWell) {
+    const std::vector<std::pair<const char*, std::function<void(Example&)>>> cases{
+        {"NoAnswer", [](Example& c) { c.answers["shop-1"] = {.silence = "timed out"}; }},
+        {"NoAnswer", [](Example& c) { c.problems.reset(); }},
+        {"StewardFailing", [](Example& c) { c.answers["shop-1"].duties.clear(); }},
+        {"PoolerLoginFailing",
+         [](Example& c) {
+             c.answers["shop-2"].duties["pooler_login"] = yaml("{state: failing, text: refused}");
+         }},
+        {"SlotsFailing", [](Example& c) { c.answers["shop-2"].status["troubles"] = yaml("slots: lost"); }},
+        {"NoSuccessor",
+         [](Example& c) { c.problems->push_back(yaml("{kind: no_successor, text: Nobody.}")); }},
+        {"PodMissing", [](Example& c) { c.objects.erase({Kind::pod, "shop-2"}); }},
+        {"PodNotReady", [](Example& c) { c.object(Kind::pod, "shop-2").erase("status"); }},
+        {"ImagePullBackOff", [](Example& c) {
+             c.object(Kind::pod, "shop-2")["status"] = yaml(
+                 "containerStatuses: [{name: postgresql, state: {waiting: {reason: ImagePullBackOff, "
+                 "message: m}}}]");
+             c.change("parameters: {work_mem: 1MB}");
+         }}};
+    for (const auto& [reason, harm] : cases) {
+        Example cluster = Example::running();
+        harm(cluster);
+        write_status(cluster);
+        EXPECT_EQ(text_in(kubernetes::condition_of(cluster.resource, "Ready"), "reason"), reason);
+        EXPECT_EQ(text_in(kubernetes::condition_of(cluster.resource, "Healthy"), "status"), "False")
+            << reason;
+        EXPECT_EQ(text_in(kubernetes::condition_of(cluster.resource, "Available"), "status"), "True")
+            << reason;
+    }
+}
+
+TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
+    Example cluster = Example::running();
+    cluster.now = *parse_iso("2030-01-02T00:00:00Z");
+    write_status(cluster);
+    cluster.run("shop-2");
+    cluster.history = yaml(R"(changes: [
+        {time: "2030-01-01T00:00:00Z", from: shop-1, to: shop-0, cause: switchover, text: Known.},
+        {time: "2030-01-03T00:00:00Z", from: shop-0, to: shop-1, cause: switchover, text: Planned.},
+        {time: "2030-01-04T00:00:00Z", from: shop-1, to: shop-2, cause: lost, text: Lost., seconds_without_primary: 0.5}])");
+    Texts told;
+    for (const Write& write : primary_events(cluster))
+        told.push_back(text_in(write.body, "reason") + ": " + text_in(write.body, "message"));
+    EXPECT_EQ(
+        told,
+        (Texts{"Switchover: shop-1 has taken over from shop-0. Planned.",
+               "Failover: shop-2 has taken over from shop-1. Lost. No member took writes for 0.50 s."}));
+    write_status(cluster);
+    EXPECT_TRUE(primary_events(cluster).empty());
+    cluster.run("shop-0");
+    cluster.history.clear();
+    EXPECT_EQ(text_in(primary_events(cluster).at(0).body, "reason"), "PrimaryChanged");
+}
+
+TEST(Backup, IsOrderedUntilAStewardHasItAndThenReported) {
+    const JsonObject backup = yaml("{metadata: {name: b, uid: id}, spec: {type: incremental}}");
+    EXPECT_EQ(text_in(reconcile_backup(backup, Example::running()).status, "phase"), "Failed")
+        << "it has no repository";
+    Example cluster = Example::running();
+    cluster.put_secret("s3", "k", "v");
+    cluster.change(
+        "backup: {repositories: {r: {bucket: b, endpoint: e, accessKeySecretRef: &k {name: s3, key: k}, "
+        "secretKeySecretRef: *k}}}");
+    EXPECT_FALSE(reconcile_backup(backup, cluster).order);
+    cluster.settle();
+    EXPECT_EQ(reconcile_backup(backup, cluster).order.value_or(Call{}).body,
+              yaml("{duty: backup, id: id, do: backup, type: incr}"));
+    cluster.answers["shop-1"].duties["backup"] = yaml(
+        "{orders: {id: {state: done, text: made 1F_2I}}, backups: [{label: 1F, size: 1}, {label: 1F_2I, "
+        "size: 2}, {label: 1F_3I}]}");
+    const BackupStep done = reconcile_backup(backup, cluster);
+    EXPECT_FALSE(done.order);
+    EXPECT_EQ(text_in(done.status, "phase") + " " + text_in(done.status, "label"), "Completed 1F_2I");
+}
+
+}  // namespace
+}  // namespace pgherd::kube_operator
