@@ -97,6 +97,10 @@ std::vector<std::string> retained_slots(const SlotInput& input) {
 }
 
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input) {
+    // Who was forgotten stays so when member_slots_ttl is raised.
+    std::erase_if(last_seen, [&](const auto& entry) {
+        return input.now - entry.second >= input.config->member_slots_ttl;
+    });
     for (const auto& [name, member] : input.cluster->members)
         if (!member.tags.nostream) last_seen[slot_name(name)] = input.now;
     if (input.leads) return;

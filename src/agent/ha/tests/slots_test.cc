@@ -82,6 +82,17 @@ TEST_F(WantedSlots, WhatTheLeaderRetainsIsKeptByOthersToo) {
     EXPECT_EQ(retained_slots(input), (std::vector<std::string>{"a", "b", "c"}));
 }
 
+TEST_F(WantedSlots, AMemberThatWasForgottenGetsNoneWhenTheTimeIsRaised) {
+    const Instant now(std::chrono::hours(1));
+    last_seen_["left"] = now - std::chrono::seconds(1);
+    const Duration usual = std::exchange(config_.member_slots_ttl, Duration{});
+    note_slots(
+        last_seen_,
+        {.self = MemberName("a"), .leads = true, .cluster = &cluster_, .config = &config_, .now = now});
+    config_.member_slots_ttl = usual;
+    EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{}}}));
+}
+
 // Nobody streams with this slot of the leader, so it moves with what the member has reached.
 TEST_F(WantedSlots, TheLeaderAdvancesTheSlotOfAMemberThatStreamsFromAnotherOne) {
     member("c").tags.replicatefrom = MemberName("b");
