@@ -513,9 +513,10 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: pg-spec-08b1be8b
+  name: pg-spec-4f4ada86
   labels:
     pgherd.dev/cluster: pg
+    pgherd.dev/job: spec
 spec:
   ttlSecondsAfterFinished: 0
   backoffLimit: 2147483647
@@ -550,3 +551,7 @@ spec:
       - name: tmp
         emptyDir:
           medium: Memory
+    metadata:
+      labels:
+        pgherd.dev/cluster: pg
+        pgherd.dev/job: spec

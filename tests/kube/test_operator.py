@@ -1,7 +1,6 @@
 """The life of one PostgresCluster under Pod Security "restricted", from `kubectl apply` to its deletion. The tests run in this order."""
 import json
 import pathlib
-import time
 
 import operated
 import pytest
@@ -37,10 +36,8 @@ def repository(pg, bucket):
 
 
 def test_the_example_becomes_ready_and_its_users_log_in(pg):
-    begun = time.monotonic()
     pg.apply(operated.SHOP)
     pg.wait_reason("Ready")
-    print(f"ready after {time.monotonic() - begun:.1f} s")
     pg.kubectl("wait", "--for=condition=Ready", "pgc/shop")
     shop = pg.login("shop")
     assert sorted(shop) == ["ca.crt", "dbname", "host", "jdbc-uri", "password", "port", "uri", "username"]
@@ -53,9 +50,8 @@ def test_the_example_becomes_ready_and_its_users_log_in(pg):
 
 
 def test_a_parameter_and_a_user_are_at_work_when_it_is_ready_again_and_nothing_restarts(pg):
-    lives, begun = pg.lives(), time.monotonic()
+    lives = pg.lives()
     pg.change(parameters={"work_mem": "32MB", "log_min_duration_statement": None}, users={"Night_Job": {"writes": ["shop"]}})
-    print(f"at work after {time.monotonic() - begun:.1f} s")
     shown = "select current_user, current_setting('work_mem'), current_setting('log_min_duration_statement')"
     assert query_as(pg, pg.login("night-job"), shown) == "Night_Job|32MB|-1"
     assert pg.lives() == lives

@@ -11,6 +11,7 @@ from herdtest.local import pgherd
 from testbed.waiting import wait_for
 
 pytestmark = pytest.mark.skipif(not agents.is_judged(), reason="only pgherd renders manifests")
+JOBS = "--selector=pgherd.dev/cluster=shop,pgherd.dev/job=spec"
 
 
 @pytest.fixture(scope="module")
@@ -31,11 +32,11 @@ def render(pg, *replacements):
 
 
 def spec_jobs(pg):
-    return [name for name in pg.kubectl("get", "jobs", "--output=name").split() if name.startswith("job.batch/shop-spec-")]
+    return pg.kubectl("get", "jobs", JOBS, "--output=name").split()
 
 
 def job_logs(pg):
-    return "".join(pg.kubectl("logs", job, check=False) for job in spec_jobs(pg))
+    return pg.kubectl("logs", JOBS, check=False)
 
 
 def wait_until_applied(pg):

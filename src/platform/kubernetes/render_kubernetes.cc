@@ -76,10 +76,12 @@ std::vector<JsonObject> spec_job(const Shape& shape, const Care& care, const std
         rules.push_back({"", "secrets", {"get", "patch", "delete"}, written});
     }
     std::vector<JsonObject> objects = kubernetes::account(shape.name, account, rules);
-    const JsonObject pod =
-        kubernetes::job_pod(shape, account, "spec", {"pgherd", "apply-rendered", shape.name});
+    const JsonObject labels{{kubernetes::kClusterLabel, shape.name}, {"pgherd.dev/job", "spec"}};
+    JsonObject pod = kubernetes::job_pod(shape, account, "spec", {"pgherd", "apply-rendered", shape.name});
+    kubernetes::make_section(pod, {"metadata", "labels"}) = labels;
     const std::string name = fmt::format("{}-{:08x}", account, hash_of(settings + to_text(pod)) >> 32U);
     objects.push_back(kubernetes::cluster_object(Kind::job, shape.name, name));
+    kubernetes::make_section(objects.back(), {"metadata", "labels"}) = labels;
     objects.back()["spec"] = JsonObject{
         {"ttlSecondsAfterFinished", 0}, {"backoffLimit", std::numeric_limits<int>::max()}, {"template", pod}};
     return objects;
