@@ -85,6 +85,12 @@ spec:
         - rule: "!has(oldSelf.status) || !has(oldSelf.status.postgres) || !has(self.spec.postgres) || (has(oldSelf.spec.postgres) && self.spec.postgres == oldSelf.spec.postgres) || self.spec.postgres <= oldSelf.status.postgres || (has(self.spec.allowUpgradeTo) && self.spec.allowUpgradeTo == self.spec.postgres)"
           message: a major upgrade cannot be undone; take a backup, and set spec.allowUpgradeTo to the same version
           fieldPath: ".spec.postgres"
+        - rule: quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0 || (has(oldSelf.status) && has(oldSelf.status.storageSize) && quantity(self.spec.storage.size).compareTo(quantity(oldSelf.status.storageSize)) >= 0)
+          message: a volume cannot shrink
+          fieldPath: ".spec.storage.size"
+        - rule: "!has(self.spec.walStorage) || !has(oldSelf.spec.walStorage) || quantity(self.spec.walStorage.size).compareTo(quantity(oldSelf.spec.walStorage.size)) >= 0 || (has(oldSelf.status) && has(oldSelf.status.walStorageSize) && quantity(self.spec.walStorage.size).compareTo(quantity(oldSelf.status.walStorageSize)) >= 0)"
+          message: a volume cannot shrink
+          fieldPath: ".spec.walStorage.size"
         properties:
           apiVersion:
             type: string
@@ -550,15 +556,14 @@ spec:
               storage:
                 type: object
                 description: "The volume for the data. Default size: 2Gi."
+                default: {}
                 properties:
                   size:
+                    default: "2Gi"
                     type: string
                     maxLength: 20
                     pattern: "^[1-9][0-9]*(\\.[0-9]+)?[MGTP]i?$"
                     description: The size of each member's volume, such as 50Gi. It grows online if the StorageClass allows that.
-                    x-kubernetes-validations:
-                    - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
-                      message: a volume cannot shrink
                   storageClassName:
                     type: string
                     description: "The StorageClass of new volumes. Default: that of Kubernetes."
@@ -573,9 +578,6 @@ spec:
                     maxLength: 20
                     pattern: "^[1-9][0-9]*(\\.[0-9]+)?[MGTP]i?$"
                     description: The size of each member's volume, such as 50Gi. It grows online if the StorageClass allows that.
-                    x-kubernetes-validations:
-                    - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
-                      message: a volume cannot shrink
                   storageClassName:
                     type: string
                     description: "The StorageClass of new volumes. Default: that of Kubernetes."
@@ -798,6 +800,13 @@ spec:
                 description: The major version that runs.
               image:
                 type: string
+              storageSize:
+                type: string
+                maxLength: 30
+                description: What the largest claim for data asks for.
+              walStorageSize:
+                type: string
+                maxLength: 30
               upgradeOrder:
                 type: object
                 description: The operator orders one major upgrade for each generation.

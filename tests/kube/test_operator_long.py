@@ -8,6 +8,7 @@ from operated import Operated, query_as
 
 import agents
 from herdtest import workload_images
+from testbed.api import ApiError
 from testbed.waiting import wait_for
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(not agents.is_judged(), reason="only pgherd has an operator")]
@@ -26,6 +27,18 @@ def test_a_cluster_that_could_never_start_is_mended_by_its_spec(pg):
     assert "pgherd:misspelt" in pg.wait_reason("ErrImageNeverPull")
     pg.change(image=None)
     assert query_as(pg, pg.login("app"), "create table kept as select generate_series(1, 1000) as n") == "SELECT 1000"
+
+
+def test_a_size_that_the_storage_class_refuses_can_be_taken_back(pg, kube, tmp_path):
+    fixed = Operated(kube, pg.namespace, str(tmp_path), "fixed")
+    fixed.create(members=1, storage={"storageClassName": "network"}, deletionPolicy="Delete")
+    fixed.wait_reason("Ready")
+    fixed.patch(storage={"size": "5Gi"})
+    assert "resize" in fixed.wait_reason("ApplyFailed")
+    fixed.change(storage={"size": "2Gi"})
+    with pytest.raises(ApiError, match="cannot shrink"):
+        fixed.patch(storage={"size": "1Gi"})
+    fixed.kubectl("delete", "pgc", "fixed")
 
 
 def test_a_value_with_which_postgres_does_not_start_costs_no_primary(pg):

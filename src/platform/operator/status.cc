@@ -7,6 +7,7 @@
 #include "lib/base/text.h"
 #include "platform/operator/events.h"
 #include "platform/operator/health.h"
+#include "platform/operator/quantity.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -24,6 +25,15 @@ void add_primary(const Observed& observed, JsonObject& status) {
     } else if (!observed.all(Kind::pod).empty()) {
         for (const char* key : {"primary", "timeline", "primarySince"})
             if (const Json* value = observed.status().if_contains(key)) status[key] = *value;
+    }
+}
+
+void add_sizes(const Observed& observed, JsonObject& status) {
+    for (const JsonObject* claim : observed.all(Kind::claim)) {
+        const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
+        const Json size(
+            text_in(kubernetes::section_at(*claim, {"spec", "resources", "requests"}), "storage"));
+        if (quantity_of(size) > quantity_of(Json(text_in(status, key)))) status[key] = size;
     }
 }
 
@@ -77,6 +87,7 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         {"readyMembers", std::ranges::count_if(pods, [](const JsonObject* pod) { return is_ready(*pod); })},
         {"selector", fmt::format("{}={}", kubernetes::kScopeLabel, observed.name)}};
     add_primary(observed, status);
+    add_sizes(observed, status);
     if (const int postgres = observed.running_postgres(); postgres != 0) status["postgres"] = postgres;
     if (const std::string image =
             image_of(kubernetes::section_at(observed.stateful_set(), {"spec", "template"}));
