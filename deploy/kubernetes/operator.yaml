@@ -790,11 +790,17 @@ spec:
                 type: string
               primary:
                 type: string
-                description: The member that leads or has led last.
-              primarySince:
-                type: string
-              timeline:
-                type: integer
+                description: The member that leads.
+              announced:
+                type: object
+                description: The last change of the primary that has had its Event.
+                properties:
+                  primary:
+                    type: string
+                  timeline:
+                    type: integer
+                  time:
+                    type: string
               postgres:
                 type: integer
                 description: The major version that runs.
@@ -970,7 +976,8 @@ rules:
   # A StatefulSet is made anew when its volumes change.
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, list, watch, create, patch, delete]}
   - {apiGroups: [""], resources: [configmaps, secrets], verbs: [get, list, watch, create, patch, delete]}
-  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, watch, patch, delete]}
+  # It creates these only while a volume for WAL is being added.
+  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, watch, create, patch, delete]}
   - {apiGroups: [""], resources: [events], verbs: [create]}
   # Only the members use these. Kubernetes lets nobody grant a right that they lack themselves.
   - {apiGroups: [""], resources: [pods], verbs: [get]}

@@ -87,7 +87,7 @@ class Operated(Pg):
     def lead_with(self, member):
         if self.wait_leader() != member:
             self.ctl("switchover", "--force", "--candidate", member)
-        wait_for(f"{member} in the status", lambda: self.resource()["status"]["primary"] == member, hint=self.story)
+        wait_for(f"{member} in the status", lambda: self.resource()["status"]["announced"]["primary"] == member, hint=self.story)
         self.wait_reason("Ready")
 
     def lives(self):

@@ -183,9 +183,11 @@ cluster:
           members: {type: integer, description: How many pods there are.}
           readyMembers: {type: integer}
           selector: {type: string}
-          primary: {type: string, description: The member that leads or has led last.}
-          primarySince: {type: string}
-          timeline: {type: integer}
+          primary: {type: string, description: The member that leads.}
+          announced:
+            type: object
+            description: The last change of the primary that has had its Event.
+            properties: {primary: {type: string}, timeline: {type: integer}, time: {type: string}}
           postgres: {type: integer, description: The major version that runs.}
           image: {type: string}
           storageSize: {type: string, maxLength: 30, description: What the largest claim for data asks for.}

@@ -5,6 +5,19 @@
 #include "lib/base/hash.h"
 
 namespace pgherd::kube_operator {
+namespace {
+
+Write event_of_change(const Observed& observed, const JsonObject& change) {
+    std::string message = fmt::format("{} has taken over from {}. {}", text_in(change, "to"),
+                                      text_in(change, "from"), text_in(change, "text"));
+    if (const Json* seconds = change.if_contains("seconds_without_primary"); seconds && seconds->is_number())
+        message += fmt::format(" No member took writes for {:.2f} s.", seconds->to_number<double>());
+    const bool planned = text_in(change, "cause") == "switchover";
+    return event(observed, planned ? "Normal" : "Warning", planned ? "Switchover" : "Failover",
+                 text_in(change, "time"), message);
+}
+
+}  // namespace
 
 Write event(const Observed& observed, std::string_view type, std::string_view reason,
             std::string_view occasion, const std::string& message) {
@@ -26,33 +39,34 @@ Write event(const Observed& observed, std::string_view type, std::string_view re
     return {Write::Verb::create, Kind::event, name, std::move(body)};
 }
 
-std::vector<Write> primary_events(const Observed& observed) {
-    if (!observed.primary_has_changed()) return {};
+PrimaryNews primary_news(const Observed& observed) {
+    const JsonObject& before = object_or_empty(observed.status(), "announced");
     const std::string leader = observed.leader();
-    const std::string former = text_in(observed.status(), "primary");
-    const WallTime since = parse_iso(text_in(observed.status(), "primarySince")).value_or(WallTime());
-    std::vector<Write> events;
+    if (observed.all(Kind::pod).empty()) return {};
+    if (leader.empty() || (!before.empty() && !observed.primary_has_changed())) return {.announced = before};
+    PrimaryNews news{.announced = {{"primary", leader},
+                                   {"timeline", number_in(observed.answers_of(leader).status, "timeline")},
+                                   {"time", to_iso(observed.now)}}};
+    if (before.empty()) return news;
+    const std::string former = text_in(before, "primary");
+    const WallTime since = parse_iso(text_in(before, "time")).value_or(WallTime());
     bool explained = leader == former;
     for (const Json& entry : list_in(observed.history, "changes")) {
         const JsonObject& change = entry.as_object();
         const std::string from = text_in(change, "from");
-        const std::string to = text_in(change, "to");
-        if (from.empty() || from == to || parse_iso(text_in(change, "time")).value_or(since) <= since)
-            continue;
-        std::string message = fmt::format("{} has taken over from {}. {}", to, from, text_in(change, "text"));
-        if (const Json* seconds = change.if_contains("seconds_without_primary");
-            seconds && seconds->is_number())
-            message += fmt::format(" No member took writes for {:.2f} s.", seconds->to_number<double>());
-        const bool planned = text_in(change, "cause") == "switchover";
-        events.push_back(event(observed, planned ? "Normal" : "Warning", planned ? "Switchover" : "Failover",
-                               text_in(change, "time"), message));
-        explained = explained || to == leader;
+        if (from.empty() || parse_iso(text_in(change, "time")).value_or(since) <= since) continue;
+        if (from != text_in(change, "to")) news.events.push_back(event_of_change(observed, change));
+        news.announced["time"] = text_in(change, "time");
+        explained = explained || text_in(change, "to") == leader;
     }
-    if (!explained)
-        events.push_back(
-            event(observed, "Warning", "PrimaryChanged", text_in(observed.status(), "primarySince"),
-                  fmt::format("{} has taken over from {}. No member remembers why.", leader, former)));
-    return events;
+    if (explained) return news;
+    // The members tell of a change only when the new primary has begun to take writes.
+    if (!observed.problems || !observed.problems->empty() || !observed.is_whole())
+        return {.announced = before};
+    news.events.push_back(
+        event(observed, "Warning", "PrimaryChanged", text_in(before, "time"),
+              fmt::format("{} has taken over from {}. No member remembers why.", leader, former)));
+    return news;
 }
 
 std::string api_time(WallTime time) {

@@ -13,8 +13,11 @@ namespace pgherd::kube_operator {
 Write event(const Observed& observed, std::string_view type, std::string_view reason,
             std::string_view occasion, const std::string& message);
 
-// One for each change of the primary that the resource's status does not have yet, with what `ctl why` says.
-std::vector<Write> primary_events(const Observed& observed);
+struct PrimaryNews {
+    std::vector<Write> events;  // one for each change of the primary, with what `ctl why` says
+    JsonObject announced;       // for the status: the last change that has had its Event
+};
+PrimaryNews primary_news(const Observed& observed);
 
 std::string api_time(WallTime time);  // in whole seconds, as Kubernetes stores it
 

@@ -25,12 +25,8 @@ bool lowers_shared_limit(const Answers& answers) {
 
 // Empty if restarts may begin.
 std::string obstacle_to_maintenance(const Observed& observed) {
-    const std::vector<MemberSeen> members = observed.members();
     if (flag_in(observed.cluster, "pause")) return "the cluster is paused";
-    if (observed.leader().empty() || std::cmp_not_equal(members.size(), observed.replicas()) ||
-        !std::ranges::all_of(members, [&](const MemberSeen& member) { return observed.is_well(member); }))
-        return "not all members are well";
-    return {};
+    return observed.is_whole() ? "" : "not all members are well";
 }
 
 void plan_restart(const Observed& observed, const std::string& member, Plan& plan) {
@@ -95,8 +91,7 @@ void plan_upgrade(const Observed& observed, int postgres, Plan& plan) {
 
 void wait_for_rollout(const Observed& observed, Plan& plan) {
     const JsonObject& stateful_set = observed.stateful_set();
-    if (number_in(object_or_empty(stateful_set, "status"), "observedGeneration") !=
-        number_in(object_or_empty(stateful_set, "metadata"), "generation"))
+    if (!is_seen_by_controller(stateful_set))
         return plan.wait("Applying", "Kubernetes has not seen the changed StatefulSet yet.");
     const auto outdated = std::ranges::count_if(
         observed.all(Kind::pod), [&](const JsonObject* pod) { return is_outdated(*pod, stateful_set); });

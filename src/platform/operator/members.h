@@ -1,6 +1,4 @@
-// How many members run, and the pods and volumes that nobody else would replace.
-//
-// A rolling update is the primary's business (platform/rollout), and a failover the agents'.
+// How many members run.
 #pragma once
 
 #include "platform/operator/plan.h"
@@ -15,9 +13,6 @@ int plan_replicas(const Observed& observed, const Resource& resource, Plan& plan
 
 // Sets the keys of the configuration by which the members know who belongs to them.
 void count_members(const Observed& observed, int replicas, JsonObject& config);
-
-// Replaces a member whose volume is lost, and outdated pods of a cluster that cannot start.
-void plan_replacements(const Observed& observed, const Resource& resource, Plan& plan);
 
 // Asks the leader to hand over to the first standby that can take over. False if there is none.
 bool plan_switchover(const Observed& observed, Plan& plan);

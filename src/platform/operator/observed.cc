@@ -1,5 +1,7 @@
 #include "platform/operator/observed.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
@@ -46,6 +48,13 @@ std::optional<int> Observed::ordinal_of(Kind kind, std::string_view object) cons
     return number ? std::optional(static_cast<int>(*number)) : std::nullopt;
 }
 
+int Observed::count_by_ordinals(Kind kind) const {
+    int count = 0;
+    for (const JsonObject* object : all(kind))
+        count = std::max(count, ordinal_of(kind, kubernetes::name_of(*object)).value_or(0) + 1);
+    return count;
+}
+
 std::vector<MemberSeen> Observed::members() const {
     std::vector<MemberSeen> seen;
     for (const Json& entry : list_in(cluster, "members"))
@@ -69,15 +78,22 @@ bool Observed::is_well(const MemberSeen& member) const {
            text_in(answers_of(member.name).status, "state") == "running";
 }
 
+bool Observed::is_whole() const {
+    const std::vector<MemberSeen> seen = members();
+    return !leader().empty() && std::cmp_equal(seen.size(), replicas()) &&
+           std::ranges::all_of(seen, [&](const MemberSeen& member) { return is_well(member); });
+}
+
 bool Observed::is_upgrading() const {
     return rollout::is_under_way(text_in(upgrade, "phase"));
 }
 
 bool Observed::primary_has_changed() const {
     const std::string now_leading = leader();
-    if (now_leading.empty() || !status().contains("primary")) return false;
-    return now_leading != text_in(status(), "primary") ||
-           number_in(answers_of(now_leading).status, "timeline") != number_in(status(), "timeline");
+    const JsonObject& announced = object_or_empty(status(), "announced");
+    if (now_leading.empty() || announced.empty()) return false;
+    return now_leading != text_in(announced, "primary") ||
+           number_in(answers_of(now_leading).status, "timeline") != number_in(announced, "timeline");
 }
 
 int Observed::running_postgres() const {
@@ -99,6 +115,16 @@ std::string image_of(const JsonObject& pod) {
 bool is_ready(const JsonObject& pod) {
     return text_in(kubernetes::condition_of(pod, "Ready"), "status") == "True" &&
            !kubernetes::is_being_deleted(pod);
+}
+
+bool is_scheduled(const JsonObject& pod) {
+    return object_or_empty(pod, "spec").contains("nodeName");
+}
+
+bool is_seen_by_controller(const JsonObject& stateful_set) {
+    return !stateful_set.empty() &&
+           number_in(object_or_empty(stateful_set, "status"), "observedGeneration") ==
+               number_in(object_or_empty(stateful_set, "metadata"), "generation");
 }
 
 bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set) {

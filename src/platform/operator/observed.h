@@ -58,14 +58,16 @@ struct Observed {
 
     // The number of a member's pod or claim. None for another name, as other programs use the label, too.
     std::optional<int> ordinal_of(Kind kind, std::string_view object) const;
+    int count_by_ordinals(Kind kind) const;  // one more than the highest of these numbers
 
     std::vector<MemberSeen> members() const;
     // The member that holds the lock, and says itself that it runs in that role; empty = none.
     std::string leader() const;
     // Its pod is ready, and it leads or streams with little lag.
     bool is_well(const MemberSeen& member) const;
+    bool is_whole() const;  // there is a leader, and all members are there and well
     bool is_upgrading() const;
-    bool primary_has_changed() const;  // since the resource's status was written
+    bool primary_has_changed() const;  // since the last Event about it
     int running_postgres() const;      // the major version; 0 = not known
 };
 
@@ -73,6 +75,8 @@ struct Observed {
 std::string tls_secret_of(const JsonObject& pod);
 std::string image_of(const JsonObject& pod);
 bool is_ready(const JsonObject& pod);
+bool is_scheduled(const JsonObject& pod);
+bool is_seen_by_controller(const JsonObject& stateful_set);  // its status is about its present spec
 bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set);
 // The CA certificates with which members are verified, and whether the members' own are given by the user.
 struct Trust {

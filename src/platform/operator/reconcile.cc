@@ -13,6 +13,7 @@
 #include "platform/operator/members.h"
 #include "platform/operator/quantity.h"
 #include "platform/operator/removal.h"
+#include "platform/operator/replacements.h"
 #include "platform/operator/secrets.h"
 #include "platform/operator/workload.h"
 

@@ -14,20 +14,6 @@ namespace {
 
 constexpr std::size_t kMostMessages = 5;
 
-void add_primary(const Observed& observed, JsonObject& status) {
-    const std::string leader = observed.leader();
-    if (!leader.empty() && (observed.primary_has_changed() || !observed.status().contains("primary"))) {
-        const JsonArray& changes = list_in(observed.history, "changes");
-        status["primary"] = leader;
-        status["timeline"] = number_in(observed.answers_of(leader).status, "timeline");
-        status["primarySince"] =
-            changes.empty() ? to_iso(observed.now) : text_in(changes.back().as_object(), "time");
-    } else if (!observed.all(Kind::pod).empty()) {
-        for (const char* key : {"primary", "timeline", "primarySince"})
-            if (const Json* value = observed.status().if_contains(key)) status[key] = *value;
-    }
-}
-
 void add_sizes(const Observed& observed, JsonObject& status) {
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
@@ -86,7 +72,9 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         {"members", pods.size()},
         {"readyMembers", std::ranges::count_if(pods, [](const JsonObject* pod) { return is_ready(*pod); })},
         {"selector", fmt::format("{}={}", kubernetes::kScopeLabel, observed.name)}};
-    add_primary(observed, status);
+    if (const std::string leader = observed.leader(); !leader.empty()) status["primary"] = leader;
+    if (const PrimaryNews news = primary_news(observed); !news.announced.empty())
+        status["announced"] = news.announced;
     add_sizes(observed, status);
     if (const int postgres = observed.running_postgres(); postgres != 0) status["postgres"] = postgres;
     if (const std::string image =

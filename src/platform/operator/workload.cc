@@ -91,11 +91,7 @@ JsonObject pod_template(const Observed& observed, const Resource& resource) {
 void make_own(JsonObject& object, const JsonObject& resource) {
     JsonObject& metadata = make_section(object, {"metadata"});
     make_section(metadata, {"labels"})[kManagedBy] = kManager;
-    metadata["ownerReferences"] = JsonArray{JsonObject{{"apiVersion", resource.at("apiVersion")},
-                                                       {"kind", resource.at("kind")},
-                                                       {"name", name_of(resource)},
-                                                       {"uid", kubernetes::uid_of(resource)},
-                                                       {"controller", true}}};
+    kubernetes::set_owner(object, resource);
     const std::string hash = fmt::format("{:016x}", hash_of(to_text(sorted_keys(object))));
     make_section(metadata, {"annotations"})[kApplied] = hash;
 }

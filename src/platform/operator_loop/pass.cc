@@ -117,7 +117,8 @@ Async<Outcome> pass_over_cluster(World& world, Subject& subject, Log& log) {
     PGHERD_CO_CHECK(co_await observe_cluster(world, observed));
     const Plan plan = reconcile(observed);
     const std::optional<Finding> failure = co_await carry_out(world, plan, observed, subject, log);
-    for (const Write& event : primary_events(observed))
+    const PrimaryNews news = primary_news(observed);
+    for (const Write& event : news.events)
         if (const Status told = co_await carry_out(world, event, subject, log); !told)
             log.warning("event", told.error().message);
     const JsonObject status = cluster_status(observed, plan, failure);

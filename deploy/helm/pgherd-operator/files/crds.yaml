@@ -767,11 +767,17 @@ spec:
                 type: string
               primary:
                 type: string
-                description: The member that leads or has led last.
-              primarySince:
-                type: string
-              timeline:
-                type: integer
+                description: The member that leads.
+              announced:
+                type: object
+                description: The last change of the primary that has had its Event.
+                properties:
+                  primary:
+                    type: string
+                  timeline:
+                    type: integer
+                  time:
+                    type: string
               postgres:
                 type: integer
                 description: The major version that runs.

@@ -30,7 +30,8 @@ rules:
   # A StatefulSet is made anew when its volumes change.
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, list, watch, create, patch, delete]}
   - {apiGroups: [""], resources: [configmaps, secrets], verbs: [get, list, watch, create, patch, delete]}
-  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, watch, patch, delete]}
+  # It creates these only while a volume for WAL is being added.
+  - {apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [list, watch, create, patch, delete]}
   - {apiGroups: [""], resources: [events], verbs: [create]}
   # Only the members use these. Kubernetes lets nobody grant a right that they lack themselves.
   - {apiGroups: [""], resources: [pods], verbs: [get]}

@@ -108,6 +108,8 @@ struct Example : Observed {
                         yaml("{spec: {nodeName: n}, status: {conditions: [{type: Ready, status: 'True'}]}}"));
             make_section(object(Kind::pod, member), {"metadata", "labels"})["role"] =
                 leads ? "primary" : "replica";
+            make_section(object(Kind::pod, member), {"spec"})["volumes"].as_array().push_back(
+                yaml("name: data"));
             object(Kind::claim, "data-" + member);
             answers[member].status = {{"state", "running"},
                                       {"role", leads ? "primary" : "replica"},

@@ -82,11 +82,6 @@ TEST(Replacement, NeedsAnotherMemberThatLeads) {
     cluster.run("");
     make_unschedulable(cluster, "shop-1");
     cluster.lost_claims = {"data-shop-1"};
-    const auto observe_controller = [&] {
-        merge_patch(cluster.object(Kind::stateful_set, "shop"),
-                    yaml("{metadata: {generation: 1}, status: {observedGeneration: 1}}"));
-    };
-    observe_controller();
     EXPECT_EQ(reason_of(reconcile(cluster)), "VolumeLost");
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{});
     cluster.run("shop-0");
@@ -105,6 +100,17 @@ TEST(Replacement, TakesOutdatedPodsOnlyIfNoneOfThemRuns) {
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{}) << "the primary's pod does it";
     cluster.object(Kind::pod, "shop-0")["status"] = yaml("containerStatuses: [{state: {running: {}}}]");
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{"remove Pod shop-1"});
+}
+
+TEST(Replacement, MakesThePodsThatAStatefulSetWithANewVolumeDoesNot) {
+    Example cluster = Example::running();
+    cluster.objects.erase({Kind::pod, "shop-2"});
+    EXPECT_EQ(changes_of(reconcile(cluster)), Texts{});
+    cluster.change("walStorage: {size: 1Gi}");
+    EXPECT_EQ(changes_of(cluster.step()).back(), "remove StatefulSet shop");
+    EXPECT_EQ(changes_of(cluster.step()), Texts{"apply StatefulSet shop"});
+    EXPECT_EQ(changes_of(cluster.step()),
+              (Texts{"create PersistentVolumeClaim wal-shop-2", "create Pod shop-2"}));
 }
 
 TEST(Restarts, TakeTheStandbysAndThenOneSwitchover) {

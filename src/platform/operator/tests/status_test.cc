@@ -64,17 +64,20 @@ TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
         {time: "2030-01-03T00:00:00Z", from: shop-0, to: shop-1, cause: switchover, text: Planned.},
         {time: "2030-01-04T00:00:00Z", from: shop-1, to: shop-2, cause: lost, text: Lost., seconds_without_primary: 0.5}])");
     Texts told;
-    for (const Write& write : primary_events(cluster))
+    const PrimaryNews news = primary_news(cluster);
+    for (const Write& write : news.events)
         told.push_back(text_in(write.body, "reason") + ": " + text_in(write.body, "message"));
     EXPECT_EQ(
         told,
         (Texts{"Switchover: shop-1 has taken over from shop-0. Planned.",
                "Failover: shop-2 has taken over from shop-1. Lost. No member took writes for 0.50 s."}));
     write_status(cluster);
-    EXPECT_TRUE(primary_events(cluster).empty());
+    EXPECT_TRUE(primary_news(cluster).events.empty());
     cluster.run("shop-0");
     cluster.history.clear();
-    EXPECT_EQ(text_in(primary_events(cluster).at(0).body, "reason"), "PrimaryChanged");
+    EXPECT_EQ(text_in(primary_news(cluster).events.at(0).body, "reason"), "PrimaryChanged");
+    cluster.problems->push_back(yaml("kind: no_writes"));
+    EXPECT_TRUE(primary_news(cluster).events.empty()) << "the members may still tell why";
 }
 
 TEST(Backup, IsOrderedUntilAStewardHasItAndThenReported) {
