@@ -101,7 +101,8 @@ class Cluster:
         if nodes:
             self.apply(os.path.join(HERE, "manifests", "dns.yaml"))
             wait_for("CoreDNS on each node", self._dns_is_ready, 90, hint=lambda: f"({self.daemons.logs})")
-        wait_for("Services outside of the nodes", self._services_are_routed, 90, hint=lambda: f"({self.daemons.log('outside-proxy')})")
+            # Without nodes no Service leads anywhere, and kube-proxy waits half a minute for its Node.
+            wait_for("Services outside of the nodes", self._services_are_routed, 90, hint=lambda: f"({self.daemons.log('outside-proxy')})")
         self.daemons.check()
         say(f"ready: {nodes} nodes with DNS and storage")
         return self
