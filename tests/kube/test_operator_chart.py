@@ -6,6 +6,7 @@ import re
 
 import pytest
 import yaml
+
 from herdtest import helm, paths
 
 ONE_FILE = pathlib.Path(paths.ROOT, "deploy", "kubernetes", "operator.yaml")
@@ -58,7 +59,8 @@ def test_the_chart_passes_lint_and_has_the_version_of_the_program():
 def test_the_values_reach_the_pod():
     of_pod = {"imagePullSecrets": [{"name": "registry"}], "nodeSelector": {"pool": "system"}, "tolerations": [{"operator": "Exists"}]}
     resources = {"requests": {"cpu": 1, "memory": "64Mi"}, "limits": {"memory": "1Gi"}}
-    rendered = objects(image="own:1", imagePullPolicy="Always", memberImage="members:2", watchNamespace="123", resources=resources, **of_pod)
+    rendered = objects(image="own:1", imagePullPolicy="Always", memberImage="members:2", watchNamespace="123", resources=resources,
+                       **of_pod)
     pod = next(one for one in rendered if one["kind"] == "Deployment")["spec"]["template"]["spec"]
     assert {key: pod[key] for key in of_pod} == of_pod
     (container,) = pod["containers"]

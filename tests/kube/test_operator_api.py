@@ -1,0 +1,280 @@
+"""The operator, its definitions and its chart against an API server and a controller manager, without nodes.
+
+No pod ever starts here, so these tests end where a member would have to answer. The operator has only the rights that its chart gives it."""
+import itertools
+import os
+import pathlib
+import shutil
+
+import pytest
+import yaml
+
+import histories
+import operators
+from herdtest import helm, paths
+from operators import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condition, is_seen, run_helm
+from testbed.waiting import wait_for
+
+CLUSTERS = "postgresclusters"
+FEW, MANY, BATCH = 20, 1000, 10  # histories
+_numbers = itertools.count(1)
+
+
+@pytest.fixture(scope="module")
+def kube():
+    """It replaces the fixture of conftest.py, which has nodes."""
+    state = os.environ.get("KUBE_STATE", os.path.join(paths.ROOT, "build", "kube"))
+    with operators.kubernetes_without_nodes(f"{state}-without-nodes") as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def place(kube):
+    """A namespace for one test. Its clusters go afterwards, so that no later operator works on them."""
+    made = Namespace(kube, f"test-{next(_numbers)}")
+    yield made
+    made.api.delete(made.path(CLUSTERS))
+
+
+def apply(kube, place, spec, *words, name="shop", kind="PostgresCluster"):
+    """`spec` is YAML, as people type it."""
+    text = f"apiVersion: pgherd.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {spec}\n"
+    return kube.apply(text, f"--namespace={place.name}", *words)
+
+
+def versions(place):
+    """Of all that an operator may write. Kubernetes writes the status of a StatefulSet or a budget, which leaves their generation."""
+    return {(kind, name): (one["metadata"]["uid"], one["metadata"].get("generation") or one["metadata"]["resourceVersion"])
+            for kind in (*dict(OWNED), "secrets") for name, one in place.all(kind).items() if name not in ("default", "kube-root-ca.crt")}
+
+
+def parts_of(name):
+    return {(kind, name + suffix) for kind, suffix in [*OWNED, ("secrets", "-passwords")]}
+
+
+# --- the chart -------------------------------------------------------------------------------------------------------------------
+
+
+def test_the_operators_pod_is_admitted_under_the_restricted_standard(kube):
+    home = Namespace(kube, HOME, create=False)
+    pods = wait_for("the operator's pod", lambda: home.all("pods"), PATIENCE, hint=lambda: home.get("deployments", RELEASE)["status"])
+    assert {pod["spec"]["serviceAccountName"] for pod in pods.values()} == {RELEASE}
+
+
+def test_the_release_for_all_namespaces_serves_clusters_and_backups(kube, place):
+    kube.apply(os.path.join(paths.ROOT, "examples", "kubernetes", "shop.yaml"), f"--namespace={place.name}")
+    apply(kube, place, "{cluster: {name: shop}}", kind="PostgresBackup", name="now")
+    with Operator(kube):
+        place.wait_until_applied("shop")
+        status = wait_for("the backup's status", lambda: place.get("postgresbackups", "now")["status"], PATIENCE)
+    assert set(versions(place)) == parts_of("shop") | {("secrets", "shop-shop"), ("secrets", "shop-reporting")}
+    assert status["phase"] == "Failed" and "no repository" in status["conditions"][0]["message"]
+
+
+def test_a_release_for_one_namespace_leaves_the_others_alone(kube, place):
+    other = Namespace(kube, f"{place.name}-other")
+    other.create_cluster("shop", {"members": 1})
+    run_helm(kube, "install", "narrow", helm.CHART, f"--set=watchNamespace={place.name},crds=false,readNodes=false")
+    with Operator(kube, release="narrow"):
+        place.create_cluster("shop", {"members": 1})
+        place.wait_until_applied("shop")
+        run_helm(kube, "upgrade", "narrow", helm.CHART, "--reuse-values", "--set=memberImage=members:2")
+    with Operator(kube, release="narrow"):
+        place.create_cluster("later", {"members": 1})
+        place.wait_until_applied("later")
+    assert place.get("statefulsets", "later")["spec"]["template"]["spec"]["containers"][0]["image"] == "members:2"
+    assert "status" not in other.get(CLUSTERS, "shop") and not versions(other)
+    account = f"--as=system:serviceaccount:{HOME}:narrow"
+    assert kube.kubectl("auth", "can-i", "get", "secrets", f"--namespace={other.name}", account, check=False).strip() == "no"
+    other.delete(CLUSTERS, "shop")
+
+    run_helm(kube, "uninstall", "narrow")
+    assert set(versions(place)) == parts_of("shop") | parts_of("later")
+
+
+def test_an_upgrade_changes_the_definitions_and_an_uninstall_leaves_them_and_the_clusters(kube, place, tmp_path):
+    def definition():
+        return kube.api.get("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/postgresclusters.pgherd.dev")
+
+    place.create_cluster("shop", {"members": 1})
+    with Operator(kube):
+        place.wait_until_applied("shop")
+    before = versions(place)
+    newer = shutil.copytree(helm.CHART, tmp_path / "chart")
+    crds = pathlib.Path(newer, "files", "crds.yaml")
+    crds.write_text(crds.read_text().replace("- pgc\n", "- pgc\n    - herd\n"))
+    run_helm(kube, "upgrade", RELEASE, str(newer))
+    assert definition()["spec"]["names"]["shortNames"] == ["pgc", "herd"]
+
+    run_helm(kube, "uninstall", RELEASE)
+    try:
+        assert RELEASE not in Namespace(kube, HOME, create=False).all("deployments")
+        assert "deletionTimestamp" not in definition()["metadata"]
+        assert list(place.all(CLUSTERS)) == ["shop"] and versions(place) == before
+    finally:
+        run_helm(kube, "install", RELEASE, helm.CHART)
+    assert definition()["spec"]["names"]["shortNames"] == ["pgc"]
+
+
+@pytest.mark.parametrize("role, may_change", [("view", False), ("edit", True), ("admin", True)])
+def test_the_usual_roles_cover_the_two_resources(kube, place, role, may_change):
+    def may(verb, resource, subresource=""):
+        asked = {"namespace": place.name, "verb": verb, "group": "pgherd.dev", "resource": resource, "subresource": subresource}
+        review = {"spec": {"user": "somebody", "resourceAttributes": asked}}
+        return kube.api.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", review)["status"]["allowed"]
+
+    place.create("rolebindings", role, roleRef={"kind": "ClusterRole", "name": role}, subjects=[{"kind": "User", "name": "somebody"}])
+    expected = [True, True, may_change, may_change, may_change, False]
+    wait_for("Kubernetes to aggregate the roles", lambda: expected == [
+        may("list", CLUSTERS), may("list", "postgresbackups"), may("create", CLUSTERS), may("create", "postgresbackups"),
+        may("patch", CLUSTERS, "scale"), may("patch", CLUSTERS, "status")], PATIENCE)
+
+
+# --- what the API server refuses and accepts -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("name, spec, cause", [
+    ("shop", "{member: 3}", 'unknown field "spec.member"'),
+    ("shop", "{users: {app: {read: [shop]}}}", 'unknown field "spec.users.app.read"'),
+    ("shop", "{members: 0}", "spec.members.*greater than or equal to 1"),
+    ("1shop", "{}", "the name .* begins with a letter"),
+    ("s" * 41, "{}", "the name has at most 40"),
+    ("shop", "{backup: {repositories: {near: {path: /backups}}}}", "spec.backup.repositories.near.bucket: Required"),
+])
+def test_a_new_cluster_with_a_mistake_is_refused(kube, place, name, spec, cause):
+    with pytest.raises(RuntimeError, match=cause):
+        apply(kube, place, spec, name=name)
+
+
+@pytest.mark.parametrize("before, after, cause", [
+    ("{storage: {size: 2Gi}}", "{storage: {size: 2000Mi}}", "spec.storage.size.*cannot shrink"),
+    ("{storage: {size: 50Gi}}", "{}", "cannot shrink"),
+    ("{}", "{storage: {size: 1Gi}}", "cannot shrink"),
+    ("{walStorage: {size: 2Gi}}", "{walStorage: {size: 1Gi}}", "spec.walStorage.size.*cannot shrink"),
+    ("{walStorage: {size: 2Gi}}", "{}", "walStorage cannot be removed"),
+])
+def test_a_change_that_would_take_space_away_is_refused(kube, place, before, after, cause):
+    apply(kube, place, before)
+    with pytest.raises(RuntimeError, match=cause):
+        apply(kube, place, after)
+
+
+def test_the_major_version_changes_only_upwards_and_with_consent(kube, place):
+    apply(kube, place, "{postgres: 16}")
+    place.merge(CLUSTERS, "shop/status", status={"postgres": 16})
+    for spec, cause in [("{postgres: 15}", "older major version"), ("{postgres: 15, allowUpgradeTo: 15}", "older major version"),
+                        ("{postgres: 17}", "allowUpgradeTo"), ("{postgres: 18, allowUpgradeTo: 17}", "allowUpgradeTo")]:
+        with pytest.raises(RuntimeError, match=f"spec.postgres.*{cause}"):
+            apply(kube, place, spec)
+    apply(kube, place, "{postgres: 17, allowUpgradeTo: 17}")
+    assert place.get(CLUSTERS, "shop")["spec"]["postgres"] == 17
+
+
+def test_a_backup_cannot_be_changed(kube, place):
+    apply(kube, place, "{cluster: {name: shop}}", kind="PostgresBackup")
+    with pytest.raises(RuntimeError, match="cannot be changed; create another PostgresBackup"):
+        apply(kube, place, "{cluster: {name: shop}, type: incremental}", kind="PostgresBackup")
+
+
+@pytest.mark.parametrize("way, users", [("--server-side=false", "{app: {}}"), ("--server-side=true", "{app: }")])
+def test_what_people_type_reaches_the_settings(kube, place, way, users):
+    """Client-side apply leaves out a key without a value, so that the API server never sees it."""
+    parameters = "{max_connections: 150, random_page_cost: 1.1, jit: off, work_mem: 8MB}"
+    spec = f"{{members: 1, synchronous: off, users: {users}, parameters: {parameters}}}"
+    for _ in range(2):
+        apply(kube, place, spec, way)
+        assert list(place.get(CLUSTERS, "shop")["spec"]["users"]) == ["app"]
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+    settings = yaml.safe_load(place.get("configmaps", "shop-settings")["data"]["cluster.yml"])["bootstrap"]["dcs"]
+    assert not settings.get("synchronous_mode")
+    assert settings["postgresql"]["parameters"] == {"max_connections": "150", "random_page_cost": "1.1", "jit": "off", "work_mem": "8MB"}
+    assert "shop-app" in place.all("secrets")
+
+
+def test_kubectl_scale_changes_the_members(kube, place):
+    place.create_cluster("shop", {"members": 1})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+        kube.kubectl("scale", "pgc", "shop", "--replicas=2", f"--namespace={place.name}")
+        wait_for("two pods in the scale", lambda: place.get(CLUSTERS, "shop/scale")["status"]["replicas"] == 2, PATIENCE)
+    assert sorted(place.all("pods")) == ["shop-0", "shop-1"]
+    with pytest.raises(RuntimeError, match="greater than or equal to 1"):
+        kube.kubectl("scale", "pgc", "shop", "--replicas=0", f"--namespace={place.name}")
+
+
+# --- what only the operator can see ----------------------------------------------------------------------------------------------
+
+
+def after_a_pass(place):
+    return wait_for("a pass", lambda: is_seen(resource := place.get(CLUSTERS, "shop")) and resource, PATIENCE)
+
+
+_KEY = {"name": "bucket", "key": "key"}
+_REPOSITORIES = {"near": {"bucket": "backups", "endpoint": "https://127.0.0.1:9", "accessKeySecretRef": _KEY, "secretKeySecretRef": _KEY}}
+
+
+@pytest.mark.parametrize("mistake, reason, cause", [
+    ({"backup": {"repositories": _REPOSITORIES, "full": "0 25 * * *"}}, "InvalidSpec", "spec.backup.full"),
+    ({"backup": {"repositories": _REPOSITORIES}}, "SecretUnusable", "there is no Secret bucket"),
+    ({"users": {"app": {"passwordSecretRef": {"name": "mine"}}}}, "SecretUnusable", "there is no Secret mine"),
+    ({"tls": {"secretName": "certificate"}}, "SecretMissing", "there is no Secret certificate"),
+])
+def test_a_mistake_stands_in_ready_and_changes_nothing(kube, place, mistake, reason, cause):
+    with Operator(kube, "--namespace", place.name):
+        place.create_cluster("shop", {"members": 1, **mistake})
+        ready = condition(after_a_pass(place), "Ready")
+        assert (ready["status"], ready["reason"]) == ("False", reason) and cause in ready["message"]
+        assert not versions(place)
+
+        place.merge(CLUSTERS, "shop", spec=dict.fromkeys(mistake))
+        place.wait_until_applied("shop")
+        before = versions(place)
+        place.merge(CLUSTERS, "shop", spec={"members": 2, "parameters": {"work_mem": "8MB"}, **mistake})
+        resource = after_a_pass(place)
+        # The pod that finds no node comes first in Ready.
+        assert condition(resource, "Synced")["reason"] == reason and cause in condition(resource, "Ready")["message"]
+        assert versions(place) == before
+
+
+def test_a_secret_that_comes_late_is_taken_up(kube, place):
+    with Operator(kube, "--namespace", place.name):
+        place.create_cluster("shop", {"members": 1, "users": {"app": {"passwordSecretRef": {"name": "mine"}}}})
+        assert condition(after_a_pass(place), "Ready")["reason"] == "SecretUnusable"
+        mine = place.create("secrets", "mine", stringData={"password": "chosen"})
+        place.wait_until_applied("shop")
+    assert place.get("secrets", "shop-app")["data"]["password"] == mine["data"]["password"]
+
+
+@pytest.mark.parametrize("kind, name, fields", [
+    ("services", "shop-primary", {"spec": {"ports": [{"port": 80}]}}), ("serviceaccounts", "shop", {})])
+def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, name, fields):
+    place.create(kind, name, **fields)
+    before = versions(place)
+    with Operator(kube, "--namespace", place.name):
+        place.create_cluster("shop", {"members": 1})
+        ready = condition(after_a_pass(place), "Ready")
+    assert (ready["status"], ready["reason"]) == ("False", "NameTaken") and f"{name} belongs to something else" in ready["message"]
+    assert versions(place) == before
+
+
+# --- histories -------------------------------------------------------------------------------------------------------------------
+
+
+def play(kube, seeds):
+    kills = histories.play(kube, seeds)
+    print(f"{len(seeds)} histories, {kills} kills")
+    assert kills >= len(seeds) // 2
+
+
+def test_a_history_ends_the_same_however_often_the_operator_is_killed(kube):
+    """HISTORY=SEED plays only that one."""
+    batches = [range(first, first + BATCH) for first in range(0, FEW, BATCH)]
+    for seeds in [[int(os.environ["HISTORY"])]] if "HISTORY" in os.environ else batches:
+        play(kube, seeds)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("first", range(FEW, MANY, BATCH))
+def test_many_more_histories_end_the_same(kube, first):
+    play(kube, range(first, first + BATCH))
