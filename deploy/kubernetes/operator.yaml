@@ -179,6 +179,7 @@ spec:
                     password:
                       type: string
                       description: The password as PostgreSQL stores it (SCRAM-SHA-256$…), never in clear.
+                      pattern: "^SCRAM-SHA-256\\$"
                     reads:
                       type: array
                       description: Databases of which the user may read all tables.
@@ -199,11 +200,17 @@ spec:
                       description: "What the user may do on the whole server: superuser, createdb, createrole, replication."
                       items:
                         type: string
+                        enum:
+                        - superuser
+                        - createdb
+                        - createrole
+                        - replication
                     from:
                       type: array
                       description: Networks, addresses or host names from which the user may log in, such as 10.0.0.0/8. Without it, from everywhere.
                       items:
                         type: string
+                      minItems: 1
                     connections:
                       type: integer
                       description: "How many connections the user may have; -1 is no limit. Default: -1."
@@ -297,6 +304,7 @@ spec:
                   password:
                     type: string
                     description: The exporters ask for the user prometheus and this password, written as by htpasswd -nB.
+                    pattern: "^\\$2"
               disk:
                 type: object
                 description: What happens when a disk fills up.

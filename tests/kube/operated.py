@@ -66,7 +66,7 @@ class Operated(Pg):
         return next((one for one in resource.get("status", {}).get("conditions", [])
                      if one["type"] == kind and one["observedGeneration"] == resource["metadata"]["generation"]), None)
 
-    def wait_reason(self, reason, kind="Ready", deadline=300):
+    def wait_reason(self, reason, kind="Ready", deadline=240):
         """Gives the condition's message."""
         return wait_for(f"{kind} with the reason {reason}", lambda: (found := self.condition(kind)) and found["reason"] == reason
                         and found["message"], deadline, hint=self.story)

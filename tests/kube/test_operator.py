@@ -54,6 +54,8 @@ def test_a_parameter_and_a_user_are_at_work_when_it_is_ready_again_and_nothing_r
     pg.change(parameters={"work_mem": "32MB", "log_min_duration_statement": None}, users={"Night_Job": {"writes": ["shop"]}})
     shown = "select current_user, current_setting('work_mem'), current_setting('log_min_duration_statement')"
     assert query_as(pg, pg.login("night-job"), shown) == "Night_Job|32MB|-1"
+    pg.change(databases={"more": {"extensions": ["hstore"]}})
+    assert pg.kubectl("exec", pg.leader(), "--", "psql", "-XAtd", "more", "-c", "select 'a=>1'::hstore -> 'a'").strip() == "1"
     assert pg.lives() == lives
 
 

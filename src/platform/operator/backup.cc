@@ -8,6 +8,8 @@
 namespace pgherd::kube_operator {
 namespace {
 
+constexpr Duration kPatienceForCredentials = std::chrono::seconds(20);
+
 JsonObject backup_status(const JsonObject& backup, WallTime now, const std::string& phase,
                          const std::string& message) {
     const auto holds = [&](const char* type, bool truly) {
@@ -71,6 +73,12 @@ BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster) {
     if (leader.empty()) return without_order("Pending", "has no primary");
     if (read_care(cluster.answers_of(leader).config).value_or(Care{}).backup.repositories.empty())
         return without_order("Pending", "does not work with its repositories yet");
+    // New credentials may be on their way to the pod, and the steward would refuse the order.
+    const JsonObject& duty = object_or_empty(cluster.answers_of(leader).duties, "backup");
+    const WallTime created =
+        parse_iso(text_in(object_or_empty(backup, "metadata"), "creationTimestamp")).value_or(WallTime());
+    if (text_in(duty, "state") == "failing" && cluster.now < created + kPatienceForCredentials)
+        return without_order("Pending", "cannot use its repositories yet");
     const std::string type = text_in(object_or_empty(backup, "spec"), "type");
     const JsonObject order{{"duty", "backup"},
                            {"id", kubernetes::uid_of(backup)},

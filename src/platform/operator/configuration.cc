@@ -1,9 +1,11 @@
 #include "platform/operator/configuration.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
+#include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
 #include "postgres/scram/scram.h"
@@ -18,6 +20,16 @@ std::string member_to_tell(const Observed& observed) {
     for (const auto& [name, answers] : observed.answers)
         if (answers.silence.empty()) return name;
     return {};
+}
+
+// These carry out the section `pgherd`. Others, such as a test restore, may be at their work for hours.
+// Older stewards have no marks.
+bool steward_is_behind(const JsonObject& duties, const std::string& mark) {
+    constexpr auto kDuties =
+        std::to_array({"accounts", "backup", "certificates", "metrics", "pooler", "standby_pooler"});
+    const auto mark_of = [&](const char* duty) { return text_in(object_or_empty(duties, duty), "mark"); };
+    return std::ranges::any_of(kDuties, [&](const char* duty) { return !mark_of(duty).empty(); }) &&
+           std::ranges::any_of(kDuties, [&](const char* duty) { return mark_of(duty) != mark; });
 }
 
 void wait_for_users(const Observed& observed, Plan& plan) {
@@ -68,7 +80,8 @@ void plan_config(const Observed& observed, const JsonObject& wanted, Plan& plan)
     }
     for (const auto& [name, answers] : observed.answers) {
         if (text_in(answers.status, "state") != "running") continue;
-        if (answers.config != wanted || flag_in(answers.status, "settings_due"))
+        if (answers.config != wanted || flag_in(answers.status, "settings_due") ||
+            steward_is_behind(answers.duties, care_mark(wanted)))
             return plan.wait("Configuring",
                              fmt::format("{} does not work with the new configuration yet.", name));
         for (const auto& [parameter, why] : object_or_empty(answers.status, "parameters_not_in_force"))

@@ -101,6 +101,13 @@ cluster:
             description: >-
               The major version of PostgreSQL. Without it, a new cluster gets that of the image. A higher one is a major upgrade,
               and needs allowUpgradeTo.
+          users:
+            additionalProperties:
+              properties:
+                password: {pattern: '^SCRAM-SHA-256\$'}
+                rights: {items: {enum: [superuser, createdb, createrole, replication]}}
+                from: {minItems: 1}
+          monitoring: {properties: {password: {pattern: '^\$2'}}}
           allowUpgradeTo: {type: integer, description: Your consent to the major upgrade to this version.}
           image:
             type: string

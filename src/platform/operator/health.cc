@@ -70,7 +70,10 @@ std::vector<Finding> stuck_pods(const Observed& observed) {
         const JsonArray& containers = list_in(object_or_empty(*pod, "status"), "containerStatuses");
         const JsonObject& waiting = kubernetes::section_at(
             kubernetes::entry_with(containers, "name", kubernetes::kContainer), {"state", "waiting"});
-        if (waiting.contains("message"))
+        if (text_in(waiting, "reason") == "CrashLoopBackOff")
+            findings.push_back({"CrashLoopBackOff",
+                                fmt::format("{0} ends again and again; `kubectl logs {0}` says why.", name)});
+        else if (waiting.contains("message"))
             findings.push_back({text_in(waiting, "reason"), sentence(name, text_in(waiting, "message"))});
     }
     return findings;

@@ -90,7 +90,7 @@ void append(Plan& plan, Plan more) {
 // Also gives the users their verifiers.
 Result<Plan> plan_secrets(const Observed& observed, Resource& resource) {
     Plan plan;
-    plan_cluster_secret(observed, plan);
+    PGHERD_CHECK(plan_cluster_secret(observed, plan));
     PGHERD_CHECK(plan_backup_files(observed, resource.backup_files, plan));
     const UserSecrets how{.passwords = resource.passwords,
                           .ca = trust_of(observed, resource.shape.tls_secret).ca,

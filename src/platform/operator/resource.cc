@@ -128,6 +128,11 @@ Result<Resource> read_resource(const JsonObject& object) {
     resource.deletes_data = text_in(spec, "deletionPolicy") == "Delete";
     PGHERD_CHECK(kubernetes::check_cluster_name(resource.shape.name));
     PGHERD_CHECK(kubernetes::check_user_secret_names(resource.shape.name, resource.document.care));
+    for (const char* user : {"postgres", "replicator", "rewind"})
+        if (resource.document.care.users.contains(user))
+            return invalid(fmt::format(
+                "spec.users.{}: the agents use this account, and the Secret {}-passwords has its password",
+                user, resource.shape.name));
     if (resource.shape.pod_labels.contains("role") || resource.shape.pod_annotations.contains("status"))
         return invalid(
             "the agents set the pods' label `role` and their annotation `status`; remove that key");

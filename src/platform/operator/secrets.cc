@@ -22,17 +22,26 @@ std::string generated(const Observed& observed, const std::string& purpose, std:
 }
 
 // Other keys stay. A Secret that the user has made gets no label, and is therefore never deleted.
-void plan_secret(const Observed& observed, const std::string& name, const SecretValues& values, Plan& plan) {
+Status plan_secret(const Observed& observed, const std::string& name, const SecretValues& values,
+                   Plan& plan) {
     const JsonObject& secret = observed.find(Kind::secret, name);
+    // The user "eu-app" of the cluster "shop" has the same name for it as the user "app" of "shop-eu".
+    if (const std::string cluster = kubernetes::label_of(secret, kubernetes::kClusterLabel);
+        !cluster.empty() && cluster != observed.name)
+        return invalid(fmt::format("the Secret {} belongs to the cluster {}", name, cluster));
     JsonObject data;
     for (const auto& [key, value] : values)
         if (value != secret_value(secret, key))
             data[key] = value.empty() ? Json() : Json(base64_encode(value));
-    if (data.empty()) return;
-    if (!secret.empty()) return plan.patch(Kind::secret, secret, {{"data", std::move(data)}});
+    if (data.empty()) return {};
+    if (!secret.empty()) {
+        plan.patch(Kind::secret, secret, {{"data", std::move(data)}});
+        return {};
+    }
     JsonObject made = kubernetes::cluster_object(Kind::secret, observed.name, name);
     made["data"] = std::move(data);
     plan.write(Write::Verb::create, Kind::secret, name, std::move(made));
+    return {};
 }
 
 Result<std::string> referred_value(const Observed& observed, const SecretKey& source) {
@@ -95,8 +104,8 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
         if (cluster == observed.name && owner == user) plan.remove(Kind::secret, secret);
         return {};
     }
-    if ((!cluster.empty() && cluster != observed.name) || (!owner.empty() && owner != user))
-        return invalid(fmt::format("the Secret {} belongs to another cluster or user", name));
+    if (!owner.empty() && owner != user)
+        return invalid(fmt::format("the Secret {} belongs to another user", name));
     PGHERD_TRY(const std::string password, password_of(observed, how, user, wish, live, plan));
     if (wish.password.empty() && !password.empty()) {
         PGHERD_TRY(wish.password, verifier_of(observed, user, password, live));
@@ -105,8 +114,7 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
         kubernetes::user_secret_values({observed.name_space, observed.name, user, password, how.ca}, care);
     // Whoever writes this key may add a line end, and would add it again.
     if (first_line(secret_value(secret, "password")) == password) values.erase("password");
-    plan_secret(observed, name, values, plan);
-    return {};
+    return plan_secret(observed, name, values, plan);
 }
 
 }  // namespace
@@ -116,14 +124,14 @@ std::string first_line(const std::string& bytes) {
     return text.substr(0, text.find_first_of("\r\n"));
 }
 
-void plan_cluster_secret(const Observed& observed, Plan& plan) {
+Status plan_cluster_secret(const Observed& observed, Plan& plan) {
     const std::string name = observed.name + "-passwords";
     SecretValues values = observed.authority;
     for (const char* key :
          {"superuser-password", "replication-password", "rewind-password", "restapi-password"})
         if (secret_value(observed.find(Kind::secret, name), key).empty())
             values[key] = generated(observed, key, kPasswordLength);
-    plan_secret(observed, name, values, plan);
+    return plan_secret(observed, name, values, plan);
 }
 
 Status plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan) {
@@ -147,8 +155,7 @@ Status plan_backup_files(const Observed& observed, const std::map<std::string, S
         if (!value) return std::unexpected(with_context(value.error(), "spec.backup"));
         values[file] = std::move(*value);
     }
-    plan_secret(observed, name, values, plan);
-    return {};
+    return plan_secret(observed, name, values, plan);
 }
 
 void plan_delivery(const Observed& observed, Plan& plan) {

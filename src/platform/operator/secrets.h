@@ -16,7 +16,7 @@ namespace pgherd::kube_operator {
 // applies.
 std::string first_line(const std::string& bytes);
 
-void plan_cluster_secret(const Observed& observed, Plan& plan);
+Status plan_cluster_secret(const Observed& observed, Plan& plan);
 
 struct UserSecrets {
     std::map<std::string, SecretKey> passwords;  // by user, where the user names a Secret

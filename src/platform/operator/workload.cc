@@ -88,6 +88,18 @@ JsonObject pod_template(const Observed& observed, const Resource& resource) {
     return kubernetes::member_pod(shape);
 }
 
+// `kubectl rollout restart` notes its time in the template. A StatefulSet that is made anew without that
+// would replace all pods.
+JsonObject with_last_restart(JsonObject pod, const Observed& observed) {
+    constexpr const char* kRestarted = "kubectl.kubernetes.io/restartedAt";
+    std::string time = annotation_of(section_at(observed.stateful_set(), {"spec", "template"}), kRestarted);
+    if (observed.stateful_set().empty())
+        for (const JsonObject* running : observed.all(Kind::pod))
+            time = std::max(time, annotation_of(*running, kRestarted));
+    if (!time.empty()) make_section(pod, {"metadata", "annotations"})[kRestarted] = time;
+    return pod;
+}
+
 void make_own(JsonObject& object, const JsonObject& resource) {
     JsonObject& metadata = make_section(object, {"metadata"});
     make_section(metadata, {"labels"})[kManagedBy] = kManager;
@@ -128,7 +140,8 @@ std::vector<JsonObject> wanted_objects(const Observed& observed, const Resource&
         if (kind_of(object) == Kind::config_map)
             make_section(object, {"metadata", "annotations"}) = {{kPodTemplate, to_text(pod)},
                                                                  {kPodKeys, resource.pod_keys}};
-        if (kind_of(object) == Kind::stateful_set) make_section(object, {"spec"})["template"] = pod;
+        if (kind_of(object) == Kind::stateful_set)
+            make_section(object, {"spec"})["template"] = with_last_restart(pod, observed);
         make_own(object, observed.resource);
         // These cannot be changed, so they are sent back as they are, with a class that somebody else has
         // named.

@@ -20,7 +20,9 @@ asio::awaitable<void> DutyLoop::run() {
     while (true) {
         while (news_.number() == attended && boottime_now() < again) co_await news_.wait(again);
         attended = news_.number();
+        const SituationPtr begun = news_.latest();
         const Result<Report> report = co_await duty_->attend(news_);
+        state_.mark = begun->mark;
         again = take(report);
     }
 }

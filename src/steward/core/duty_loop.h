@@ -18,7 +18,8 @@ class DutyLoop {
         std::string gist;       // of that text
         int failures = 0;       // in a row
         bool elsewhere = false;
-        WallTime since;  // of this gist
+        WallTime since;    // of this gist
+        std::string mark;  // of the configuration with which the latest call began
     };
     // `changed` is called when the state is another one.
     DutyLoop(std::unique_ptr<Duty> duty, News& news, Log& log, std::function<void()> changed)

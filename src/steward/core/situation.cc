@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/json/fields.h"
 
@@ -26,6 +27,7 @@ void take_member(Situation& situation, const JsonObject& object) {
 void take_config(Situation& situation, const JsonObject& config) {
     if (auto care = read_care(config)) {
         situation.care = std::move(*care);
+        situation.mark = care_mark(config);
         situation.care_mistake.clear();
     } else {
         situation.care_mistake = care.error().message;

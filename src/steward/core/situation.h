@@ -23,6 +23,7 @@ struct Situation {
     std::map<std::string, MemberSeen> members;  // by name
     DynamicConfig config;
     Care care;
+    std::string mark;                // care_mark() of the configuration that `care` is from
     std::string care_mistake;        // why the newest wish was not understood; `care` is the one before
     std::vector<JsonObject> orders;  // what people have asked of this steward lately, the latest last
     bool stale = false;              // the agent has lost the store, so this may be old

@@ -101,6 +101,7 @@ class Steward {
                 shown["state"] = state.failures > 0 ? "failing" : "well";
                 shown["text"] = state.text;
                 shown["since"] = to_iso(state.since);
+                shown["mark"] = state.mark;
                 if (state.elsewhere) shown["elsewhere"] = true;
             }
             if (!shown.empty()) duties[loop->duty().name()] = std::move(shown);

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "cluster/spec/care_mark.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "platform/kubernetes/objects.h"
@@ -135,6 +136,10 @@ struct Example : Observed {
         for (auto& [member, told] : answers) {
             told.config = config;
             told.duties["accounts"] = accounts;
+            for (const char* duty :
+                 {"accounts", "backup", "certificates", "metrics", "pooler", "standby_pooler"})
+                merge_patch(make_section(told.duties, {duty}),
+                            {{"state", "well"}, {"mark", care_mark(config)}});
         }
     }
 

@@ -102,6 +102,34 @@ TEST(Reconcile, IsNotDoneUntilARotatedPasswordIsAtWork) {
     EXPECT_EQ(reason_of(reconcile(cluster)), "Configuring");
 }
 
+TEST(Reconcile, IsNotDoneUntilTheStewardsHaveWorkedWithTheNewConfiguration) {
+    Example cluster = Example::running();
+    const Json before = cluster.answers["shop-2"].duties["pooler"];
+    cluster.change("pooler: {mode: session}");
+    cluster.settle();
+    cluster.answers["shop-2"].duties["pooler"] = before;
+    EXPECT_EQ(reason_of(reconcile(cluster)), "Configuring");
+}
+
+TEST(Reconcile, KeepsThePodsOfARolloutRestartWhenVolumesGrow) {
+    Example cluster = Example::running();
+    make_section(cluster.object(Kind::stateful_set, "shop"),
+                 {"spec", "template", "metadata", "annotations"})["kubectl.kubernetes.io/restartedAt"] =
+        "noon";
+    cluster.run("shop-0");
+    const JsonObject before = template_of(cluster);
+    cluster.change("storage: {size: 3Gi}");
+    cluster.settle();
+    EXPECT_EQ(template_of(cluster), before);
+}
+
+TEST(Reconcile, PutsNoPasswordIntoTheSecretOfAnotherCluster) {
+    Example cluster;
+    make_section(cluster.object(Kind::secret, "shop-passwords"),
+                 {"metadata", "labels"})[kubernetes::kClusterLabel] = "other";
+    EXPECT_EQ(reason_of(reconcile(cluster)), "SecretUnusable");
+}
+
 TEST(Reconcile, DeletesOnlyTheSecretsThatItHasMadeForAbsentUsers) {
     Example cluster("users: {made: {}, given: {}, dropped: {}}");
     cluster.put_secret("shop-given", "password", "mine");
@@ -119,6 +147,7 @@ TEST(Reconcile, ChangesNothingForASpecThatCannotBeCarriedOut) {
         {"backup: {full: daily}", "InvalidSpec"},
         {"users: {a_b: {}, a-b: {}}", "InvalidSpec"},
         {"podLabels: {role: primary}", "InvalidSpec"},
+        {"users: {postgres: {}}", "InvalidSpec"},
         {"postgres: 14", "InvalidSpec"},
         {"postgres: 17", "UpgradeNotAllowed"},
         {"{postgres: 17, allowUpgradeTo: 16}", "UpgradeNotAllowed"},
