@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/troubles.h"
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
@@ -84,10 +85,9 @@ void plan_config(const Observed& observed, const JsonObject& wanted, Plan& plan)
             steward_is_behind(answers.duties, care_mark(wanted)))
             return plan.wait("Configuring",
                              fmt::format("{} does not work with the new configuration yet.", name));
-        for (const auto& [parameter, why] : object_or_empty(answers.status, "parameters_not_in_force"))
-            return plan.wait("ParameterRefused",
-                             fmt::format("{} runs without {}: {}", name, std::string_view(parameter),
-                                         scalar_text(why).value_or("")));
+        for (const auto& [topic, text] : health::troubles_in(answers.status))
+            if (topic == "parameters")
+                return plan.wait("ParameterRefused", fmt::format("{}: {}", name, text));
     }
     wait_for_users(observed, plan);
 }

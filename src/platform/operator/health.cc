@@ -21,9 +21,8 @@ std::string as_reason(std::string_view name) {
     return reason;
 }
 
-std::string sentence(std::string_view member, std::string_view text) {
-    text = trim(text);
-    return fmt::format("{}: {}{}", member, text, text.ends_with('.') ? "" : ".");
+std::string about(std::string_view member, std::string_view text) {
+    return fmt::format("{}: {}", member, text);
 }
 
 void add_problems(const Observed& observed, std::string_view only, std::vector<Finding>& findings) {
@@ -47,15 +46,15 @@ void add_member(const Observed& observed, const std::string& name, std::vector<F
              fmt::format("The pod {} is being deleted. If its node {} is gone for good, delete the node.",
                          name, text_in(object_or_empty(pod, "spec"), "nodeName"))});
     if (!answers.silence.empty())
-        return findings.push_back({"NoAnswer", sentence(name + " does not answer", answers.silence)});
+        return findings.push_back({"NoAnswer", about(name + " does not answer", answers.silence)});
     for (const auto& [topic, text] : health::troubles_in(answers.status))
-        findings.push_back({as_reason(topic) + "Failing", sentence(name, text)});
+        findings.push_back({as_reason(topic) + "Failing", about(name, text)});
     if (answers.duties.empty())
-        findings.push_back({"StewardFailing", sentence(name, "no steward has reported")});
+        findings.push_back({"StewardFailing", about(name, "no steward has reported")});
     for (const auto& [duty, told] : answers.duties)
         if (const JsonObject& report = object_or_empty(answers.duties, duty);
             text_in(report, "state") != "well")
-            findings.push_back({as_reason(duty) + "Failing", sentence(name, text_in(report, "text"))});
+            findings.push_back({as_reason(duty) + "Failing", about(name, text_in(report, "text"))});
 }
 
 }  // namespace
@@ -66,7 +65,7 @@ std::vector<Finding> stuck_pods(const Observed& observed) {
         const std::string name = kubernetes::name_of(*pod);
         const JsonObject& scheduled = kubernetes::condition_of(*pod, "PodScheduled");
         if (text_in(scheduled, "status") == "False")
-            findings.push_back({"Unschedulable", sentence(name, text_in(scheduled, "message"))});
+            findings.push_back({"Unschedulable", about(name, text_in(scheduled, "message"))});
         const JsonArray& containers = list_in(object_or_empty(*pod, "status"), "containerStatuses");
         const JsonObject& waiting = kubernetes::section_at(
             kubernetes::entry_with(containers, "name", kubernetes::kContainer), {"state", "waiting"});
@@ -74,7 +73,7 @@ std::vector<Finding> stuck_pods(const Observed& observed) {
             findings.push_back({"CrashLoopBackOff",
                                 fmt::format("{0} ends again and again; `kubectl logs {0}` says why.", name)});
         else if (waiting.contains("message"))
-            findings.push_back({text_in(waiting, "reason"), sentence(name, text_in(waiting, "message"))});
+            findings.push_back({text_in(waiting, "reason"), about(name, text_in(waiting, "message"))});
     }
     return findings;
 }

@@ -11,9 +11,11 @@ namespace {
 constexpr const char* kSlotsTtl = "member_slots_ttl";
 constexpr const char* kFormerSlotsTtl = "former_member_slots_ttl";  // false = there was none
 
+// Claims may also be those of members that were removed.
 int former_members(const Observed& observed) {
     if (observed.config.empty()) return 0;
-    return static_cast<int>(number_in(observed.config, "members", observed.count_by_ordinals(Kind::claim)));
+    const std::int64_t claims = observed.count_by_ordinals(Kind::claim);
+    return static_cast<int>(std::min(number_in(observed.config, "members", claims), claims));
 }
 
 // Empty if the last member can go now.

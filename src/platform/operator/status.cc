@@ -14,6 +14,12 @@ namespace {
 
 constexpr std::size_t kMostMessages = 5;
 
+// In one line, for `kubectl get`.
+std::string as_sentence(std::string_view text) {
+    const std::string line = join(split(trim(text), '\n'), "; ");
+    return line.ends_with('.') ? line : line + ".";
+}
+
 void add_sizes(const Observed& observed, JsonObject& status) {
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
@@ -51,8 +57,9 @@ JsonObject condition(const JsonObject& resource, std::string_view type, const st
                      const Finding& fine, WallTime now) {
     std::vector<std::string> messages;
     for (const Finding& finding : findings)
-        if (messages.size() < kMostMessages && std::ranges::count(messages, finding.message) == 0)
-            messages.push_back(finding.message);
+        if (std::string text = as_sentence(finding.message);
+            messages.size() < kMostMessages && std::ranges::count(messages, text) == 0)
+            messages.push_back(std::move(text));
     const char* value = findings.empty() ? "True" : "False";
     const JsonObject& before = kubernetes::condition_of(resource, type);
     return {{"type", type},

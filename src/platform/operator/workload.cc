@@ -22,7 +22,8 @@ using kubernetes::section_at;
 
 // A hash of all that was applied. It tells when a field is no longer wanted.
 constexpr const char* kApplied = "pgherd.dev/applied";
-// Of the ConfigMap NAME-settings, which outlasts a StatefulSet that is made anew.
+// Of the Role, which outlasts a StatefulSet that is made anew. Members may write ConfigMaps, and must not
+// choose their own pods.
 constexpr const char* kPodTemplate = "pgherd.dev/pod-template";
 constexpr const char* kPodKeys = "pgherd.dev/pod-keys";
 constexpr const char* kClaims = "volumeClaimTemplates";
@@ -71,15 +72,15 @@ bool needs_other_claims(const JsonObject& seen, const JsonObject& wanted) {
 // Without an image in the spec, a cluster keeps the one that it has, unless that may lack the version of a
 // major upgrade. The operator's images for that version are known by the end of their names.
 JsonObject pod_template(const Observed& observed, const Resource& resource) {
-    const JsonObject& settings = observed.find(Kind::config_map, observed.name + "-settings");
-    const auto kept = parse_json_object(annotation_of(settings, kPodTemplate));
+    const JsonObject& role = observed.find(Kind::role, observed.name);
+    const auto kept = parse_json_object(annotation_of(role, kPodTemplate));
     const std::string former =
         image_of(kept.value_or(section_at(observed.stateful_set(), {"spec", "template"})));
     const int postgres = resource.document.postgres;
     const int running = observed.running_postgres();
     const bool needs_image = resource.shape.image.empty() && running != 0 && postgres > running &&
                              !former.ends_with(kubernetes::image_for("", postgres));
-    if (kept && annotation_of(settings, kPodKeys) == resource.pod_keys && !needs_image) return *kept;
+    if (kept && annotation_of(role, kPodKeys) == resource.pod_keys && !needs_image) return *kept;
     kubernetes::Shape shape = resource.shape;
     if (shape.image.empty())
         shape.image = needs_image || former.empty() || observed.config.empty()
@@ -137,14 +138,13 @@ std::vector<JsonObject> wanted_objects(const Observed& observed, const Resource&
         shape, kubernetes::settings_file(first_config, resource.document.postgres));
     const JsonObject pod = pod_template(observed, resource);
     for (JsonObject& object : objects) {
-        if (kind_of(object) == Kind::config_map)
+        if (kind_of(object) == Kind::role)
             make_section(object, {"metadata", "annotations"}) = {{kPodTemplate, to_text(pod)},
                                                                  {kPodKeys, resource.pod_keys}};
         if (kind_of(object) == Kind::stateful_set)
             make_section(object, {"spec"})["template"] = with_last_restart(pod, observed);
         make_own(object, observed.resource);
-        // These cannot be changed, so they are sent back as they are, with a class that somebody else has
-        // named.
+        // These cannot be changed, so they are sent back as they are.
         if (kind_of(object) == Kind::stateful_set && !observed.stateful_set().empty() &&
             !needs_other_claims(observed.stateful_set(), object))
             make_section(object, {"spec"})[kClaims] = claims_of(observed.stateful_set());

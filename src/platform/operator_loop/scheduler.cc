@@ -15,9 +15,14 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int kWorkers = 4;  // as many as the API client keeps connections
-constexpr Duration kFirstPause = 100ms;
-constexpr Duration kLongestWatching = 5s;
-constexpr Duration kLongestWaiting = 1min;
+
+struct Pauses {
+    Duration first;
+    int growth;  // in percent of the one before
+    Duration longest;
+};
+constexpr Pauses kWatching{100ms, 150, 5s};
+constexpr Pauses kWaiting{4s, 400, 1min};
 constexpr Duration kBetweenMarks = 10s;
 constexpr Duration kBetweenPasses = 1h;  // of a settled cluster, whose CA may be due
 
@@ -123,7 +128,7 @@ void Scheduler::wake(const Key& key) {
     const auto found = units_.find(key);
     if (found == units_.end()) return;
     found->second.due = true;
-    found->second.pause = kFirstPause;
+    found->second.pause = {};
     enqueue(key, found->second);
 }
 
@@ -172,13 +177,14 @@ asio::awaitable<Outcome> Scheduler::visit(Kind kind, Unit& unit) {
 
 void Scheduler::rest(const Key& key, Unit& unit, Outcome outcome) {
     const bool settled = outcome == Outcome::settled;
-    const Duration pause =
-        std::min(unit.pause, outcome == Outcome::watching ? kLongestWatching : kLongestWaiting);
-    unit.pause = settled ? kFirstPause : pause * (outcome == Outcome::watching ? 3 : 8) / 2;
-    unit.timer = loop_.clock().call_at(after(settled ? kBetweenMarks : pause), [this, key, &unit, settled] {
-        unit.due = unit.due || !settled;
-        enqueue(key, unit);
-    });
+    const Pauses& pauses = outcome == Outcome::watching ? kWatching : kWaiting;
+    unit.pause =
+        settled ? Duration{} : std::clamp(unit.pause * pauses.growth / 100, pauses.first, pauses.longest);
+    unit.timer =
+        loop_.clock().call_at(after(settled ? kBetweenMarks : unit.pause), [this, key, &unit, settled] {
+            unit.due = unit.due || !settled;
+            enqueue(key, unit);
+        });
 }
 
 }  // namespace pgherd::kube_operator

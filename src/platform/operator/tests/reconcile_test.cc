@@ -77,8 +77,8 @@ TEST(Reconcile, ChangesNoPodForANewVersionOfTheOperator) {
     // The former version has made another template.
     JsonObject former = template_of(cluster);
     make_section(former, {"spec"})["terminationGracePeriodSeconds"] = 7;
-    make_section(cluster.object(Kind::config_map, "shop-settings"),
-                 {"metadata", "annotations"})["pgherd.dev/pod-template"] = to_text(former);
+    make_section(cluster.object(Kind::role, "shop"), {"metadata", "annotations"})["pgherd.dev/pod-template"] =
+        to_text(former);
     cluster.usual_image = "pgherd:2";
     cluster.change("{members: 4, parameters: {work_mem: 8MB}, storage: {size: 9Gi}}");
     cluster.settle();
