@@ -977,10 +977,10 @@ rules:
   - {apiGroups: [pgherd.dev], resources: [postgresclusters], verbs: [get, list, watch, patch]}
   - {apiGroups: [pgherd.dev], resources: [postgresbackups], verbs: [get, list, watch]}
   - {apiGroups: [pgherd.dev], resources: [postgresclusters/status, postgresbackups/status], verbs: [patch]}
-  # These go with their resource, by Kubernetes' garbage collection.
-  - {apiGroups: [""], resources: [serviceaccounts, services], verbs: [get, list, watch, create, patch]}
-  - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [get, list, watch, create, patch]}
-  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch]}
+  # It deletes none of these. But when it takes over one that exists, OpenShift demands that right for setting the owner.
+  - {apiGroups: [""], resources: [serviceaccounts, services], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [rbac.authorization.k8s.io], resources: [roles, rolebindings], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete]}
   # A StatefulSet is made anew when its volumes change.
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, list, watch, create, patch, delete]}
   - {apiGroups: [""], resources: [configmaps, secrets], verbs: [get, list, watch, create, patch, delete]}
