@@ -18,17 +18,17 @@ from operators import OWNED, PATIENCE, KilledOperator, Namespace, Operator, cond
 from testbed.api import ApiError
 from testbed.waiting import wait_for
 
-ROUNDS = 4
+ROUNDS = 3
 CLUSTERS = "postgresclusters"
 USERS = ("app", "batch", "report")
 OWN = "chosen-"  # each password that a history sets begins so
-# Each overwrites a value of the operator's. What others only add to an object may stay.
+# The operator must undo each of these.
 EDITS = {
     "serviceaccounts": {"metadata": {"labels": {"pgherd.dev/cluster": None}}},
     "roles": {"rules": []},
     "rolebindings": {"subjects": []},
     "configmaps": {"data": {"cluster.yml": "edited"}},
-    "services": {"spec": {"selector": {"cluster-name": "edited"}}},
+    "services": {"spec": {"selector": {"edited": "yes"}}},
     "poddisruptionbudgets": {"spec": {"maxUnavailable": 3}},
     "statefulsets": {"spec": {"replicas": 0}},
 }
@@ -42,7 +42,7 @@ class History:
         self.spec = {"members": 1, "storage": {"size": "1Gi"}, "users": {"app": {}}}
         self.own = {"password": f"{OWN}first", "key": "first"}
         self.rounds = [[("write_own_secret", dict(self.own)), ("create", copy.deepcopy(self.spec))]]
-        self.rounds += [[self._step() for _ in range(self.dice.randint(1, 4))] for _ in range(ROUNDS)]
+        self.rounds += [[self._step() for _ in range(self.dice.randint(2, 5))] for _ in range(ROUNDS)]
 
     def __str__(self):
         return f"seed {self.seed}; HISTORY={self.seed} plays it alone:\n" + "\n".join(f"  {steps}" for steps in self.rounds)
@@ -217,7 +217,7 @@ class Ending:
                 "owners": [one["name"] for one in pod["metadata"].get("ownerReferences", [])]}
 
     def _secrets(self, history):
-        """A Secret stays when its user leaves the spec or the repositories go. A user without a reference keeps the password that it has."""
+        """A Secret stays when its user leaves the spec or the repositories go. A user without a reference keeps any earlier password."""
         def values(suffix):
             return _values(self.objects["secrets"].get(f"{history.name}-{suffix}", {}))
 

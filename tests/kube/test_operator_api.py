@@ -1,6 +1,6 @@
 """The operator, its definitions and its chart against an API server and a controller manager, without nodes.
 
-No pod ever starts here, so these tests end where a member would have to answer. The operator has only the rights that its chart gives it."""
+No pod ever starts here, so these tests end where a member would have to answer. The operator has only the rights of its chart."""
 import itertools
 import os
 import pathlib
@@ -237,6 +237,14 @@ def test_a_mistake_stands_in_ready_and_changes_nothing(kube, place, mistake, rea
         assert versions(place) == before
 
 
+def test_a_user_that_kubectl_has_dropped_for_lack_of_a_value_stands_in_ready(kube, place):
+    apply(kube, place, "{users: {app: }}")
+    with Operator(kube, "--namespace", place.name):
+        ready = condition(after_a_pass(place), "Ready")
+    assert ready["reason"] == "InvalidSpec" and "write `app: {}`" in ready["message"]
+    assert not versions(place)
+
+
 def test_a_secret_that_comes_late_is_taken_up(kube, place):
     with Operator(kube, "--namespace", place.name):
         place.create_cluster("shop", {"members": 1, "users": {"app": {"passwordSecretRef": {"name": "mine"}}}})
@@ -263,7 +271,7 @@ def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, 
 
 def play(kube, seeds):
     kills = histories.play(kube, seeds)
-    print(f"{len(seeds)} histories, {kills} kills")
+    print(f"seeds {seeds[0]} to {seeds[-1]}: {kills} kills", flush=True)
     assert kills >= len(seeds) // 2
 
 
@@ -275,6 +283,6 @@ def test_a_history_ends_the_same_however_often_the_operator_is_killed(kube):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("first", range(FEW, MANY, BATCH))
-def test_many_more_histories_end_the_same(kube, first):
-    play(kube, range(first, first + BATCH))
+def test_many_more_histories_end_the_same(kube):
+    for first in range(FEW, MANY, BATCH):
+        play(kube, range(first, first + BATCH))
