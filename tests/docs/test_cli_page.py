@@ -9,7 +9,7 @@ import pytest
 from herdtest import paths
 
 PAGE = Path(paths.ROOT, "docs", "reference", "cli.md")
-INTERNAL = ["brain", "first-data", "confine-wal", "installed-files"]
+INTERNAL = ["brain", "apply-rendered", "first-data", "confine-wal", "installed-files"]
 INTRODUCTION = f"""\
 # Command line
 

@@ -11,6 +11,7 @@ from testbed.waiting import wait_for
 
 OPERATOR = os.path.join(paths.ROOT, "deploy", "kubernetes", "operator.yaml")
 SHOP = os.path.join(paths.ROOT, "examples", "kubernetes", "shop.yaml")
+BACKUP = os.path.join(paths.ROOT, "examples", "kubernetes", "backup.yaml")
 
 
 def install(kube):
@@ -52,7 +53,8 @@ class Operated(Pg):
         return f"/apis/pgherd.dev/v1alpha1/namespaces/{self.namespace}/postgresclusters/{self.name}"
 
     def create(self, **spec):
-        self.apply(json.dumps({"apiVersion": "pgherd.dev/v1alpha1", "kind": "PostgresCluster", "metadata": {"name": self.name}, "spec": spec}))
+        self.apply(json.dumps({"apiVersion": "pgherd.dev/v1alpha1", "kind": "PostgresCluster", "metadata": {"name": self.name},
+                               "spec": spec}))
 
     def resource(self):
         return self.kube.api.get(self.path)

@@ -2,12 +2,12 @@
 import json
 import pathlib
 
-import operated
 import pytest
-from operated import Operated, query_as
 
 import agents
+import operated
 from herdtest.s3 import S3Server
+from operated import Operated, query_as
 from testbed.network import CONTROL_PLANE
 from testbed.waiting import wait_for
 
@@ -136,12 +136,16 @@ def test_new_resources_an_image_and_a_volume_for_wal_cost_one_switchover(pg, kub
 
 
 def test_volumes_grow_and_services_change_without_a_restart(pg):
+    def pooler():
+        service = pg.kube.api.get(f"/api/v1/namespaces/{pg.namespace}/services/shop-pooler")
+        return service["spec"]["type"], service["metadata"]["annotations"].get("example.com/note")
+
     lives = pg.lives()
     pg.change(storage={"size": "3Gi"}, services={"pooler": {"type": "NodePort", "annotations": {"example.com/note": "mine"}}})
     assert {pg.claims()[f"data-{name}"]["status"]["capacity"]["storage"] for name in lives} == {"3Gi"}
-    assert pg.kubectl("get", "service", "shop-pooler", r"--output=jsonpath={.spec.type} {.metadata.annotations.example\.com/note}") == "NodePort mine"
+    assert pooler() == ("NodePort", "mine")
     pg.change(services=None)
-    assert pg.kubectl("get", "service", "shop-pooler", r"--output=jsonpath={.spec.type} {.metadata.annotations.example\.com/note}") == "ClusterIP "
+    assert pooler() == ("ClusterIP", None)
     assert pg.lives() == lives
 
 
@@ -188,10 +192,14 @@ def test_it_wakes_with_all_members_that_may_have_the_last_commits(pg):
 
 def test_a_backup_is_restored_into_another_namespace(pg, kube, bucket, tmp_path):
     pg.change(backup={"repositories": {"s3": repository(pg, bucket)}})
-    pg.apply(json.dumps({"apiVersion": "pgherd.dev/v1alpha1", "kind": "PostgresBackup", "metadata": {"name": "now"},
-                         "spec": {"cluster": {"name": "shop"}}}))
-    status = wait_for("the backup's end", lambda: (found := json.loads(pg.kubectl("get", "pgb", "now", "--output=json"))["status"])["phase"]
-                      in ("Completed", "Failed") and found, 300, hint=pg.story)
+    pg.apply(operated.BACKUP)
+
+    def outcome():
+        status = json.loads(pg.kubectl("get", "pgb", "before-release", "--output=json"))["status"]
+        return status["phase"] in ("Completed", "Failed") and status
+
+    status = wait_for("the backup's end", outcome, 300, hint=pg.story)
+    pg.kubectl("wait", "--for=condition=Complete", "pgb/before-release")
     assert (status["phase"], status["type"]) == ("Completed", "full"), status
     assert status["label"] in pg.ctl("backups")
 
@@ -204,8 +212,9 @@ def test_a_backup_is_restored_into_another_namespace(pg, kube, bucket, tmp_path)
     assert query_as(copy, copy.login("shop"), "select sum(n) from kept") == "500500"
 
     copy.kubectl("delete", "pgc", "copy", "--timeout=200s")
-    wait_for("nothing but what the test has made", lambda: copy.kubectl("get", "pvc,secrets,configmaps,services,pods", "--output=name").split()
-             == ["secret/s3", "configmap/kube-root-ca.crt"], hint=lambda: copy.kubectl("get", "pvc,secrets,configmaps,services,pods"))
+    left = ("get", "pvc,secrets,configmaps,services,pods", "--output=name")
+    wait_for("nothing but what the test has made", lambda: copy.kubectl(*left).split() == ["secret/s3", "configmap/kube-root-ca.crt"],
+             hint=lambda: copy.kubectl(*left))
 
 
 def test_a_deleted_resource_leaves_its_data_for_the_next_one(pg):

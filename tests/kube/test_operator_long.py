@@ -2,12 +2,12 @@
 import pathlib
 import subprocess
 
-import operated
 import pytest
-from operated import Operated, query_as
 
 import agents
+import operated
 from herdtest import workload_images
+from operated import Operated, query_as
 from testbed.api import ApiError
 from testbed.waiting import wait_for
 

@@ -1,13 +1,13 @@
 """A cluster of `render --for kubernetes`: its users get passwords, a changed spec takes effect, and the operator can take it over."""
 import os
 
-import operated
 import pytest
-from operated import Operated, query_as
 
 import agents
+import operated
 from herdtest import paths
 from herdtest.local import pgherd
+from operated import Operated, query_as
 from testbed.waiting import wait_for
 
 pytestmark = pytest.mark.skipif(not agents.is_judged(), reason="only pgherd renders manifests")
@@ -87,7 +87,6 @@ def test_the_operator_takes_it_over_without_a_restart(pg, kube):
         pg.wait_reason("Ready")
     assert (pg.lives(), pg.uids_of_claims(), pg.login("shop")) == (lives, claims, login)
     assert query_as(pg, login, "select current_setting('random_page_cost') from kept") == "4"
-    owners = pg.kubectl("get", "statefulset", "shop", "--output=jsonpath={.metadata.ownerReferences[*].kind} {.metadata.managedFields[*].manager}",
-                        "--show-managed-fields").split()
-    assert "PostgresCluster" in owners
-    assert "kubectl-client-side-apply" not in owners
+    metadata = kube.api.get(f"/apis/apps/v1/namespaces/{pg.namespace}/statefulsets/shop")["metadata"]
+    assert [owner["kind"] for owner in metadata["ownerReferences"]] == ["PostgresCluster"]
+    assert "kubectl-client-side-apply" not in [fields["manager"] for fields in metadata["managedFields"]]

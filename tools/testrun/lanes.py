@@ -86,19 +86,23 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 
 
 def _kube() -> list[Job]:
-    """Two clusters of three nodes share the files. The store is tested against an API server without nodes."""
-    others = sorted(set(pathlib.Path("tests/kube").glob("test_*.py")) - {SURVIVAL})
+    """Three clusters of three nodes share the files. The store and the operator's API are tested against API servers without nodes."""
+    operator = [pathlib.Path("tests/kube", name) for name in ("test_rendered.py", "test_operator.py")]
+    api = [pathlib.Path("tests/kube", name) for name in ("test_operator_api.py", "test_operator_chart.py")]
+    others = sorted(set(pathlib.Path("tests/kube").glob("test_*.py")) - {SURVIVAL, *operator, *api})
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
     return [_pytest("kube", "survival", [SURVIVAL], KUBERNETES), _pytest("kube", "the other files", others, KUBERNETES),
+            _pytest("kube", "operator", operator, KUBERNETES), _pytest("kube", "operator without nodes", api, KUBERNETES),
             _with_results(Job("kube", "store", store, "wait", needs=[_build("kube", "release", "pgherd_kube_tests"), KUBERNETES, PYPI]))]
 
 
 def _soaks() -> list[Job]:
     files = [path for path in _test_files() if "mark.long" in path.read_text() or "soaks." in path.read_text()]
     release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), "compute", environment=PROGRAM)
-    of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py")]
+    of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py", "test_operator_long.py")]
     return [*_each_file("soak", of_images, KUBERNETES, _fetch("images", BUILD, IMAGE), PGHERD_LONG="1"),
-            *_each_file("soak", [SURVIVAL, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")]
+            *_each_file("soak", [SURVIVAL, pathlib.Path("tests/kube/test_operator_api.py"), *files], KUBERNETES, _fetch("postgres"),
+                        _fetch("drivers"), release, PGHERD_LONG="1")]
 
 
 def _fresh_debian() -> list[Job]:

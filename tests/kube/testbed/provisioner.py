@@ -65,7 +65,8 @@ class Provisioner:
     def _grow(self, claim):
         meta, size = claim["metadata"], claim["spec"]["resources"]["requests"]
         self.api.merge(f"/api/v1/persistentvolumes/{claim['spec']['volumeName']}", {"spec": {"capacity": size}})
-        self.api.merge(f"/api/v1/namespaces/{meta['namespace']}/persistentvolumeclaims/{meta['name']}/status", {"status": {"capacity": size}})
+        status = f"/api/v1/namespaces/{meta['namespace']}/persistentvolumeclaims/{meta['name']}/status"
+        self.api.merge(status, {"status": {"capacity": size}})
 
     def _delete(self, made):
         folder = os.path.join(self.folder, made["metadata"]["name"])

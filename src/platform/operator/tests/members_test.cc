@@ -1,3 +1,4 @@
+// Scaling, replacements, restarts and major upgrades, as reconcile() orders them.
 #include "example.h"
 
 namespace pgherd::kube_operator {

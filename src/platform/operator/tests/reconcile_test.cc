@@ -1,3 +1,5 @@
+#include "platform/operator/reconcile.h"
+
 #include <algorithm>
 
 #include "example.h"
