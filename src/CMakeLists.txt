@@ -82,7 +82,7 @@ pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/patroni)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
 pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
   platform/rollout)
-pgherd_module(NAME platform/operator_loop OPTIMIZED_TESTS DEPS lib/command_line lib/json lib/eventloop lib/http lib/x509 cluster/client
+pgherd_module(NAME platform/operator_loop DEPS lib/command_line lib/json lib/eventloop lib/http lib/x509 cluster/client
   cluster/kube_api platform/kubernetes platform/operator)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member

@@ -26,7 +26,7 @@ constexpr const char* kOperatorFooter =
 constexpr Duration kJobPatience = std::chrono::seconds(60);
 constexpr Duration kBetweenJobPasses = std::chrono::milliseconds(500);
 
-asio::awaitable<void> apply_until_done(RealWorld& world, Subject subject, Log& log,
+asio::awaitable<void> apply_until_done(World& world, Subject subject, Log& log,
                                        std::optional<Status>& result) {
     const Instant deadline = after(kJobPatience);
     for (std::string said; !result; co_await pause_for(kBetweenJobPasses)) {
@@ -91,7 +91,7 @@ int apply_rendered_main(const std::vector<std::string>& args) {
     LogWriter log("spec");
     const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
     kube::Api api(loop, std::move(*access), config);
-    RealWorld world(loop, api);
+    World world(loop, api);
     std::optional<Status> result;
     spawn(loop, apply_until_done(world, {api.name_space(), cluster}, log, result));
     loop.run_until([&] { return result.has_value(); }, 2 * kJobPatience);

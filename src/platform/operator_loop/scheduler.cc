@@ -71,7 +71,7 @@ void Scheduler::watch_resources(Kind kind) {
             unit.subject = {key.name_space, key.name, usual_image_};
             std::function<void()> changed;
             if (kind == Kind::cluster) changed = [this, key] { wake(key); };
-            unit.world = std::make_unique<RealWorld>(loop_, api_, std::move(changed));
+            unit.world = std::make_unique<World>(loop_, api_, std::move(changed));
         }
         const std::string* written = object.annotation(kLastApplied);
         const std::string version =

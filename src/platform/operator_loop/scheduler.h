@@ -14,7 +14,7 @@
 
 #include "cluster/kube_api/stream.h"
 #include "platform/operator_loop/pass.h"
-#include "platform/operator_loop/real_world.h"
+#include "platform/operator_loop/world.h"
 
 namespace pgherd::kube_operator {
 
@@ -35,7 +35,7 @@ class Scheduler {
     };
     struct Unit {
         Subject subject;
-        std::unique_ptr<RealWorld> world;
+        std::unique_ptr<World> world;
         std::string version = {};  // changes with the spec
         bool due = false;          // for a whole pass; otherwise its members' marks decide
         bool queued = false;       // or with a worker

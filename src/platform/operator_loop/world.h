@@ -1,11 +1,15 @@
-// What a pass needs of the outside: the Kubernetes API, and the members of one cluster. Tests replace it.
+// What a pass needs of the outside: the Kubernetes API, and the members of one cluster.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "cluster/client/member_client.h"
 #include "cluster/kube_api/api.h"
 #include "lib/eventloop/async.h"
 #include "platform/operator/observed.h"
@@ -13,25 +17,41 @@
 namespace pgherd::kube_operator {
 
 struct Contact {
-    std::vector<std::string> api_urls;  // of the members, as they publish them
+    std::vector<std::string> api_urls;  // of the members
     Trust trust;
     std::string password;  // of the REST API
 };
 
 class World {
   public:
-    virtual ~World() = default;
+    // `changed` is called when a member reports a change. Without it, their events are not followed.
+    World(EventLoop& loop, kube::Api& api, std::function<void()> changed = {});
 
-    virtual Async<JsonObject> call(kube::Request request) = 0;
-    // A change of these Secrets from now on causes another pass.
-    virtual void follow_secrets(std::set<std::string> names) = 0;
+    Async<JsonObject> call(kube::Request request);
+    // A change of these Secrets from now on is a reason for another pass.
+    void follow_secrets(std::set<std::string> names) { secrets_ = std::move(names); }
+    bool follows_secret(const std::string& name) const { return secrets_.contains(name); }
 
-    // Comes before ask(). A change that these members report from now on causes another pass.
-    virtual void meet(Contact contact) = 0;
-    // Any status is an answer.
-    virtual Async<HttpClientResponse> ask(std::string api_url, std::string method, std::string route,
-                                          std::string body, Duration limit) = 0;
-    virtual std::optional<JsonArray> problems() = 0;  // as in Observed
+    // Comes before ask(), for which any status is an answer.
+    void meet(Contact contact);
+    Async<HttpClientResponse> ask(std::string api_url, std::string method, std::string route,
+                                  std::string body, Duration limit);
+    std::optional<JsonArray> problems();  // as in Observed
+    // Whether a member's GET /mark differs from the last time. The events of one member do not tell of the
+    // duties of the others. `plain`: a client that keeps no connections, since they would cost memory.
+    asio::awaitable<bool> marks_have_changed(HttpClient& plain);
+
+  private:
+    void take(const ServerEvent& event);
+
+    EventLoop& loop_;
+    kube::Api& api_;
+    std::function<void()> changed_;
+    std::set<std::string> secrets_;
+    Contact contact_;
+    std::unique_ptr<MemberClient> members_;
+    std::optional<JsonArray> problems_;
+    std::string marks_;
 };
 
 }  // namespace pgherd::kube_operator

@@ -1,4 +1,4 @@
-#include "platform/operator_loop/real_world.h"
+#include "platform/operator_loop/world.h"
 
 #include <utility>
 
@@ -14,14 +14,14 @@ constexpr Duration kMarkLimit = std::chrono::seconds(2);
 
 }  // namespace
 
-RealWorld::RealWorld(EventLoop& loop, kube::Api& api, std::function<void()> changed)
+World::World(EventLoop& loop, kube::Api& api, std::function<void()> changed)
     : loop_(loop), api_(api), changed_(std::move(changed)) {}
 
-Async<JsonObject> RealWorld::call(kube::Request request) {
+Async<JsonObject> World::call(kube::Request request) {
     co_return co_await api_.call(std::move(request), after(kApiLimit));
 }
 
-void RealWorld::meet(Contact contact) {
+void World::meet(Contact contact) {
     const bool same_trust =
         contact.trust.ca == contact_.trust.ca && contact.trust.given == contact_.trust.given;
     contact_ = std::move(contact);
@@ -41,17 +41,17 @@ void RealWorld::meet(Contact contact) {
     if (changed_) members_->follow(contact_.api_urls);
 }
 
-Async<HttpClientResponse> RealWorld::ask(std::string api_url, std::string method, std::string route,
-                                         std::string body, Duration limit) {
+Async<HttpClientResponse> World::ask(std::string api_url, std::string method, std::string route,
+                                     std::string body, Duration limit) {
     co_return co_await members_->call(std::move(method), std::move(api_url), std::move(route),
                                       std::move(body), after(limit));
 }
 
-std::optional<JsonArray> RealWorld::problems() {
+std::optional<JsonArray> World::problems() {
     return members_ && members_->events().connected() ? problems_ : std::nullopt;
 }
 
-void RealWorld::take(const ServerEvent& event) {
+void World::take(const ServerEvent& event) {
     if (event.type == "positions" || event.type == "decision" || event.type == "order") return;
     const JsonObject data = parse_json_object(event.data).value_or(JsonObject());
     const JsonObject& told = event.type == "cluster" ? object_or_empty(data, "cluster") : data;
@@ -61,7 +61,7 @@ void RealWorld::take(const ServerEvent& event) {
     changed_();
 }
 
-asio::awaitable<bool> RealWorld::marks_have_changed(HttpClient& plain) {
+asio::awaitable<bool> World::marks_have_changed(HttpClient& plain) {
     std::string marks;
     for (const std::string& api_url : std::vector(contact_.api_urls)) {
         const std::size_t host = api_url.find(':');
