@@ -266,7 +266,34 @@ def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, 
     assert versions(place) == before
 
 
+def test_an_own_object_that_has_lost_its_label_is_not_foreign(kube, place):
+    place.create_cluster("shop", {"members": 1})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+    place.merge("serviceaccounts", "shop", metadata={"labels": None})
+    place.delete("statefulsets", "shop")
+    place.merge(CLUSTERS, "shop", spec={"members": 2})
+    with Operator(kube, "--namespace", place.name):
+        assert condition(after_a_pass(place), "Synced")["reason"] != "NameTaken"
+    assert place.get("statefulsets", "shop")["spec"]["replicas"] == 2
+
+
 # --- histories -------------------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("policy", ["Retain", "Delete"])
+def test_the_pods_go_with_a_cluster_whose_statefulset_is_being_made_anew(kube, place, policy):
+    """A finalizer of the test's holds the old StatefulSet until the operator has stopped, so that it makes no new one."""
+    place.create_cluster("shop", {"members": 1, "deletionPolicy": policy})
+    with Operator(kube, "--namespace", place.name):
+        wait_for("a pod", lambda: place.all("pods"), PATIENCE)
+        place.merge("statefulsets", "shop", metadata={"finalizers": ["test.pgherd.dev/held"]})
+        place.merge(CLUSTERS, "shop", spec={"storage": {"size": "3Gi"}})
+        wait_for("a pod without an owner", lambda: "ownerReferences" not in place.get("pods", "shop-0")["metadata"], PATIENCE)
+    place.merge("statefulsets", "shop", metadata={"finalizers": None})
+    place.delete(CLUSTERS, "shop")
+    with Operator(kube, "--namespace", place.name):
+        wait_for("the resource and its pod to go", lambda: not place.all(CLUSTERS) and not place.all("pods"), PATIENCE)
 
 
 def play(kube, seeds):
