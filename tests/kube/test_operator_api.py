@@ -289,7 +289,8 @@ def test_the_pods_go_with_a_cluster_whose_statefulset_is_being_made_anew(kube, p
         wait_for("a pod", lambda: place.all("pods"), PATIENCE)
         place.merge("statefulsets", "shop", metadata={"finalizers": ["test.pgherd.dev/held"]})
         place.merge(CLUSTERS, "shop", spec={"storage": {"size": "3Gi"}})
-        wait_for("a pod without an owner", lambda: "ownerReferences" not in place.get("pods", "shop-0")["metadata"], PATIENCE)
+        wait_for("a pod without its StatefulSet", lambda: "StatefulSet" not in str(place.get("pods", "shop-0")["metadata"]
+                                                                                   .get("ownerReferences")), PATIENCE)
     place.merge("statefulsets", "shop", metadata={"finalizers": None})
     place.delete(CLUSTERS, "shop")
     with Operator(kube, "--namespace", place.name):

@@ -76,13 +76,12 @@ JsonObject new_object(Kind kind, std::string_view name) {
         {"apiVersion", names.api_version}, {"kind", names.name}, {"metadata", JsonObject{{"name", name}}}};
 }
 
-void set_owner(JsonObject& object, const JsonObject& owner) {
-    make_section(object, {"metadata"})["ownerReferences"] =
-        JsonArray{JsonObject{{"apiVersion", owner.at("apiVersion")},
-                             {"kind", owner.at("kind")},
-                             {"name", name_of(owner)},
-                             {"uid", uid_of(owner)},
-                             {"controller", true}}};
+JsonObject owner_reference(const JsonObject& owner) {
+    return {{"apiVersion", owner.at("apiVersion")},
+            {"kind", owner.at("kind")},
+            {"name", name_of(owner)},
+            {"uid", uid_of(owner)},
+            {"controller", true}};
 }
 
 const JsonObject& section_at(const JsonObject& object, std::initializer_list<std::string_view> keys) {

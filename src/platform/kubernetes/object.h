@@ -46,8 +46,8 @@ std::string object_path(Kind kind, std::string_view name_space, std::string_view
 
 // With apiVersion, kind and the name.
 JsonObject new_object(Kind kind, std::string_view name);
-// Kubernetes deletes the object when its owner is gone.
-void set_owner(JsonObject& object, const JsonObject& owner);
+// For an object's ownerReferences. Kubernetes deletes it when all its owners are gone.
+JsonObject owner_reference(const JsonObject& owner);
 
 // The object at the end of these keys; an empty one if there is none.
 const JsonObject& section_at(const JsonObject& object, std::initializer_list<std::string_view> keys);

@@ -64,7 +64,8 @@ void make_pod(const Observed& observed, const std::string& member, Plan& plan) {
                   text_in(object_or_empty(observed.stateful_set(), "status"), "updateRevision")}});
     merge_patch(kubernetes::make_section(pod, {"spec"}),
                 {{"hostname", member}, {"subdomain", text_in(spec, "serviceName")}});
-    kubernetes::set_owner(pod, observed.stateful_set());
+    kubernetes::make_section(pod, {"metadata"})["ownerReferences"] =
+        JsonArray{kubernetes::owner_reference(observed.stateful_set())};
     for (const Json& model : list_in(spec, "volumeClaimTemplates")) {
         const std::string volume = kubernetes::name_of(model.as_object());
         const std::string claim = fmt::format("{}-{}", volume, member);

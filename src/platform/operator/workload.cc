@@ -104,9 +104,31 @@ JsonObject with_last_restart(JsonObject pod, const Observed& observed) {
 void make_own(JsonObject& object, const JsonObject& resource) {
     JsonObject& metadata = make_section(object, {"metadata"});
     make_section(metadata, {"labels"})[kManagedBy] = kManager;
-    kubernetes::set_owner(object, resource);
+    metadata["ownerReferences"] = JsonArray{kubernetes::owner_reference(resource)};
     const std::string hash = fmt::format("{:016x}", hash_of(to_text(sorted_keys(object))));
     make_section(metadata, {"annotations"})[kApplied] = hash;
+}
+
+const JsonArray& owners_of(const JsonObject& object) {
+    return list_in(object_or_empty(object, "metadata"), "ownerReferences");
+}
+
+bool is_owned(const JsonObject& object, const Observed& observed) {
+    return !entry_with(owners_of(object), "uid", kubernetes::uid_of(observed.resource)).empty();
+}
+
+// The pods go on running, and the next StatefulSet adopts them. They get the resource as a second owner, in
+// case that is deleted in between.
+void remove_without_pods(const Observed& observed, Plan& plan) {
+    JsonObject owner = kubernetes::owner_reference(observed.resource);
+    owner.erase("controller");
+    for (const JsonObject* pod : observed.all(Kind::pod)) {
+        if (is_owned(*pod, observed)) continue;
+        JsonArray owners = owners_of(*pod);
+        owners.push_back(owner);
+        plan.patch(Kind::pod, *pod, {{"metadata", JsonObject{{"ownerReferences", std::move(owners)}}}});
+    }
+    plan.remove(Kind::stateful_set, observed.stateful_set(), {{"propagationPolicy", "Orphan"}});
 }
 
 bool is_of_pgherd(const JsonObject& stateful_set) {
@@ -153,19 +175,16 @@ std::vector<JsonObject> wanted_objects(const Observed& observed, const Resource&
 }
 
 bool is_managed(const Observed& observed) {
-    const auto is_owned = [&](const JsonObject& object) {
-        const JsonArray& owners = list_in(object_or_empty(object, "metadata"), "ownerReferences");
-        return !entry_with(owners, "uid", kubernetes::uid_of(observed.resource)).empty();
-    };
-    return is_owned(observed.stateful_set()) ||
-           is_owned(observed.find(Kind::config_map, observed.name + "-settings"));
+    return is_owned(observed.stateful_set(), observed) ||
+           is_owned(observed.find(Kind::config_map, observed.name + "-settings"), observed);
 }
 
 std::optional<Finding> foreign_object(const Observed& observed, const std::vector<JsonObject>& wanted) {
     if (is_of_pgherd(observed.stateful_set())) return std::nullopt;
     for (const JsonObject& object : wanted) {
         const JsonObject& seen = observed.find(kind_of(object), name_of(object));
-        if (!seen.empty() && kubernetes::label_of(seen, kubernetes::kClusterLabel) != observed.name)
+        if (!seen.empty() && !is_owned(seen, observed) &&
+            kubernetes::label_of(seen, kubernetes::kClusterLabel) != observed.name)
             return Finding{"NameTaken",
                            fmt::format("The {} {} belongs to something else. Give the cluster another name.",
                                        to_string(kind_of(object)), name_of(object))};
@@ -191,9 +210,8 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
         if (!leaving && is_as_wanted(seen, object)) continue;
         plan.wait("Applying", fmt::format("The {} {} is being applied.", to_string(kind), name_of(object)));
         if (leaving) continue;
-        // The pods go on running, and the next StatefulSet adopts them.
         if (kind == Kind::stateful_set && needs_other_claims(seen, object)) {
-            plan.remove(kind, seen, {{"propagationPolicy", "Orphan"}});
+            remove_without_pods(observed, plan);
             continue;
         }
         take_over_fields(kind, seen, plan);

@@ -51,7 +51,8 @@ class Life {
     std::vector<JsonObject> owned_objects() const {
         std::vector<JsonObject> owned;
         for (const auto& [id, object] : cluster.objects)
-            if (object_or_empty(object, "metadata").contains("ownerReferences")) owned.push_back(object);
+            if (id.first != Kind::pod && object_or_empty(object, "metadata").contains("ownerReferences"))
+                owned.push_back(object);
         return owned;
     }
 

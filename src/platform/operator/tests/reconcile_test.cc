@@ -223,8 +223,8 @@ TEST(Removal, DeletesDataOnlyIfAskedAndAfterTheLastPod) {
         make_section(cluster.resource, {"metadata"})["deletionTimestamp"] = "now";
         if (asked) {
             EXPECT_EQ(changes_of(cluster.step()), Texts{"remove StatefulSet shop"});
-            EXPECT_EQ(changes_of(cluster.step()), Texts{});
-            cluster.run("");
+            EXPECT_EQ(changes_of(cluster.step()),
+                      (Texts{"remove Pod shop-0", "remove Pod shop-1", "remove Pod shop-2"}));
         } else {
             cluster.change("deletionPolicy: Retain");
         }
