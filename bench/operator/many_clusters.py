@@ -1,4 +1,4 @@
-"""The operator with few and with many clusters, against an API server without nodes. See docs/benchmarks.md."""
+"""The operator with few and with many clusters, without nodes. --with-nodes measures one cluster that runs. See docs/benchmarks.md."""
 import argparse
 import os
 import pathlib
