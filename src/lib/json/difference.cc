@@ -104,6 +104,21 @@ Json sorted_keys(const Json& value) {
     return object;
 }
 
+JsonObject merge_difference(const JsonObject& before, const JsonObject& after) {
+    JsonObject patch;
+    for (const auto& [key, value] : before)
+        if (!after.contains(key)) patch[key] = nullptr;
+    for (const auto& [key, value] : after) {
+        const Json* old = before.if_contains(key);
+        if (old && *old == value) continue;
+        if (old && old->is_object() && value.is_object())
+            patch[key] = merge_difference(old->get_object(), value.get_object());
+        else
+            patch[key] = value;
+    }
+    return patch;
+}
+
 std::string difference_of_lines(const std::string& before, const std::string& after) {
     std::vector<Edit> all;
     add_edits(lines_of(before), lines_of(after), all);

@@ -1,4 +1,4 @@
-// How documents differ, for people who are asked whether they want a change.
+// How documents differ, as a merge patch, and for people who are asked whether they want a change.
 #pragma once
 
 #include <string>
@@ -9,6 +9,9 @@ namespace pgherd {
 
 // The same value with the keys of all its objects in alphabetical order.
 Json sorted_keys(const Json& value);
+
+// The merge patch that makes `after` of `before`.
+JsonObject merge_difference(const JsonObject& before, const JsonObject& after);
 
 // The lines that differ, with "-" and "+" in front and two lines around each.
 std::string difference_of_lines(const std::string& before, const std::string& after);

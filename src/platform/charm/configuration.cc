@@ -152,19 +152,4 @@ void take_backups(const JsonObject& from, JsonObject& configuration) {
         configuration[kCare] = std::move(care);
 }
 
-JsonObject merge_difference(const JsonObject& before, const JsonObject& after) {
-    JsonObject patch;
-    for (const auto& [key, value] : before)
-        if (!after.contains(key)) patch[key] = nullptr;
-    for (const auto& [key, value] : after) {
-        const Json* old = before.if_contains(key);
-        if (old && *old == value) continue;
-        if (old && old->is_object() && value.is_object())
-            patch[key] = merge_difference(old->get_object(), value.get_object());
-        else
-            patch[key] = value;
-    }
-    return patch;
-}
-
 }  // namespace pgherd::charm

@@ -26,7 +26,4 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
 // Replaces what a configuration says of backups by what another one says.
 void take_backups(const JsonObject& from, JsonObject& configuration);
 
-// The merge patch (RFC 7396) that makes `after` of `before`.
-JsonObject merge_difference(const JsonObject& before, const JsonObject& after);
-
 }  // namespace pgherd::charm

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/json/difference.h"
 #include "platform/charm/clients.h"
 #include "platform/charm/configuration.h"
 #include "platform/charm/delivery.h"

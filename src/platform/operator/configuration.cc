@@ -9,6 +9,7 @@
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
+#include "lib/json/difference.h"
 #include "postgres/scram/scram.h"
 
 namespace pgherd::kube_operator {
@@ -53,19 +54,6 @@ void wait_for_users(const Observed& observed, Plan& plan) {
 
 }  // namespace
 
-JsonObject patch_between(const JsonObject& before, const JsonObject& after) {
-    JsonObject patch;
-    for (const auto& [key, value] : before)
-        if (!after.contains(key)) patch[key] = nullptr;
-    for (const auto& [key, value] : after) {
-        const Json* old = before.if_contains(key);
-        if (old && *old == value) continue;
-        const bool sections = old && old->is_object() && value.is_object();
-        patch[key] = sections ? patch_between(old->get_object(), value.get_object()) : value;
-    }
-    return patch;
-}
-
 void plan_config_check(const Observed& observed, const JsonObject& wanted, Plan& plan) {
     const std::string member = member_to_tell(observed);
     if (!member.empty() && wanted != observed.config)
@@ -76,7 +64,7 @@ void plan_config(const Observed& observed, const JsonObject& wanted, Plan& plan)
     const std::string member = member_to_tell(observed);
     if (member.empty()) return plan.wait("Starting", "No member runs yet.");
     if (wanted != observed.config) {
-        plan.changes.emplace_back(Call{member, "PATCH", "config", patch_between(observed.config, wanted)});
+        plan.changes.emplace_back(Call{member, "PATCH", "config", merge_difference(observed.config, wanted)});
         return plan.wait("Configuring", "The members are getting the new configuration.");
     }
     for (const auto& [name, answers] : observed.answers) {

@@ -5,9 +5,6 @@
 
 namespace pgherd::kube_operator {
 
-// The merge patch that makes `after` of `before`.
-JsonObject patch_between(const JsonObject& before, const JsonObject& after);
-
 // PostgreSQL checks the parameters. This comes before all other changes, so that a mistake changes nothing.
 void plan_config_check(const Observed& observed, const JsonObject& wanted, Plan& plan);
 // Changes it; or, if the store has it already, says which member does not work with it yet.

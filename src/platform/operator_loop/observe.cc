@@ -20,10 +20,19 @@ using kubernetes::secret_value;
 constexpr Duration kAnswerLimit = std::chrono::seconds(2);
 constexpr Duration kHistoryLimit = std::chrono::seconds(5);  // the member waits for the others
 
+// Unless it has a recent etcd, the API server reads the whole namespace for a list. Its own cache will do for
+// pods and claims, if that has all that we have heard: each write to them names the version or the uid that
+// it is meant for, or does no harm.
+std::string freshness(const World& world, Kind kind, const Observed& observed) {
+    if (!world.heard || !world.heard->contains(kind) || kubernetes::is_being_deleted(observed.resource))
+        return {};
+    return fmt::format("&resourceVersion={}&resourceVersionMatch=NotOlderThan", world.heard->at(kind));
+}
+
 Async<void> read_labelled(World& world, Kind kind, std::string label, Observed& observed) {
     const std::string path =
-        fmt::format("{}?labelSelector={}%3D{}", kubernetes::collection_path(kind, observed.name_space), label,
-                    observed.name);
+        fmt::format("{}?labelSelector={}%3D{}{}", kubernetes::collection_path(kind, observed.name_space),
+                    label, observed.name, freshness(world, kind, observed));
     PGHERD_CO_TRY(const JsonObject list, co_await world.call({.method = "GET", .path = path}));
     for (const Json& item : list_in(list, "items")) {
         const std::string name = name_of(item.as_object());
@@ -186,7 +195,8 @@ Async<void> observe_members(World& world, std::set<std::pair<Kind, std::string>>
 
 Async<void> observe_cluster(World& world, Observed& observed) {
     PGHERD_CO_CHECK(co_await observe_members(world, objects_to_read(observed.resource), observed));
-    // After the pods: a pod's claims are older than it, so one that is missing here has been deleted.
+    // After the pods: a pod's claims are older than it, so one that is missing here has most likely been
+    // deleted.
     PGHERD_CO_CHECK(co_await read_labelled(world, Kind::claim, kubernetes::kScopeLabel, observed));
     if (kubernetes::is_being_deleted(observed.resource)) {
         PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));

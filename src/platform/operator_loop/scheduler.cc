@@ -72,6 +72,7 @@ void Scheduler::watch_resources(Kind kind) {
             std::function<void()> changed;
             if (kind == Kind::cluster) changed = [this, key] { wake(key); };
             unit.world = std::make_unique<World>(loop_, api_, std::move(changed));
+            unit.world->heard = &heard_;
         }
         const std::string* written = object.annotation(kLastApplied);
         const std::string version =
@@ -93,9 +94,11 @@ void Scheduler::watch_resources(Kind kind) {
 void Scheduler::watch_parts(Kind kind, const std::string& selector, const char* label) {
     const auto on_list = [this, kind](const kube::ObjectList&) {
         if (kind == Kind::pod) pod_labels_.clear();
+        heard_.erase(kind);
         wake_all();
     };
     const auto on_event = [this, kind, label](const kube::Event& event) {
+        if (kind == Kind::pod || kind == Kind::claim) heard_[kind] = event.object.version;
         const auto cluster = event.object.labels.find(label);
         if (cluster != event.object.labels.end() && (kind != Kind::pod || is_news(event)))
             wake({Kind::cluster, event.object.name_space, cluster->second});

@@ -66,6 +66,7 @@ class Scheduler {
     std::vector<std::shared_ptr<kube::Stream>> streams_;
     std::map<Kind, std::string> troubles_;  // of the watches, as they were logged
     std::map<std::string, std::map<std::string, std::string>> pod_labels_;  // by uid
+    std::map<Kind, std::int64_t> heard_;                                    // as in World
     std::map<Key, Unit> units_;
     std::deque<Key> queue_;
     Notifier work_;

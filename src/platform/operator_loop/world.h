@@ -1,7 +1,9 @@
 // What a pass needs of the outside: the Kubernetes API, and the members of one cluster.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -31,6 +33,10 @@ class World {
     // A change of these Secrets from now on is a reason for another pass.
     void follow_secrets(std::set<std::string> names) { secrets_ = std::move(names); }
     bool follows_secret(const std::string& name) const { return secrets_.contains(name); }
+
+    // What the operator's watches have heard last, by kind; none = it does not watch. It outlives this
+    // object.
+    const std::map<Kind, std::int64_t>* heard = nullptr;
 
     // Comes before ask(), for which any status is an answer.
     void meet(Contact contact);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/json/difference.h"
 #include "lib/json/yaml.h"
 #include "platform/charm/backup_table.h"
 #include "platform/charm/configuration.h"
