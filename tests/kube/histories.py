@@ -214,7 +214,7 @@ class Ending:
     def _pod(pod):
         return {"containers": [[one["image"], one["resources"]] for one in pod["spec"]["containers"]],
                 "claims": sorted(one["name"] for one in pod["spec"]["volumes"] if "persistentVolumeClaim" in one),
-                "owners": [one["name"] for one in pod["metadata"].get("ownerReferences", [])]}
+                "owners": [one["name"] for one in pod["metadata"].get("ownerReferences", []) if one.get("controller")]}
 
     def _secrets(self, history):
         """A Secret stays when its user leaves the spec or the repositories go. A user without a reference keeps any earlier password."""
