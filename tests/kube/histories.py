@@ -294,9 +294,10 @@ def play(kube, seeds):
     histories = [History(seed) for seed in seeds]
     places = direct, calm, killed = [Namespace(kube, f"{name}-from-{seeds[0]}") for name in ("direct", "calm", "killed")]
     stages = [Stage(history, place) for history in histories for place in (calm, killed)]
-    with (lasting_passwords(calm), lasting_passwords(killed), ThreadPoolExecutor(len(stages)) as pool,
+    with (lasting_passwords(calm), lasting_passwords(killed),
           Operator(kube, "--namespace", direct.name), Operator(kube, "--namespace", calm.name),
-          KilledOperator(kube, "--namespace", killed.name, dice=random.Random(seeds[0])) as victim):
+          KilledOperator(kube, "--namespace", killed.name, dice=random.Random(seeds[0])) as victim,
+          ThreadPoolExecutor(len(stages)) as pool):
         for history in histories:
             Stage(history, direct).play([("write_own_secret", history.own), ("create", history.spec)])
         for number in range(1 + ROUNDS):
