@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 
 from herdtest import paths
-from operators import HOME, RELEASE, Namespace, Operator, is_applied, kubernetes_without_nodes
+from nodeless import HOME, RELEASE, Namespace, Operator, is_applied, kubernetes_without_nodes
 from testbed.cluster import Cluster
 from testbed.waiting import wait_for
 

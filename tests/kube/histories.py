@@ -14,7 +14,7 @@ import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from operators import OWNED, PATIENCE, KilledOperator, Namespace, Operator, condition, is_applied, is_seen
+from nodeless import OWNED, PATIENCE, KilledOperator, Namespace, Operator, condition, is_applied, is_seen
 from testbed.api import ApiError
 from testbed.waiting import wait_for
 

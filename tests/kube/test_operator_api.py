@@ -10,9 +10,9 @@ import pytest
 import yaml
 
 import histories
-import operators
+import nodeless
 from herdtest import helm, paths
-from operators import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condition, is_seen, run_helm
+from nodeless import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condition, is_seen, run_helm
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
@@ -24,7 +24,7 @@ _numbers = itertools.count(1)
 def kube():
     """It replaces the fixture of conftest.py, which has nodes."""
     state = os.environ.get("KUBE_STATE", os.path.join(paths.ROOT, "build", "kube"))
-    with operators.kubernetes_without_nodes(f"{state}-without-nodes") as cluster:
+    with nodeless.kubernetes_without_nodes(f"{state}-without-nodes") as cluster:
         yield cluster
 
 

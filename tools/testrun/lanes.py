@@ -86,13 +86,14 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 
 
 def _kube() -> list[Job]:
-    """Three clusters of three nodes share the files. The store and the operator's API are tested against API servers without nodes."""
+    """Two of the tests' clusters run at a time. The store is tested against an API server without nodes."""
     operator = [pathlib.Path("tests/kube", name) for name in ("test_rendered.py", "test_operator.py")]
     api = [pathlib.Path("tests/kube", name) for name in ("test_operator_api.py", "test_operator_chart.py")]
     others = sorted(set(pathlib.Path("tests/kube").glob("test_*.py")) - {SURVIVAL, *operator, *api})
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
-    return [_pytest("kube", "survival", [SURVIVAL], KUBERNETES), _pytest("kube", "the other files", others, KUBERNETES),
-            _pytest("kube", "operator", operator, KUBERNETES), _pytest("kube", "operator without nodes", api, KUBERNETES),
+    first = [_pytest("kube", "survival", [SURVIVAL], KUBERNETES), _pytest("kube", "the other files", others, KUBERNETES)]
+    then = [_pytest("kube", "operator without nodes", api, KUBERNETES), _pytest("kube", "operator", operator, KUBERNETES)]
+    return [*first, *(dataclasses.replace(job, after=[*job.after, former]) for former, job in zip(first, then, strict=True)),
             _with_results(Job("kube", "store", store, "wait", needs=[_build("kube", "release", "pgherd_kube_tests"), KUBERNETES, PYPI]))]
 
 
