@@ -156,6 +156,9 @@ class Cluster:
                 decisions = [line for line in member.log(10_000).splitlines() if " rule=" in line]
                 parts.append(f"--- {member.name}: its last decisions\n" + "\n".join(decisions[-10:]))
                 parts.append(f"--- {member.name}: the last lines of its log\n{member.log(lines)}")
+        if self.etcd and self.etcd.process and self.etcd.process.poll() is not None:
+            with open(os.path.join(self.etcd.directory, "etcd.log")) as log:
+                parts.append(f"--- etcd has ended with {self.etcd.process.returncode}\n{log.read()[-20_000:]}")
         return "\n".join(parts)
 
     # --- clients ------------------------------------------------------------------------------------------------------

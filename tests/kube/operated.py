@@ -93,7 +93,8 @@ class Operated(Pg):
 
     def lives(self):
         """What changes when a pod is replaced, or its PostgreSQL is restarted."""
-        return {name: status["postmaster_start_time"] for name, status in self.statuses().items()}
+        statuses = wait_for("every member's answer", lambda: all((found := self.statuses()).values()) and found, hint=self.story)
+        return {name: status["postmaster_start_time"] for name, status in statuses.items()}
 
     def claims(self):
         found = self.kube.api.get(f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims?labelSelector=cluster-name%3D{self.name}")

@@ -202,8 +202,7 @@ def test_it_works_with_a_user_id_that_the_image_does_not_know(kubectl):
     assert "postgres" in run("pgherd", "ctl", "query", "-c", "select current_user")
     run("pgherd", "ctl", "psql", "-c", "create table kept as select 1 as n")
     run("pgherd", "ctl", "edit-config", "--force", "--set", "pgherd.backup.repositories.here.path=/var/lib/postgresql/backups")
-    wait_for("a backup", lambda: "full" in kubectl("exec", "assigned", "--", "pgherd", "ctl", "backups", check=False), 90,
-             hint=lambda: kubectl("logs", "--tail=50", "assigned"))
+    run("pgherd", "ctl", "backup")
     run("psql", "-c", "select pg_create_restore_point('whole')", "-c", "delete from kept")
     run("pgherd", "ctl", "restore", "--force", "--to", "whole")
     assert answer("dbname=postgres", "select n from kept") == "1"

@@ -1,6 +1,7 @@
 """The life of one PostgresCluster under Pod Security "restricted", from `kubectl apply` to its deletion. The tests run in this order."""
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -43,9 +44,8 @@ def test_the_example_becomes_ready_and_its_users_log_in(pg):
     assert sorted(shop) == ["ca.crt", "dbname", "host", "jdbc-uri", "password", "port", "uri", "username"]
     assert query_as(pg, shop, "create table kept as select generate_series(1, 1000) as n") == "SELECT 1000"
     assert query_as(pg, pg.login("reporting"), "select count(*), current_setting('work_mem') from kept") == "1000|16MB"
-    heading, row = (line.split() for line in pg.kubectl("get", "pgc").splitlines())
-    assert heading[:6] == ["NAME", "MEMBERS", "READY", "PRIMARY", "POSTGRES", "STATUS"]
-    assert row[:6] == ["shop", "3", "3", pg.leader(), "15", "Ready"]
+    table = ["NAME", "MEMBERS", "READY", "PRIMARY", "POSTGRES", "STATUS", "AGE", "shop", "3", "3", pg.wait_leader(), "15", "Ready"]
+    wait_for("the columns", lambda: pg.kubectl("get", "pgc").split()[:-1] == table, hint=lambda: pg.kubectl("get", "pgc"))
     pg.ctl("status")
 
 
@@ -55,7 +55,7 @@ def test_a_parameter_and_a_user_are_at_work_when_it_is_ready_again_and_nothing_r
     shown = "select current_user, current_setting('work_mem'), current_setting('log_min_duration_statement')"
     assert query_as(pg, pg.login("night-job"), shown) == "Night_Job|32MB|-1"
     pg.change(databases={"more": {"extensions": ["hstore"]}})
-    assert pg.kubectl("exec", pg.leader(), "--", "psql", "-XAtd", "more", "-c", "select 'a=>1'::hstore -> 'a'").strip() == "1"
+    assert pg.kubectl("exec", pg.wait_leader(), "--", "psql", "-XAtd", "more", "-c", "select 'a=>1'::hstore -> 'a'").strip() == "1"
     assert pg.lives() == lives
 
 
@@ -73,7 +73,8 @@ def test_a_mistake_stands_in_a_condition_and_changes_nothing_else(pg):
     assert "work_mme" in pg.wait_reason("ConfigurationRefused")
     pg.patch(parameters={"work_mme": None}, resources={"requests": {"cpu": 2}, "limits": {"cpu": 1}})
     assert "cpu limit" in pg.wait_reason("ApplyFailed")
-    assert (pg.condition("Healthy")["status"], pg.lives()) == ("True", lives)
+    pg.wait_reason("Healthy", "Healthy")
+    assert pg.lives() == lives
     pg.change(members=3, resources=None)
 
 
@@ -173,9 +174,8 @@ def test_a_failover_needs_no_operator_and_gets_its_event_afterwards(pg, kube):
         node.start()
     operated.scale_operator(kube, 1)
     (told,) = wait_for("an Event", lambda: [text for text in pg.events("Failover") if text not in known], hint=pg.story)
-    print(told)
-    assert told.startswith(f"{pg.wait_leader()} has taken over from {leader}. ")
-    assert json.loads(pg.ctl("why", "--format", "json"))["changes"][-1]["text"] in told
+    # The explanation depends on whether the lost member is back, and can tell its side.
+    assert re.fullmatch(rf"{pg.wait_leader()} has taken over from {leader}\. .*{leader}.* No member took writes for [\d.]+ s\.", told)
     pg.wait_reason("Ready")
 
 

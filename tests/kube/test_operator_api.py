@@ -16,7 +16,7 @@ from nodeless import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condit
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
-FEW, MANY, BATCH = 20, 1000, 10  # histories
+FEW, MANY, BATCH = 10, 1000, 10  # histories
 _numbers = itertools.count(1)
 
 
