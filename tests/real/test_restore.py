@@ -261,6 +261,10 @@ def test_the_scratch_server_is_like_the_real_one_whatever_owners_have_set(reposi
         committed = herd.sql("select pg_xact_commit_timestamp(xmin) from notes")
         assert restored(herd, "latest") == "a"
         assert herd.sql("select pg_xact_commit_timestamp(xmin) from notes") == committed != ""
+        spooled = pathlib.Path(herd.directory, "member-1/steward/pgbackrest/spool/archive/shop/marker")
+        wait_for("the archiver's spool", spooled.parent.exists)
+        spooled.touch()
         assert "is good" in herd.ctl("verify")
+        assert spooled.exists(), "the scratch instance has emptied the spool of the live one"
     with heir(repository, "latest", parameters=parameters) as new:
         assert new.sql("select gid from pg_prepared_xacts") == "open"

@@ -117,6 +117,8 @@ Async<void> Draft::fetch(int repository, std::string label, std::string tablespa
     std::vector<std::string> words{"restore", fmt::format("--repo={}", repository), "--set=" + label,
                                    "--pg1-path=" + place_, "--tablespace-map-all=" + tablespaces_};
     words.insert(words.end(), postgres::kOnlyFiles.begin(), postgres::kOnlyFiles.end());
+    // A restore empties the spool, in which the live server's archiver is at work.
+    words.push_back("--spool-path=" + own_files());
     if (in_background_) words.push_back("--process-max=1");
     PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery, {}, {mark()}));
     PGHERD_CO_CHECK(postgres::remove_pgbackrest_recovery(identity, place_));
