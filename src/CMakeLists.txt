@@ -89,7 +89,8 @@ pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib
   lib/http postgres/host agent/ha)
 pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluster/patroni postgres/host postgres/server platform/local)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
-  cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout)
+  cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout
+  platform/kubernetes)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
   platform/kubernetes platform/rollout platform/charm)
 
@@ -98,7 +99,8 @@ pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports 
   cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
   steward/policy lib/process postgres/host supervisor/client platform/local platform/adopt)
 pgherd_module(NAME cli/kubectl DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/model cluster/spec cluster/client
-  cluster/kube_api cli/ctl)
+  cluster/kube_api cli/ctl
+  platform/kubernetes)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes

@@ -16,8 +16,7 @@ std::vector<const JsonObject*> objects_in(const JsonObject& object, std::string_
 }
 
 Cluster& cluster_of(const JsonObject& object, Clusters& clusters) {
-    const std::string name =
-        text_in(object_or_empty(object_or_empty(object, "metadata"), "labels"), kClusterLabel);
+    const std::string name = kubernetes::label_of(object, kubernetes::kScopeLabel);
     return clusters.try_emplace(name, Cluster{.name = name}).first->second;
 }
 
@@ -27,7 +26,7 @@ Clusters clusters_in(const JsonObject& pods, const JsonObject& config_maps) {
     Clusters clusters;
     for (const JsonObject* pod : objects_in(pods, "items")) {
         Cluster& cluster = cluster_of(*pod, clusters);
-        cluster.pods.push_back(text_in(object_or_empty(*pod, "metadata"), "name"));
+        cluster.pods.push_back(kubernetes::name_of(*pod));
         for (const JsonObject* volume : objects_in(object_or_empty(*pod, "spec"), "volumes"))
             if (text_in(*volume, "name") == "tls")
                 cluster.tls_secret = text_in(object_or_empty(*volume, "secret"), "secretName");
@@ -50,10 +49,6 @@ Result<Cluster> choose_cluster(const Clusters& clusters, const Words& words, con
     if (clusters.size() == 1) return clusters.begin()->second;
     return invalid(fmt::format("the namespace {} has several clusters: {}; name one after the command",
                                name_space, join(names, ", ")));
-}
-
-std::string secret_value(const JsonObject& secret, std::string_view key) {
-    return base64_decode(text_in(object_or_empty(secret, "data"), key)).value_or("");
 }
 
 std::string managing_resource(const JsonObject& stateful_set) {

@@ -7,10 +7,9 @@
 
 #include "cli/kubectl/words.h"
 #include "lib/json/json.h"
+#include "platform/kubernetes/object.h"
 
 namespace pgherd::kubectl {
-
-inline constexpr const char* kClusterLabel = "cluster-name";
 
 struct Cluster {
     std::string name;
@@ -25,8 +24,6 @@ Clusters clusters_in(const JsonObject& pods, const JsonObject& config_maps);
 // The one that the words name, or else the only one. An error lists those that exist.
 Result<Cluster> choose_cluster(const Clusters& clusters, const Words& words, const std::string& name_space);
 
-// Empty if the Secret has no such key.
-std::string secret_value(const JsonObject& secret, std::string_view key);
 // The name of the PostgresCluster that owns a StatefulSet; empty if the operator does not manage it.
 std::string managing_resource(const JsonObject& stateful_set);
 

@@ -11,7 +11,7 @@ namespace {
 Result<Cluster> find_cluster(Proxy& proxy, const Words& words) {
     const std::string& name_space = proxy.options().name_space;
     const auto list = [&](std::string_view kind) -> Result<JsonObject> {
-        auto found = proxy.object(fmt::format("{}?labelSelector={}", kind, kClusterLabel));
+        auto found = proxy.object(fmt::format("{}?labelSelector={}", kind, kubernetes::kScopeLabel));
         if (found) return found;
         return std::unexpected(with_context(found.error(), "cannot look for clusters"));
     };

@@ -26,15 +26,15 @@ Result<Pods::Secrets> Pods::read_secrets() {
     PGHERD_TRY(const JsonObject passwords, secret(cluster_.name + "-passwords"));
     // The members take only the first line.
     const auto password = [&](std::string_view key) {
-        const std::string value = secret_value(passwords, key);
+        const std::string value = kubernetes::secret_value(passwords, key);
         return value.substr(0, value.find_first_of("\r\n"));
     };
     Secrets secrets{.rest_password = password("restapi-password"),
                     .superuser_password = password("superuser-password"),
-                    .authorities = secret_value(passwords, "ca.crt")};
+                    .authorities = kubernetes::secret_value(passwords, "ca.crt")};
     if (cluster_.tls_secret.empty()) return secrets;
     if (const auto tls = secret(cluster_.tls_secret))
-        secrets.authorities = secret_value(*tls, "ca.crt") + "\n" + secrets.authorities;
+        secrets.authorities = kubernetes::secret_value(*tls, "ca.crt") + "\n" + secrets.authorities;
     else if (tls.error().code != ErrorCode::not_found)
         secrets.unread = tls.error().message;
     return secrets;

@@ -17,11 +17,6 @@ int hex_digit(char c) {
     return -1;
 }
 
-bool unreserved(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_' || c == '~';
-}
-
 bool printable(std::string_view text) {
     for (const char c : text)
         if (c <= ' ' || c == '\x7f') return false;
@@ -93,17 +88,6 @@ Result<std::string> percent_decode(std::string_view text, bool plus_is_blank) {
         if (high == 0 && low == 0) return fail(ErrorCode::invalid, "a NUL byte is not allowed");
         result.push_back(static_cast<char>(high * 16 + low));
         i += 2;
-    }
-    return result;
-}
-
-std::string percent_encode(std::string_view text) {
-    std::string result;
-    for (const char c : text) {
-        if (unreserved(c))
-            result.push_back(c);
-        else
-            result += fmt::format("%{:02X}", static_cast<unsigned char>(c));
     }
     return result;
 }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/percent_encode.h"
 #include "lib/base/result.h"
 
 namespace pgherd {
@@ -24,7 +25,6 @@ Result<Url> parse_url(std::string_view text);  // http:// and https:// only; no 
 
 // Decodes %XX, and "+" as a blank in a query. A broken escape or a NUL byte is an error.
 Result<std::string> percent_decode(std::string_view text, bool plus_is_blank);
-std::string percent_encode(std::string_view text);  // everything but letters, digits and "-._~"
 Result<std::vector<std::pair<std::string, std::string>>> parse_query(std::string_view text);
 
 }  // namespace pgherd

@@ -23,6 +23,7 @@
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
 #include "platform/container/kept_services.h"
+#include "platform/kubernetes/object.h"
 #include "platform/rollout/pause.h"
 #include "platform/rollout/rollout.h"
 #include "platform/rollout/strength.h"
@@ -38,11 +39,7 @@ constexpr Duration kCallLimit = 10s;
 constexpr Duration kSwitchoverLimit = 60s;
 
 bool is_ready(const JsonObject& pod) {
-    return std::ranges::any_of(
-        list_in(object_or_empty(pod, "status"), "conditions"), [](const Json& condition) {
-            return condition.is_object() && text_in(condition.get_object(), "type") == "Ready" &&
-                   text_in(condition.get_object(), "status") == "True";
-        });
+    return text_in(kubernetes::condition_of(pod, "Ready"), "status") == "True";
 }
 
 // What GET /cluster says.

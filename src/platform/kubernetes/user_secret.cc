@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/hash.h"
+#include "lib/base/percent_encode.h"
 #include "lib/base/text.h"
 
 namespace pgherd::kubernetes {
@@ -13,16 +14,6 @@ namespace {
 
 bool is_letter_or_digit(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c);
-}
-
-std::string percent_encoded(std::string_view text) {
-    std::string encoded;
-    for (const char c : text)
-        if (is_letter_or_digit(c) || std::string_view("-._~").contains(c))
-            encoded += c;
-        else
-            encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    return encoded;
 }
 
 // The one that the user owns, or else the first that it writes or reads.
@@ -58,9 +49,9 @@ Status check_user_secret_names(std::string_view cluster, const Care& care) {
 std::map<std::string, std::string> user_secret_values(const Login& login, const Care& care) {
     const std::string host = fmt::format("{}-primary.{}.svc", login.cluster, login.name_space);
     const std::string database = database_of(login.user, care);
-    const std::string place = fmt::format("{}:5432/{}", host, percent_encoded(database));
-    const std::string user = percent_encoded(login.user);
-    const std::string password = percent_encoded(login.password);
+    const std::string place = fmt::format("{}:5432/{}", host, percent_encode(database));
+    const std::string user = percent_encode(login.user);
+    const std::string password = percent_encode(login.password);
     const bool known = !password.empty();
     return {{"username", login.user},
             {"password", login.password},

@@ -45,8 +45,8 @@ TEST(PluginObjects, TheOnlyClusterIsMeantUnlessAnotherIsNamed) {
 
 TEST(PluginObjects, ASecretsValuesAreDecoded) {
     const JsonObject secret = parsed(R"({"data": {"a": "aGVyZA=="}})");
-    EXPECT_EQ(secret_value(secret, "a"), "herd");
-    EXPECT_EQ(secret_value(secret, "b"), "");
+    EXPECT_EQ(kubernetes::secret_value(secret, "a"), "herd");
+    EXPECT_EQ(kubernetes::secret_value(secret, "b"), "");
 }
 
 TEST(PluginObjects, OnlyAPostgresClusterCountsAsTheOperatorsResource) {
