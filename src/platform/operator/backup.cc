@@ -22,7 +22,7 @@ JsonObject backup_status(const JsonObject& backup, WallTime now, const std::stri
              JsonArray{holds("Complete", phase == "Completed"), holds("Failed", phase == "Failed")}}};
 }
 
-// The steward's last word names the backup.
+// The text of a finished order contains the label of its backup.
 void add_result(const JsonObject& duty, const std::string& text, JsonObject& status) {
     for (const Json& entry : list_in(duty, "backups")) {
         const JsonObject& made = entry.as_object();
@@ -34,7 +34,7 @@ void add_result(const JsonObject& duty, const std::string& text, JsonObject& sta
     }
 }
 
-// After a failover, a former leader may still have it.
+// Looks for the order on all members, because after a failover the former leader may still have it.
 std::optional<JsonObject> status_of_order(const JsonObject& backup, const Observed& cluster) {
     for (const auto& [member, answers] : cluster.answers) {
         const JsonObject& duty = object_or_empty(answers.duties, "backup");

@@ -104,7 +104,7 @@ JsonObject structural(const JsonObject& schema) {
         kubernetes::make_section(out, {"properties"})[resource_key(key)] =
             file ? reference_schema(*file) : structural(inner.get_object());
     }
-    // A directory would be another one in each pod.
+    // A repository must be a bucket, because each pod would have a directory of its own.
     if (object_or_empty(schema, "properties").contains("bucket"))
         out["required"] = JsonArray{"bucket", "endpoint", "accessKeySecretRef", "secretKeySecretRef"};
     return out;

@@ -125,7 +125,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
         plan_maintenance(observed, resource, plan);
         plan_delivery(observed, plan);
     }
-    // These two may last, and hold up nothing.
+    // An unknown password and a growing volume may last long. They come last, so that they block no restart.
     append(plan, {.pending = std::move(secrets->pending)});
     plan_growth(observed, resource, plan);
     return plan;

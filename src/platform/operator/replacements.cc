@@ -110,7 +110,7 @@ void plan_replacements(const Observed& observed, const Resource& resource, Plan&
     const JsonObject& stateful_set = observed.stateful_set();
     if (!is_seen_by_controller(stateful_set) || kubernetes::is_being_deleted(stateful_set)) return;
     const std::vector<const JsonObject*> pods = observed.all(Kind::pod);
-    // Then no primary's pod carries out the rolling update that would mend them.
+    // If no pod is ready, there is no primary to carry out the rolling update that would mend the pods.
     const bool none_ready = std::ranges::none_of(pods, [](const JsonObject* pod) { return is_ready(*pod); });
     for (const JsonObject* pod : pods) {
         if (!is_scheduled(*pod)) replace_lost_member(observed, kubernetes::name_of(*pod), plan);

@@ -112,7 +112,7 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     }
     SecretValues values =
         kubernetes::user_secret_values({observed.name_space, observed.name, user, password, how.ca}, care);
-    // Whoever writes this key may add a line end, and would add it again.
+    // The stored password keeps its line end. A program that manages this key would only write it again.
     if (first_line(secret_value(secret, "password")) == password) values.erase("password");
     return plan_secret(observed, name, values, plan);
 }

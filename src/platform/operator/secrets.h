@@ -21,8 +21,8 @@ Status plan_cluster_secret(const Observed& observed, Plan& plan);
 struct UserSecrets {
     std::map<std::string, SecretKey> passwords;  // by user, where the user names a Secret
     std::string ca;
-    // A user without a Secret gets a new password, even if it has one. Otherwise it keeps that, and gets a
-    // Secret without it.
+    // If true, a user without a Secret gets a new password even if the user has one. If false, such a user
+    // keeps the password, and gets a Secret that does not contain it.
     bool replaces_passwords = false;
 };
 // Also gives the users of `care` the verifiers of their passwords. An error names the Secret that is of no

@@ -22,8 +22,8 @@ using kubernetes::section_at;
 
 // A hash of all that was applied. It tells when a field is no longer wanted.
 constexpr const char* kApplied = "pgherd.dev/applied";
-// Of the Role, which outlasts a StatefulSet that is made anew. Members may write ConfigMaps, and must not
-// choose their own pods.
+// These two are annotations of the Role, because that outlasts a StatefulSet that is made anew. A ConfigMap
+// would not do, since members may write ConfigMaps and could then choose their own pods.
 constexpr const char* kPodTemplate = "pgherd.dev/pod-template";
 constexpr const char* kPodKeys = "pgherd.dev/pod-keys";
 constexpr const char* kClaims = "volumeClaimTemplates";

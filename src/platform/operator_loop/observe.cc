@@ -20,9 +20,9 @@ using kubernetes::secret_value;
 constexpr Duration kAnswerLimit = std::chrono::seconds(2);
 constexpr Duration kHistoryLimit = std::chrono::seconds(5);  // the member waits for the others
 
-// Unless it has a recent etcd, the API server reads the whole namespace for a list. Its own cache will do for
-// pods and claims, if that has all that we have heard: each write to them names the version or the uid that
-// it is meant for, or does no harm.
+// With an older etcd, the API server reads the whole namespace to answer a list. So pods and claims are
+// listed from its cache, at a version no older than the operator's last event. A slightly stale list is safe,
+// because a write to a pod or a claim either has a precondition or is harmless.
 std::string freshness(const World& world, Kind kind, const Observed& observed) {
     if (!world.heard || !world.heard->contains(kind) || kubernetes::is_being_deleted(observed.resource))
         return {};
@@ -136,8 +136,8 @@ Async<bool> is_lost(World& world, JsonObject claim) {
     co_return list_in(nodes, "items").empty();
 }
 
-// An operator of one namespace may lack the right to read nodes and volumes. Then the pod's own status must
-// do.
+// An operator of one namespace may lack the right to read nodes and volumes. It then replaces no member, and
+// the status says only that the pod cannot be scheduled.
 Async<void> find_lost_claims(World& world, Observed& observed) {
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const std::string name = name_of(*claim);
@@ -165,7 +165,7 @@ void tend_authority(Observed& observed) {
 
 }  // namespace
 
-// The address is Kubernetes' word, since the operator sends a password there.
+// The operator sends a password there, so it takes the address from the pod's status and not from the record.
 std::string api_url_of(const JsonObject& pod) {
     const std::string address = text_in(object_or_empty(pod, "status"), "podIP");
     const auto record = parse_json_object(kubernetes::annotation_of(pod, "status"));

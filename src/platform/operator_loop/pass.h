@@ -19,10 +19,10 @@ struct Subject {
 };
 
 enum class Outcome : std::uint8_t {
-    gone,      // nothing will ever be to do
-    settled,   // nothing is to do until something changes
-    waiting,   // for Kubernetes, whose changes are mostly heard
-    watching,  // members are at work, and do not tell of each step
+    gone,      // The resource is deleted, or the backup has ended.
+    settled,   // The cluster is as its spec says.
+    waiting,   // No member runs yet. Watches report most of what Kubernetes does next.
+    watching,  // Members are still at work, and must be asked again soon.
 };
 
 // An error means that the pass could not observe, or could not write the status.
