@@ -245,6 +245,28 @@ def test_a_user_that_kubectl_has_dropped_for_lack_of_a_value_stands_in_ready(kub
     assert not versions(place)
 
 
+def test_what_the_operator_cannot_read_makes_all_conditions_unknown(kube, place):
+    def conditions():
+        return [one for kind in (CLUSTERS, "postgresbackups") for one in place.get(kind, "shop")["status"]["conditions"]]
+
+    def are_unknown():
+        return [(one["status"], one["reason"]) == ("Unknown", "NotObserved") and "forbidden" in one["message"] for one in conditions()]
+
+    run_helm(kube, "install", "blind", helm.CHART, f"--set=watchNamespace={place.name},crds=false,readNodes=false")
+    ((name, role),) = place.all("roles").items()
+    place.create("secrets", "bucket", stringData={"key": "key"})
+    place.create_cluster("shop", {"members": 1, "backup": {"repositories": _REPOSITORIES}})
+    apply(kube, place, "{cluster: {name: shop}}", kind="PostgresBackup")
+    with Operator(kube, release="blind"):
+        image = wait_for("an image in the status", lambda: place.get(CLUSTERS, "shop")["status"]["image"], PATIENCE)
+        place.merge("roles", name, rules=[rule for rule in role["rules"] if "secrets" not in rule["resources"]])
+        wait_for("unknown conditions", lambda: all(are_unknown()), PATIENCE, hint=conditions)
+        assert place.get(CLUSTERS, "shop")["status"]["image"] == image
+        place.merge("roles", name, rules=role["rules"])
+        wait_for("known conditions", lambda: not any(are_unknown()), PATIENCE, hint=conditions)
+    run_helm(kube, "uninstall", "blind")
+
+
 def test_a_secret_that_comes_late_is_taken_up(kube, place):
     with Operator(kube, "--namespace", place.name):
         place.create_cluster("shop", {"members": 1, "users": {"app": {"passwordSecretRef": {"name": "mine"}}}})

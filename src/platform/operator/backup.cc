@@ -88,4 +88,8 @@ BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster) {
             backup_status(backup, cluster.now, "Pending", leader + " is being asked.")};
 }
 
+JsonObject undelivered_status(const JsonObject& backup, const std::string& why, WallTime now) {
+    return backup_status(backup, now, "Pending", why);
+}
+
 }  // namespace pgherd::kube_operator

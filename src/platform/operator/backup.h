@@ -17,5 +17,7 @@ struct BackupStep {
 };
 // `cluster`: the one that it names. Its `resource` is empty if there is none.
 BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster);
+// The status to write instead of the step's if its order has not reached the steward.
+JsonObject undelivered_status(const JsonObject& backup, const std::string& why, WallTime now);
 
 }  // namespace pgherd::kube_operator

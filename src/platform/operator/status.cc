@@ -29,6 +29,18 @@ void add_sizes(const Observed& observed, JsonObject& status) {
     }
 }
 
+JsonObject condition_with(const JsonObject& resource, std::string_view type, std::string_view value,
+                          const Finding& why, WallTime now) {
+    const JsonObject& before = kubernetes::condition_of(resource, type);
+    return {{"type", type},
+            {"status", value},
+            {"reason", why.reason},
+            {"message", why.message},
+            {"observedGeneration", number_in(object_or_empty(resource, "metadata"), "generation")},
+            {"lastTransitionTime",
+             text_in(before, "status") == value ? text_in(before, "lastTransitionTime") : api_time(now)}};
+}
+
 JsonArray conditions(const Observed& observed, std::vector<Finding> unsynced) {
     const bool stopped = flag_in(object_or_empty(observed.resource, "spec"), "hibernated") &&
                          !observed.stateful_set().empty() && observed.replicas() == 0;
@@ -55,20 +67,24 @@ JsonArray conditions(const Observed& observed, std::vector<Finding> unsynced) {
 
 JsonObject condition(const JsonObject& resource, std::string_view type, const std::vector<Finding>& findings,
                      const Finding& fine, WallTime now) {
+    if (findings.empty()) return condition_with(resource, type, "True", fine, now);
     std::vector<std::string> messages;
     for (const Finding& finding : findings)
         if (std::string text = as_sentence(finding.message);
             messages.size() < kMostMessages && std::ranges::count(messages, text) == 0)
             messages.push_back(std::move(text));
-    const char* value = findings.empty() ? "True" : "False";
-    const JsonObject& before = kubernetes::condition_of(resource, type);
-    return {{"type", type},
-            {"status", value},
-            {"reason", findings.empty() ? fine.reason : findings.front().reason},
-            {"message", findings.empty() ? fine.message : join(messages, " ")},
-            {"observedGeneration", number_in(object_or_empty(resource, "metadata"), "generation")},
-            {"lastTransitionTime",
-             text_in(before, "status") == value ? text_in(before, "lastTransitionTime") : api_time(now)}};
+    return condition_with(resource, type, "False", {findings.front().reason, join(messages, " ")}, now);
+}
+
+JsonObject unknown_status(Kind kind, const JsonObject& resource, std::string_view why, WallTime now) {
+    const auto unknown = [&](const char* type) {
+        return condition_with(resource, type, "Unknown", {"NotObserved", as_sentence(why)}, now);
+    };
+    JsonObject status = object_or_empty(resource, "status");
+    status["conditions"] = kind == Kind::backup ? JsonArray{unknown("Complete"), unknown("Failed")}
+                                                : JsonArray{unknown("Ready"), unknown("Synced"),
+                                                            unknown("Healthy"), unknown("Available")};
+    return status;
 }
 
 JsonObject cluster_status(const Observed& observed, const Plan& plan, const std::optional<Finding>& failure) {

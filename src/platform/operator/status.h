@@ -17,6 +17,10 @@ namespace pgherd::kube_operator {
 // `failure`: why the plan could not be carried out.
 JsonObject cluster_status(const Observed& observed, const Plan& plan, const std::optional<Finding>& failure);
 
+// For a cluster or a backup that could not be observed: all conditions are Unknown. The other fields stay,
+// because the next pass needs them.
+JsonObject unknown_status(Kind kind, const JsonObject& resource, std::string_view why, WallTime now);
+
 // It is true if there are no findings, and then says `fine`. Otherwise it has the first one's reason, and the
 // messages of the first few.
 JsonObject condition(const JsonObject& resource, std::string_view type, const std::vector<Finding>& findings,

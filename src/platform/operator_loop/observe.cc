@@ -206,4 +206,11 @@ Async<void> observe_cluster(World& world, Observed& observed) {
     co_return co_await find_lost_claims(world, observed);
 }
 
+Async<void> observe_for_backup(World& world, Observed& observed) {
+    PGHERD_CO_TRY(observed.resource,
+                  co_await read_object(world, Kind::cluster, observed.name_space, observed.name));
+    if (observed.resource.empty()) co_return Status{};
+    co_return co_await observe_members(world, {{Kind::secret, observed.name + "-passwords"}}, observed);
+}
+
 }  // namespace pgherd::kube_operator

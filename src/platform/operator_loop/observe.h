@@ -19,6 +19,9 @@ Async<void> observe_members(World& world, std::set<std::pair<Kind, std::string>>
 // Adds all that reconcile() needs to `observed`, which has its resource.
 Async<void> observe_cluster(World& world, Observed& observed);
 
+// Adds all that reconcile_backup() needs to `observed`, which has the names of the backup's cluster.
+Async<void> observe_for_backup(World& world, Observed& observed);
+
 // Where a pod's agent listens. Empty until it has published its record.
 std::string api_url_of(const JsonObject& pod);
 

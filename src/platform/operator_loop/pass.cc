@@ -97,6 +97,22 @@ Observed begin_observing(const Subject& subject, const std::string& cluster) {
             .now = wall_now()};
 }
 
+Async<void> write_status(World& world, Kind kind, const JsonObject& resource, JsonObject status,
+                         const Subject& subject, Log& log) {
+    const auto write = status_write(kind, resource, status);
+    if (!write) co_return Status{};
+    co_return co_await carry_out(world, *write, subject, log);
+}
+
+// Ends a pass that could not observe. The last status must not pass for the present one.
+Async<Outcome> give_up(World& world, Kind kind, const JsonObject& resource, Error why, const Subject& subject,
+                       Log& log) {
+    const JsonObject status = unknown_status(kind, resource, why.message, wall_now());
+    if (const Status told = co_await write_status(world, kind, resource, status, subject, log); !told)
+        why.message += "; " + told.error().message;
+    co_return std::unexpected(std::move(why));
+}
+
 Outcome outcome_of(const JsonObject& status, const Observed& observed) {
     const auto condition = [&](const char* type) {
         return kubernetes::entry_with(list_in(status, "conditions"), "type", type);
@@ -114,7 +130,8 @@ Async<Outcome> pass_over_cluster(World& world, Subject& subject, Log& log) {
     PGHERD_CO_TRY(observed.resource,
                   co_await read_object(world, Kind::cluster, subject.name_space, subject.name));
     if (observed.resource.empty()) co_return Outcome::gone;
-    PGHERD_CO_CHECK(co_await observe_cluster(world, observed));
+    if (const Status seen = co_await observe_cluster(world, observed); !seen)
+        co_return co_await give_up(world, Kind::cluster, observed.resource, seen.error(), subject, log);
     const Plan plan = reconcile(observed);
     const std::optional<Finding> failure = co_await carry_out(world, plan, observed, subject, log);
     const PrimaryNews news = primary_news(observed);
@@ -122,8 +139,7 @@ Async<Outcome> pass_over_cluster(World& world, Subject& subject, Log& log) {
         if (const Status told = co_await carry_out(world, event, subject, log); !told)
             log.warning("event", told.error().message);
     const JsonObject status = cluster_status(observed, plan, failure);
-    if (const auto write = status_write(Kind::cluster, observed.resource, status))
-        PGHERD_CO_CHECK(co_await carry_out(world, *write, subject, log));
+    PGHERD_CO_CHECK(co_await write_status(world, Kind::cluster, observed.resource, status, subject, log));
     const Outcome outcome = outcome_of(status, observed);
     if (outcome == Outcome::settled) subject.restarts.clear();
     co_return outcome;
@@ -135,15 +151,13 @@ Async<Outcome> pass_over_backup(World& world, Subject& subject, Log& log) {
     if (backup.empty() || has_ended(backup)) co_return Outcome::gone;
     Observed cluster =
         begin_observing(subject, text_in(kubernetes::section_at(backup, {"spec", "cluster"}), "name"));
-    PGHERD_CO_TRY(cluster.resource,
-                  co_await read_object(world, Kind::cluster, subject.name_space, cluster.name));
-    if (!cluster.resource.empty())
-        PGHERD_CO_CHECK(
-            co_await observe_members(world, {{Kind::secret, cluster.name + "-passwords"}}, cluster));
-    const BackupStep step = reconcile_backup(backup, cluster);
-    if (const auto write = status_write(Kind::backup, backup, step.status))
-        PGHERD_CO_CHECK(co_await carry_out(world, *write, subject, log));
-    if (step.order) PGHERD_CO_CHECK(co_await carry_out(world, *step.order, cluster, subject, log));
+    if (const Status seen = co_await observe_for_backup(world, cluster); !seen)
+        co_return co_await give_up(world, Kind::backup, backup, seen.error(), subject, log);
+    BackupStep step = reconcile_backup(backup, cluster);
+    if (step.order)
+        if (const Status taken = co_await carry_out(world, *step.order, cluster, subject, log); !taken)
+            step.status = undelivered_status(backup, taken.error().message, cluster.now);
+    PGHERD_CO_CHECK(co_await write_status(world, Kind::backup, backup, step.status, subject, log));
     co_return cluster.answers.empty() ? Outcome::waiting : Outcome::watching;
 }
 
