@@ -78,6 +78,20 @@ def test_a_mistake_stands_in_a_condition_and_changes_nothing_else(pg):
     pg.change(members=3, resources=None)
 
 
+def test_a_standby_that_streams_but_cannot_reach_the_leaders_agent_is_not_healthy(pg):
+    """A NetworkPolicy may do that. No record in the store shows it."""
+    leader = pg.wait_leader()
+    standby = next(name for name in pg.pods() if name != leader)
+    source, target = (pg.pod(name)["status"]["podIP"] for name in (standby, leader))
+    node = pg.node_of(standby)
+    node.net.drop("out", f"ip saddr {source} ip daddr {target} tcp dport 8008")
+    try:
+        wait_for("its complaint", lambda: f"{standby} hears nothing from the leader" in pg.condition("Healthy")["message"], hint=pg.story)
+    finally:
+        node.heal()
+    pg.wait_reason("Ready")
+
+
 def test_a_changed_secret_is_a_rotation_and_so_is_a_deleted_one(pg):
     def wait_for_rotation(former):
         new = wait_for("another password", lambda: (now := pg.login("shop"))["password"] != former["password"] and now, hint=pg.story)

@@ -91,13 +91,16 @@ JsonObject as_json(const std::map<std::string, PendingRestartReason>& reasons) {
     return body;
 }
 
+bool misses_leader(const AgentState& state) {
+    return state.seen.pulse != ha::Pulse::heard && state.seen.cluster && !state.seen.cluster->unlocked();
+}
+
 void add_cluster_state(JsonObject& body, const AgentState& state) {
     if (state.paused()) body["pause"] = true;
     if (!state.seen.cluster || state.seen.cluster->unlocked()) body["cluster_unlocked"] = true;
     if (state.failsafe_active || state.bound_in_failsafe()) body["failsafe_mode_is_active"] = true;
     if (state.unsure_in_failsafe() && !state.leads()) body["failsafe_mode_unknown"] = true;
-    if (state.seen.pulse != ha::Pulse::heard && state.seen.cluster && !state.seen.cluster->unlocked())
-        body["leader_missed"] = state.seen.cluster->leader->modified.value();
+    if (misses_leader(state)) body["leader_missed"] = state.seen.cluster->leader->modified.value();
     if (const Revision left = state.decision.memory.left; left != Revision())
         body["former_leaders_left"] = left.value();
     if (state.published.era) body["era"] = *state.published.era;
@@ -234,6 +237,7 @@ std::string mark_of(const AgentState& state) {
         }
     if (const auto& view = state.seen.cluster; view && view->upgrade && view->upgrade->under_way())
         shown += fmt::format("upgrade: {}\n", to_string(view->upgrade->phase));
+    shown += fmt::format("store: {}\nmisses the leader: {}\n", state.seen.store_ok, misses_leader(state));
     shown += fmt::format("ailment: {}\n", to_string(own_ailment(state)));
     for (const auto& [topic, sentence] : own_troubles(state))
         shown += fmt::format("{}: {}\n", topic, sentence);

@@ -4,7 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/judgement.h"
 #include "agent/health/troubles.h"
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/pod.h"
 
@@ -30,6 +33,34 @@ void add_problems(const Observed& observed, std::string_view only, std::vector<F
     for (const Json& entry : *observed.problems)
         if (const std::string kind = text_in(entry.as_object(), "kind"); only.empty() || kind == only)
             findings.push_back({as_reason(kind), text_in(entry.as_object(), "text")});
+}
+
+// The store's records, as far as members' answers are compared with them. A member's record is an annotation
+// of its pod.
+ClusterView records_of(const Observed& observed) {
+    ClusterView view;
+    if (auto config = parse_dynamic_config(observed.config)) view.config = std::move(*config);
+    for (const MemberSeen& seen : observed.members()) {
+        const MemberName name(seen.name);
+        const auto member =
+            parse_member(name, kubernetes::annotation_of(observed.find(Kind::pod, seen.name), "status"));
+        if (!member) continue;
+        view.members[name] = *member;
+        if (seen.synchronous()) view.sync.standbys.push_back(name);
+        if (!seen.leads()) continue;
+        view.leader = LeaderRecord{.name = name};
+        view.status.optime = member->xlog_location;
+    }
+    return view;
+}
+
+// The problems in the members' events come from the records alone. `ctl status` also lets each member speak.
+void add_problems_in_answers(const Observed& observed, std::vector<Finding>& findings) {
+    health::Reports reports;
+    for (const auto& [name, answers] : observed.answers)
+        reports.emplace(MemberName(name), health::read_report(answers.status));
+    for (health::Problem& problem : health::judge(records_of(observed), reports))
+        findings.push_back({as_reason(to_string(problem.kind)), std::move(problem.text)});
 }
 
 void add_member(const Observed& observed, const std::string& name, std::vector<Finding>& findings) {
@@ -86,6 +117,7 @@ std::vector<Finding> health_findings(const Observed& observed) {
     add_problems(observed, "", findings);
     if (!findings.empty()) return findings;
     if (!observed.problems) return {{"NoAnswer", "No member tells how the cluster is."}};
+    add_problems_in_answers(observed, findings);
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (!is_ready(*pod))
             findings.push_back(

@@ -91,9 +91,9 @@ class Cabled(Namespace):
         sh("ip", "-n", self.bridge.name, "link", "set", self.port, "up")
         sh(*self.command(["nft", "delete", "table", "inet", "cut"]), check=False)  # there is none when nothing was dropped
 
-    def drop(self, direction):
-        """direction: "in" (the node and its pods hear nobody) or "out" (nobody hears them)."""
+    def drop(self, direction, only=""):
+        """direction: "in" (the node and its pods hear nobody) or "out" (nobody hears them). only: a match in the syntax of nft."""
         hook, device = {"in": ("prerouting", "iifname"), "out": ("postrouting", "oifname")}[direction]
         sh(*self.command(["nft", f"add table inet cut; "
                           f"add chain inet cut {direction} {{ type filter hook {hook} priority -310; }}; "
-                          f"add rule inet cut {direction} {device} eth0 drop"]))
+                          f"add rule inet cut {direction} {device} eth0 {only} drop"]))

@@ -284,6 +284,10 @@ TEST(RestHealth, TheMarkChangesWithWhatPeopleAreShown) {
     EXPECT_FALSE(has_changed());
     change_cluster([](ClusterView& view) { view.members.erase(view.members.rbegin()->first); });
     EXPECT_TRUE(has_changed());
+    api.state.seen.pulse = ha::Pulse::missed;
+    EXPECT_TRUE(has_changed());
+    api.state.seen.store_ok = false;
+    EXPECT_TRUE(has_changed());
     change_cluster([](ClusterView& view) { view.leader.reset(); });
     EXPECT_TRUE(has_changed());
     api.state.decision.needs_operator = true;

@@ -116,6 +116,13 @@ struct Example : Observed {
                                       {"role", leads ? "primary" : "replica"},
                                       {"server_version", 150010},
                                       {"timeline", 1}};
+            if (leads)
+                answers[member].status["replication"] =
+                    JsonArray(replicas() - 1, yaml("{state: streaming, sync_state: quorum}"));
+            else
+                answers[member].status["replication_state"] = "streaming";
+            make_section(object(Kind::pod, member), {"metadata", "annotations"})["status"] =
+                to_text(answers[member].status);
             listed.push_back(JsonObject{{"name", member},
                                         {"role", leads ? "leader" : "quorum_standby"},
                                         {"state", leads ? "running" : "streaming"},

@@ -34,6 +34,11 @@ TEST(Status, NamesTheCauseOfWhateverIsNotKnownToBeWell) {
         {"SlotsFailing", [](Example& c) { c.answers["shop-2"].status["troubles"] = yaml("slots: lost"); }},
         {"NoSuccessor",
          [](Example& c) { c.problems->push_back(yaml("{kind: no_successor, text: Nobody.}")); }},
+        {"NoAnswer", [](Example& c) { c.answers["shop-2"].status["leader_missed"] = 7; }},
+        {"Store", [](Example& c) { c.answers["shop-2"].status["store_unreachable"] = true; }},
+        {"Disagreement", [](Example& c) { c.answers["shop-2"].status["role"] = "primary"; }},
+        {"Disagreement", [](Example& c) { c.answers["shop-2"].status["cluster_unlocked"] = true; }},
+        {"NotStreaming", [](Example& c) { c.answers["shop-0"].status["replication"].as_array().pop_back(); }},
         {"PodMissing", [](Example& c) { c.objects.erase({Kind::pod, "shop-2"}); }},
         {"PodNotReady", [](Example& c) { c.object(Kind::pod, "shop-2").erase("status"); }},
         {"ImagePullBackOff", [](Example& c) {
