@@ -125,7 +125,8 @@ def until(container, what, condition):
         raise
 
 
-STREAMS = "select count(*) from pg_stat_replication where state = 'streaming'"
+# pg_basebackup streams WAL too while it copies a new member, but only a standby replays it.
+STREAMS = "select count(*) from pg_stat_replication where state = 'streaming' and replay_lsn is not null"
 
 
 def write_secrets(folder):
@@ -146,10 +147,10 @@ class Pair:
         self.authority = str(folder / "machines/authority/ca.crt")
 
     def roles(self):
-        """The primary and the standby, once the one streams to the other."""
+        """The primary and the standby, once the one streams to the other and both take connections."""
         def found():
-            streams = [member.ask(None, STREAMS) == "1" for member in self.members]
-            return streams.count(True) == 1 and (self.members if streams[0] else self.members[::-1])
+            streams = tuple(member.ask(None, STREAMS) for member in self.members)
+            return {("1", "0"): self.members, ("0", "1"): self.members[::-1]}.get(streams)
         try:
             return wait_for("a stream", found, 90)
         except AssertionError:

@@ -1,10 +1,11 @@
 """A cluster of containers whose hosts have only IPv6 addresses. The tests follow it in their order."""
+import os
 import socket
 import subprocess
 
 import pytest
 
-from herdtest import containers
+from herdtest import containers, processes
 from herdtest.containers import SECRETS, until
 
 
@@ -20,6 +21,18 @@ def test_members_publish_their_addresses_and_stream_over_tls(cluster):
         f"{standby.host.address}|t")
     until(primary, "both addresses", lambda: {(member["host"], member["api_url"]) for member in primary.get("/cluster")["members"]} == {
         (member.host.address, f"https://[{member.host.address}]:8008/patroni") for member in cluster.members})
+
+
+def test_the_stream_of_a_copy_does_not_pass_for_a_standby(cluster):
+    primary, _ = cluster.roles()
+    dsn = f"host={primary.host.address} user=replicator"
+    copy = ["pg_basebackup", "--dbname", dsn, "--pgdata", cluster.folder / "copy", "--checkpoint=fast", "--max-rate=32k"]
+    process = subprocess.Popen(primary.host.command(copy), env={**os.environ, "PGPASSWORD": SECRETS["replication-password"]})
+    try:
+        until(primary, "its stream", lambda: primary.ask(None, "select count(*) from pg_stat_replication where state = 'streaming'") == "2")
+        assert primary.ask(None, containers.STREAMS) == "1"
+    finally:
+        processes.end(process)
 
 
 @pytest.mark.parametrize(("port", "in_recovery"), [(5432, "t"), (6432, "f"), (6433, "t")])
@@ -44,8 +57,8 @@ def test_a_forwarded_port_finds_each_service_on_either_loopback_address(cluster,
     def accepts(port):
         with socket.socket(socket.AF_INET6 if ":" in loopback else socket.AF_INET) as probe:
             return probe.connect_ex((loopback, port)) == 0
-    ports = [5432, 6432, 6433, 8008, 9127, 9187]
-    assert [port for port in ports if primary.host.call(lambda port=port: accepts(port))] == ports
+    for port in (5432, 6432, 6433, 8008, 9127, 9187):
+        until(primary, f"port {port}", lambda port=port: primary.host.call(lambda: accepts(port)))
 
 
 def test_a_backup_reads_the_files_of_the_standby(cluster):
