@@ -5,6 +5,9 @@ import http.client
 import json
 import ssl
 import threading
+import time
+
+LONGEST_IDLE = 30  # seconds for which a connection is kept; the API server closes it after 90
 
 
 class ApiError(OSError):
@@ -30,6 +33,9 @@ class Api:
 
     def call(self, method, path, body=None, content_type="application/json"):
         """Raises OSError when there is no answer, ApiError when it is a refusal."""
+        if self.connection and time.monotonic() - self.own.used > LONGEST_IDLE:
+            self.close()
+        self.own.used = time.monotonic()
         if not self.connection:
             self.connection = http.client.HTTPSConnection(self.host, self.port, timeout=self.timeout, context=self.tls)
         data = None if body is None else json.dumps(body)
