@@ -26,7 +26,8 @@ class Programs:
         return shutil.which(name, path=self.path)
 
     def environment(self):
-        return {**os.environ, "PATH": self.path}
+        """Processor time is scarcer than memory here, so Go collects garbage less often."""
+        return {**os.environ, "PATH": self.path, "GOGC": "400"}
 
 
 def ensure():

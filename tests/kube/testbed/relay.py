@@ -65,8 +65,11 @@ class Relay:
                 data = await reader.read(65536)
             except OSError:
                 data = b""
-            put = asyncio.create_task(waiting.put((loop.time() + self.delay, data)))
-            await asyncio.wait({put, delivery}, return_when=asyncio.FIRST_COMPLETED)
+            packet = loop.time() + self.delay, data
+            if waiting.full():
+                await asyncio.wait({asyncio.create_task(waiting.put(packet)), delivery}, return_when=asyncio.FIRST_COMPLETED)
+            else:
+                waiting.put_nowait(packet)
         await delivery
 
 
