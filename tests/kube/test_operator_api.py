@@ -1,6 +1,6 @@
 """The operator, its definitions and its chart against an API server and a controller manager, without nodes.
 
-No pod ever starts here, so these tests end where a member would have to answer. The operator has only the rights of its chart."""
+No pod ever starts here, so these tests end where a member would have to work. The operator has only the rights of its chart."""
 import itertools
 import os
 import pathlib
@@ -14,6 +14,7 @@ import histories
 import nodeless
 from herdtest import helm, paths
 from nodeless import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condition, is_seen, run_helm
+from refusing_leader import refusing_leader
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
@@ -31,10 +32,11 @@ def kube():
 
 @pytest.fixture
 def place(kube):
-    """A namespace for one test. Its clusters go afterwards, so that no later operator works on them."""
+    """A namespace for one test. Its clusters and backups go afterwards, so that no later operator works on them."""
     made = Namespace(kube, f"test-{next(_numbers)}")
     yield made
-    made.api.delete(made.path(CLUSTERS))
+    for kind in (CLUSTERS, "postgresbackups"):
+        made.api.delete(made.path(kind))
 
 
 def apply(kube, place, spec, *words, name="shop", kind="PostgresCluster"):
@@ -266,6 +268,20 @@ def test_what_the_operator_cannot_read_makes_all_conditions_unknown(kube, place)
         place.merge("roles", name, rules=role["rules"])
         wait_for("known conditions", lambda: not any(are_unknown()), PATIENCE, hint=conditions)
     run_helm(kube, "uninstall", "blind")
+
+
+def test_a_backup_says_why_the_leader_does_not_take_its_order(kube, place):
+    def message():
+        return condition(place.get("postgresbackups", "shop"), "Complete")["message"]
+
+    place.create("secrets", "bucket", stringData={"key": "key"})
+    place.create_cluster("shop", {"members": 1, "backup": {"repositories": _REPOSITORIES}})
+    with Operator(kube, "--namespace", place.name):
+        wait_for("a pod", lambda: place.all("pods"), PATIENCE)
+        with refusing_leader(place, "shop-0", {"pgherd": {"backup": {"repositories": {"near": {"path": "/backups"}}}}}):
+            apply(kube, place, "{cluster: {name: shop}}", kind="PostgresBackup")
+            wait_for("an order", lambda: message().startswith("shop-0"), PATIENCE, hint=message)
+            assert message() == "shop-0 answers 401 to POST /steward: wrong password."
 
 
 def test_a_secret_that_comes_late_is_taken_up(kube, place):
