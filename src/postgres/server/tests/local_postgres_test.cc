@@ -365,6 +365,9 @@ class ServerEndTest : public LocalPostgresTest {
         sigemptyset(&signal_);
         sigaddset(&signal_, SIGUSR1);
         ::pthread_sigmask(SIG_BLOCK, &signal_, nullptr);
+        // The end of the previous test's session has left a signal pending.
+        const timespec at_once{};
+        ::sigtimedwait(&signal_, nullptr, &at_once);
         one_.config().postgres.parameters["logging_collector"] = "on";  // which has a pipe of its own
         one_.postgres().reconfigure(one_.config());
         ASSERT_DONE(one_.bootstrap());
