@@ -15,35 +15,11 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/files.h"
+#include "postgres/host/wal_format.h"
 
 namespace pgherd::postgres {
 
 namespace {
-
-// The format of PostgreSQL 14 to 18: access/xlog_internal.h, access/xlogrecord.h, commands/tablespace.h.
-namespace wal_page {
-constexpr std::size_t kFlags = 2, kAddress = 8, kRemaining = 16, kSegmentSize = 32, kPageSize = 36;
-constexpr std::size_t kHeader = 24, kLongHeader = 40;
-constexpr std::uint16_t kContinues = 1, kIsLong = 2;
-}  // namespace wal_page
-namespace wal_record {
-constexpr std::size_t kInfo = 16, kManager = 17, kCrc = 20, kHeader = 24;
-constexpr char kTablespaceManager = 5;
-// Where the path of CREATE TABLESPACE begins: after the length of the data, short or long, and the OID.
-constexpr std::size_t kShortPath = kHeader + 2 + 4, kLongPath = kHeader + 5 + 4;
-constexpr std::size_t kLongestShort = kHeader + 2 + 255;
-}  // namespace wal_record
-
-template <class Number>
-Number number_at(std::span<const char> bytes, std::size_t at) {
-    Number number{};
-    std::memcpy(&number, bytes.data() + at, sizeof number);
-    return number;
-}
-
-std::size_t aligned(std::size_t size) {
-    return (size + 7) / 8 * 8;
-}
 
 // The beginning of a record, as far as it has been read.
 struct RecordStart {

@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <cstring>
 
-#include <boost/crc.hpp>
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
+#include "postgres/host/crc32c.h"
 
 namespace pgherd::postgres {
 
@@ -29,10 +29,7 @@ Number slot_field(std::string_view bytes, std::size_t offset) {
 }
 
 std::uint32_t slot_checksum(std::string_view bytes) {
-    boost::crc_optimal<32, 0x1EDC6F41, 0xFFFFFFFF, 0xFFFFFFFF, true, true> crc32c;
-    bytes.remove_prefix(kLayoutAt);
-    crc32c.process_bytes(bytes.data(), bytes.size());
-    return crc32c.checksum();
+    return crc32c(bytes.substr(kLayoutAt));
 }
 
 }  // namespace

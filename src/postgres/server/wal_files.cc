@@ -1,10 +1,8 @@
 #include "postgres/server/wal_files.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
 #include <ranges>
 
 #include <fcntl.h>
@@ -14,87 +12,19 @@
 
 #include "lib/base/descriptor.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/wal_reader.h"
+#include "postgres/server/wal_directory.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-constexpr std::size_t kNameLength = 24;
-constexpr std::uint64_t kPageSize = 8192;
-constexpr std::uint64_t kAddressInPage = 8;  // XLogPageHeaderData.xlp_pageaddr
-
-struct WalDirectory {
-    std::string path;
-    std::vector<std::string> names;  // sorted
-    std::uint64_t file_size = 0;
-    // Where each timeline of the newest history begins, oldest first. Empty if there is no WAL file.
-    std::vector<WalPosition> beginnings;
-
-    std::string name(Timeline timeline, Lsn lsn) const {
-        return fmt::format("{:08X}{:08X}{:08X}", timeline.value, lsn.value >> 32,
-                           (lsn.value & 0xffffffff) / file_size);
-    }
-    std::optional<WalPosition> beginning_of(const std::string& file) const {
-        if (file.size() != kNameLength || file_size == 0 ||
-            file.find_first_not_of("0123456789ABCDEF") != std::string::npos)
-            return std::nullopt;
-        const auto part = [&](std::size_t at) { return std::stoull(file.substr(at, 8), nullptr, 16); };
-        return WalPosition{Timeline{static_cast<std::uint32_t>(part(0))},
-                           Lsn{(part(8) << 32) + part(16) * file_size}};
-    }
-    bool has(const std::string& file) const { return std::ranges::binary_search(names, file); }
-    Descriptor open(const std::string& file, int access) const {
-        return Descriptor(::open((path + file).c_str(), access | O_NOFOLLOW | O_CLOEXEC));
-    }
-    // A page that was not written yet has no address, or the one from the file's former use.
-    bool reaches(const std::string& file, Lsn end) const {
-        const std::uint64_t page = (end.value - 1) / kPageSize * kPageSize;
-        const auto place = static_cast<off_t>(page % file_size + kAddressInPage);
-        std::uint64_t address = 0;
-        return ::pread(open(file, O_RDONLY).get(), &address, sizeof address, place) > 0 && address == page;
-    }
-    // For a position up to which there is WAL. PostgreSQL clears a page before it puts records into it.
-    bool has_nothing_from(Timeline timeline, Lsn end) const {
-        const std::string file = name(timeline, end);
-        const std::uint64_t used = end.value % kPageSize;
-        if (end.value % file_size == 0 && !has(file)) return true;
-        std::array<char, kPageSize> page{};
-        const auto place = static_cast<off_t>((end.value - used) % file_size);
-        if (::pread(open(file, O_RDONLY).get(), page.data(), page.size(), place) != std::ssize(page))
-            return false;
-        if (used != 0)
-            return std::all_of(page.begin() + used, page.end(), [](char byte) { return byte == 0; });
-        std::uint64_t address = 0;
-        std::memcpy(&address, &page.at(kAddressInPage), sizeof address);
-        return address != end.value;
-    }
-};
+constexpr auto kNameLength = WalDirectory::kNameLength;
+constexpr auto kPageSize = WalReader::kPageSize;
 
 // After a promotion, and before the checkpoint that follows, only the second one is the new timeline.
 Timeline last_timeline(const ControlData& control) {
     return std::max(control.timeline, control.min_recovery_timeline);
-}
-
-Result<WalDirectory> read_wal_directory(const std::string& data_dir) {
-    WalDirectory wal{.path = data_dir + "/pg_wal/"};
-    PGHERD_TRY(wal.names, names_in_wal(data_dir));
-    std::ranges::sort(wal.names);
-    for (const std::string& file : wal.names) {
-        if (file.size() != kNameLength || wal.file_size != 0) continue;
-        std::error_code gone;
-        const auto size = std::filesystem::file_size(wal.path + file, gone);
-        if (!gone) wal.file_size = size;
-    }
-    if (wal.file_size == 0) return wal;
-    PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
-    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, newest));
-    Lsn begin;
-    for (const HistoryLine& line : history) {
-        wal.beginnings.push_back({line.timeline, begin});
-        begin = line.lsn;
-    }
-    wal.beginnings.push_back({std::max(newest, Timeline{1}), begin});  // the first has no history file
-    return wal;
 }
 
 Status copy_beginning(const WalDirectory& wal, const WalCopy& copy, std::uint64_t length) {

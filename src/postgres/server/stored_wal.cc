@@ -1,0 +1,152 @@
+#include "postgres/server/stored_wal.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <functional>
+#include <ranges>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "postgres/backups/line.h"
+#include "postgres/host/datadir.h"
+#include "postgres/host/wal_format.h"
+#include "postgres/host/wal_reader.h"
+#include "postgres/server/wal_directory.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+Result<WalDirectory> read_own_history(const std::string& data_dir) {
+    PGHERD_TRY(WalDirectory wal, read_wal_directory(data_dir));
+    Timeline own;
+    for (const std::string& file : wal.names) {
+        const auto begin = wal.beginning_of(file);
+        // A promotion that has failed may leave a WAL file without a history file.
+        if (begin && (!own.known() || wal.has(care::history_name(begin->timeline)))) own = begin->timeline;
+    }
+    PGHERD_TRY(wal.beginnings, timeline_beginnings(data_dir, own));
+    return wal;
+}
+
+// The pages of one history. As for PostgreSQL, the file of a later timeline hides that of an earlier one.
+class StoredPages {
+  public:
+    explicit StoredPages(const WalDirectory& wal) : wal_(wal) {}
+
+    std::span<const char> operator()(Lsn page) {
+        if (page < begin_ || page.value + WalReader::kPageSize > begin_.value + bytes_.size()) load(page);
+        if (bytes_.size() < WalReader::kPageSize) return {};
+        return std::span(bytes_).subspan(page.value - begin_.value, WalReader::kPageSize);
+    }
+    // A file that could not be read says nothing about the end of the WAL.
+    Status status() const { return status_; }
+
+  private:
+    std::string file_with(Lsn position) const {
+        for (const WalPosition& begin : wal_.beginnings | std::views::reverse) {
+            std::string file = wal_.name(begin.timeline, position);
+            if (begin.lsn.value / wal_.file_size <= position.value / wal_.file_size && wal_.has(file))
+                return file;
+        }
+        return {};
+    }
+
+    void load(Lsn page) {
+        constexpr std::size_t kChunk = 16 * WalReader::kPageSize;
+        begin_ = page;
+        bytes_.clear();
+        const std::string name = file_with(page);
+        if (name.empty()) return;
+        bytes_.resize(kChunk);
+        const Descriptor file = wal_.open(name, O_RDONLY);
+        const ssize_t got =
+            file ? ::pread(file.get(), bytes_.data(), kChunk, static_cast<off_t>(page.value % wal_.file_size))
+                 : -1;
+        if (got < 0)
+            status_ = fail(fmt::format("cannot read {}{}: {}", wal_.path, name, std::strerror(errno)));
+        bytes_.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
+    }
+
+    const WalDirectory& wal_;
+    Lsn begin_;
+    std::vector<char> bytes_;
+    Status status_;
+};
+
+// A PostgreSQL that was built with another page size says so at the beginning of each file.
+bool has_other_page_size(StoredPages& pages, Lsn file_begin) {
+    const auto page = pages(file_begin);
+    return !page.empty() && number_at<std::uint64_t>(page, wal_page::kAddress) == file_begin.value &&
+           number_at<std::uint32_t>(page, wal_page::kPageSize) != WalReader::kPageSize;
+}
+
+// Where two histories part; nothing if the other one is still on the last timeline of this one.
+std::optional<Lsn> fork_of(const std::vector<WalPosition>& own, Switchpoints other,
+                           Timeline others_timeline) {
+    constexpr Lsn kOpen{~std::uint64_t{0}};
+    other.emplace_back(others_timeline, kOpen);
+    Lsn own_end = kOpen;
+    for (const WalPosition& begin : own | std::views::reverse) {
+        if (const auto left = std::ranges::find(other, begin.timeline, &Switchpoints::value_type::first);
+            left != other.end()) {
+            own_end = std::min(own_end, left->second);
+            break;
+        }
+        own_end = begin.lsn;
+    }
+    return own_end == kOpen ? std::nullopt : std::optional(own_end);
+}
+
+}  // namespace
+
+Result<WalPosition> end_of_stored_wal(const std::string& data_dir, const ControlData& control) {
+    // The recovery from a backup begins elsewhere, and may get all of its WAL from outside.
+    PGHERD_TRY(const bool is_backup, is_there(data_dir + "/backup_label"));
+    if (is_backup) return WalPosition{};
+    PGHERD_CHECK(complete_first_wal_files(data_dir));
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    if (wal.file_size == 0) return WalPosition{control.timeline, control.redo};
+    StoredPages pages(wal);
+    if (has_other_page_size(pages, Lsn{control.redo.value / wal.file_size * wal.file_size}))
+        return WalPosition{};
+    WalReader reader(std::ref(pages), wal.file_size, control.redo);
+    const bool standby = control.state == ControlState::in_archive_recovery ||
+                         control.state == ControlState::shut_down_in_recovery;
+    while (reader.next())
+        if (standby && reader.end() > std::max(control.checkpoint, control.min_recovery_end)) break;
+    PGHERD_CHECK(pages.status());
+    return WalPosition{wal.beginnings.back().timeline, reader.end()};
+}
+
+Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Switchpoints& other,
+                                           Timeline others_timeline) {
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    const Timeline own = wal.beginnings.back().timeline;
+    const auto fork = fork_of(wal.beginnings, other, others_timeline);
+    if (!fork || wal.file_size == 0) return Timeline{};
+    StoredPages pages(wal);
+    WalReader reader(std::ref(pages), wal.file_size, *fork);
+    while (const auto record = reader.next())
+        if (record->commits) return own;
+    const bool goes_on_behind_a_gap = std::ranges::any_of(wal.names, [&](const std::string& file) {
+        const auto begin = wal.beginning_of(file);
+        return begin && begin->timeline == own && begin->lsn > reader.end() &&
+               wal.reaches(file, Lsn{begin->lsn.value + 1});
+    });
+    return goes_on_behind_a_gap || !pages.status() ? own : Timeline{};
+}
+
+Status forget_later_timelines(const std::string& data_dir) {
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    while (true) {
+        PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
+        if (newest <= wal.beginnings.back().timeline) return {};
+        PGHERD_CHECK(remove_file(history_path(data_dir, newest)));
+    }
+}
+
+}  // namespace pgherd::postgres

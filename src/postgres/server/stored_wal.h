@@ -1,0 +1,24 @@
+// What the WAL on an instance's disk really holds, read record by record. These calls may take seconds.
+//
+// The instance's own history is that of the newest timeline of which it has a WAL file. A history file alone
+// does not count: a standby fetches those of timelines that it cannot follow, too.
+#pragma once
+
+#include <string>
+
+#include "postgres/server/wal_files.h"
+
+namespace pgherd::postgres {
+
+// See Postgres::read_wal.
+Result<WalPosition> end_of_stored_wal(const std::string& data_dir, const ControlData& control);
+
+// See UpstreamHistory::own_commits_on. WAL that is no longer here is assumed to have had commits.
+Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Switchpoints& other,
+                                           Timeline others_timeline);
+
+// Removes the history files of later timelines than the instance's own. A standby that starts with one of
+// them leaves its own WAL where that timeline branches off.
+Status forget_later_timelines(const std::string& data_dir);
+
+}  // namespace pgherd::postgres
