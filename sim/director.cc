@@ -74,6 +74,12 @@ constexpr Verb kVerbs[] = {
      [](Director& d, const Names& n) {
          d.member(n[0]).change_disk([](Server& server) { server.lose_disk(); });
      }},
+    {"lose-wal", 2, Effect::none,
+     [](Director& d, const Names& n) { d.disks.cut_wal(d.member(n[0]).server(), parse_uint(n[1]).value()); }},
+    {"snapshot-disk", 1, Effect::none,
+     [](Director& d, const Names& n) { d.disks.snapshot(d.member(n[0]).server()); }},
+    {"restore-disk", 1, Effect::none,
+     [](Director& d, const Names& n) { d.disks.go_back_to_snapshot(d.member(n[0]).server()); }},
     {"other-system", 1, Effect::disturbs,
      [](Director& d, const Names& n) {
          d.member(n[0]).change_disk([](Server& server) { server.put_disk_of_another_system(); });

@@ -17,6 +17,8 @@
 //     forget A, older-file A    A, which is off, was run by Patroni until now, or by an older pgherd
 //     calls-for-operator A      A says that it needs one, or it is a violation
 //     lose-disk A               A's disk is empty
+//     lose-wal A N              the last N records are gone from A's disk, as soon as its PostgreSQL is down
+//     snapshot-disk A, restore-disk A   the same for all that A has written in between
 //     other-system A            the disk of another cluster is put into A
 //     foreign-directory A       A's data directory has become something that is no instance
 //     blind A                   A's agent cannot look at its data directory (no descriptors left, say), until
@@ -35,6 +37,7 @@
 //     break-new-version A       only the first version starts on A
 #pragma once
 
+#include "sim/disk_losses.h"
 #include "sim/faults.h"
 #include "sim/scenario.h"
 #include "sim/store/sim_store.h"
@@ -45,10 +48,16 @@ namespace pgherd::sim {
 class Director {
   public:
     Director(Cluster cluster, Faults& faults, StoreServer& store, const Scenario& scenario)
-        : losses(cluster, store), cluster_(cluster), faults_(faults), store_(store), scenario_(scenario) {}
+        : losses(cluster, store),
+          disks(cluster),
+          cluster_(cluster),
+          faults_(faults),
+          store_(store),
+          scenario_(scenario) {}
     void start();
 
     StoreLosses losses;
+    DiskLosses disks;
 
     using Names = std::vector<std::string>;
     // What the verbs do.

@@ -443,6 +443,7 @@ void Faults::store_read_only(int i) {
 
 void Faults::request(int target, std::string method, std::string path, const JsonObject& body,
                      std::function<void(const HttpResponse&)> answered) {
+    if (path == "/reinitialize") cluster_.judge.may_discard(target);
     HttpRequest request;
     request.method = std::move(method);
     request.path = std::move(path);

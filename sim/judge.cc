@@ -24,6 +24,7 @@ constexpr std::string_view kLease = "who takes writes holds the lease";
 constexpr std::string_view kDeposed = "a primary that has lost the lock stops when its lease ends";
 constexpr std::string_view kPromote = "nobody promotes without the lease";
 constexpr std::string_view kNothingLost = "an acknowledged commit is in the history of every later leader";
+constexpr std::string_view kLastCopy = "only an operator discards a commit that the leader has lost";
 constexpr std::string_view kBestCandidate = "a leader has what a healthy candidate has";
 constexpr std::string_view kRestore =
     "what a restore has brought back is in the history of every later leader";
@@ -65,6 +66,11 @@ void Judge::disturbed(int member) {
 void Judge::calm(int member) {
     int& left = disturbances_[static_cast<std::size_t>(member)];
     if (left > 0 && --left == 0) calm_since_[static_cast<std::size_t>(member)] = clock_.now();
+}
+
+void Judge::stumbles(Server& server) {
+    disturbed(server.member());
+    calm(server.member());
 }
 
 void Judge::all_calm() {
@@ -151,6 +157,8 @@ void Judge::seen(const Snapshot& snapshot) {
     if (leader == leader_) return;
     const auto before = leader_;
     leader_ = leader;
+    const auto* status = value("status");
+    status_at_election_ = status == nullptr ? "" : *status;
     forced_leader_ = name != nullptr && forced_upon(*name) ? std::optional(*name) : std::nullopt;
     if (!leader) unlocked_at_ = clock_.now();
     trace_.note(Trace::kNobody, "leader record", leader ? static_cast<std::uint64_t>(*leader) + 1 : 0,
@@ -274,6 +282,38 @@ void Judge::check_restore(const Server& server) {
         violation(kRestore, server.name() + " leads with the data from before the restore");
 }
 
+bool Judge::is_well(const Server& server) const {
+    const auto since = calm_since_[static_cast<std::size_t>(server.member())];
+    return since != Instant::max() && clock_.now() - since > seconds(8);
+}
+
+// What could have told a new leader of a commit that it lacks; empty: nothing.
+std::string Judge::evidence_of(const Acknowledged& commit) const {
+    const auto status = parse_status(status_at_election_);
+    if (status && status->acknowledged && status->acknowledged->position.timeline == commit.end.timeline &&
+        status->acknowledged->position >= commit.end)
+        return ", although the store shows it";
+    for (const Server* other : servers_)
+        if (other->standby() && !other->reads_own_wal() && is_well(*other) &&
+            other->disk().wal.holds(commit.place, commit.id))
+            return fmt::format(", although {} has it", other->name());
+    return {};
+}
+
+void Judge::lost_wal(const Server& server, const Wal& before) {
+    for (std::size_t place = before.size(); place-- > 0 && !server.disk().wal.holds(place, before[place].id);)
+        lost_by_a_disk_.insert(before[place].id);
+}
+
+void Judge::discards(Server& server) {
+    const auto asked = may_discard_.find(server.member());
+    if (asked != may_discard_.end() && clock_.now() - asked->second < seconds(60)) return;
+    for (const auto& commit : acknowledgements_)
+        if (commit.stranded && commit.promise == promise_ && server.disk().wal.holds(commit.place, commit.id))
+            return violation(kLastCopy, fmt::format("{} discards a commit that was acknowledged {} ago",
+                                                    server.name(), to_text(clock_.now() - commit.at)));
+}
+
 void Judge::check_history(const Server& server, std::string_view how) {
     for (auto& commit : acknowledgements_) {
         if (server.disk().wal.holds(commit.place, commit.id)) continue;
@@ -281,10 +321,18 @@ void Judge::check_history(const Server& server, std::string_view how) {
             if (!std::exchange(commit.lost, true)) ++lost_;
             continue;
         }
-        return violation(kNothingLost,
-                         fmt::format("the commit that {} acknowledged {} ago is not in the history of {} {}",
-                                     servers_[static_cast<std::size_t>(commit.member)]->name(),
-                                     to_text(clock_.now() - commit.at), server.name(), how));
+        if (commit.stranded) continue;
+        const std::string evidence = evidence_of(commit);
+        if (lost_by_a_disk_.contains(commit.id) && evidence.empty()) {
+            commit.stranded = commit.lost = true;
+            ++lost_;
+            continue;
+        }
+        return violation(
+            kNothingLost,
+            fmt::format("the commit that {} acknowledged {} ago is not in the history of {} {}{}",
+                        servers_[static_cast<std::size_t>(commit.member)]->name(),
+                        to_text(clock_.now() - commit.at), server.name(), how, evidence));
     }
 }
 
@@ -295,13 +343,10 @@ void Judge::check_choice(const Server& server) {
     // does the same.
     if (sync_mode_ || promise_ != 0 || paused() || wanted(server)) return;
     const auto now = clock_.now();
-    const auto well = [&](const Server& member) {
-        const auto since = calm_since_[static_cast<std::size_t>(member.member())];
-        return since != Instant::max() && now - since > seconds(8);
-    };
-    if (!well(server)) return;
+    if (!is_well(server)) return;
     for (const Server* other : servers_) {
-        if (other == &server || !other->standby() || !well(*other) || never_lead_.contains(other->member()))
+        if (other == &server || !other->standby() || !is_well(*other) ||
+            never_lead_.contains(other->member()))
             continue;
         // One that cannot tell its position yet is waited for only a moment.
         if (other->reads_own_wal() && now - unlocked_at_ >= ha::kBetterPlaced) continue;
@@ -324,6 +369,7 @@ void Judge::acknowledged(Server& server, std::size_t place, int client, bool wai
     const bool promised = promise_ != 0 && (sync_.leader == MemberName(server.name()) ||
                                             leader_ == server.member() || deposed_.contains(server.member()));
     acknowledgements_.push_back({record.id, place, clock_.now(), server.member(), promised ? promise_ : 0});
+    acknowledgements_.back().end = {record.timeline, record.end};
     trace_.note(server.member(), "acknowledged", record.value, [&] {
         return fmt::format("{}{}{}", record.value, waited ? " after a standby" : "",
                            promised ? " (promised)" : "");

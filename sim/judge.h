@@ -4,7 +4,7 @@
 // The invariants are those of docs/internals/ha.md. Each has a name, and the first broken one ends the run.
 // What is not promised is excused here and nowhere else:
 // asynchronous commits that no candidate has, a paused cluster, an operator's failover to a member that is
-// not synchronous.
+// not synchronous, and a commit that a disk has lost while neither the store nor a reachable member shows it.
 #pragma once
 
 #include <map>
@@ -37,6 +37,8 @@ class Judge final : public Witness {
     void promoting(Server& server) override;
     void went_back(Server& server) override;
     void fenced(Server& server) override;
+    void discards(Server& server) override;
+    void stumbles(Server& server) override;
     void violation(std::string_view invariant, std::string what) override;
 
     // --- told by the faults. A disturbed member may be silent until calm() was called as often as
@@ -49,6 +51,7 @@ class Judge final : public Witness {
     // As the members are configured, until the store has a configuration.
     void begins_in_failsafe_mode() { failsafe_ = true; }
     void never_leads(int member) { never_lead_.insert(member); }
+    bool may_lead(int member) const { return !never_lead_.contains(member); }
     // Somebody deletes the leader record by hand, and its leader can hear of it.
     void lock_deleted(bool heard);
     // What the store says of the leader, the synchronous set and the settings means nothing, until the
@@ -57,6 +60,11 @@ class Judge final : public Witness {
     bool store_is_lost() const { return store_lost_; }
     // An operator was told that the cluster is back at an earlier moment, with the data of this server.
     void restored(const Server& server);
+    // The disk of this server had the WAL `before`, and has less now.
+    void lost_wal(const Server& server, const Wal& before);
+    bool wal_was_lost() const { return !lost_by_a_disk_.empty(); }
+    // An operator has asked for a new copy of this member's data.
+    void may_discard(int member) { may_discard_[member] = clock_.now(); }
     // Called at the end of a run, when all is well. The leader must have everything that was promised.
     void check_at_rest(const Server& leader);
 
@@ -91,6 +99,8 @@ class Judge final : public Witness {
         int member;
         std::uint64_t promise;  // of which period of synchronous replication; 0: none
         bool lost = false;      // a later leader lacked it, as it may
+        WalPosition end = {};
+        bool stranded = false;  // a disk has lost it, and a member has led without it as nothing showed that
     };
     void seen(const Snapshot& snapshot);
     void note_upgrade(const std::string* text);
@@ -103,6 +113,8 @@ class Judge final : public Witness {
     void deposed(int member);
     void check_history(const Server& server, std::string_view how);
     void check_choice(const Server& server);
+    std::string evidence_of(const Acknowledged& commit) const;
+    bool is_well(const Server& server) const;
     void check_restore(const Server& server);
 
     VirtualClock& clock_;
@@ -147,6 +159,9 @@ class Judge final : public Witness {
 
     Instant request_gone_{};
     std::uint64_t lost_ = 0;
+    std::set<std::uint64_t> lost_by_a_disk_;  // ids of records
+    std::map<int, Instant> may_discard_;
+    std::string status_at_election_;
     std::optional<std::pair<std::size_t, std::uint64_t>> restored_;  // place and id of its first record
 };
 

@@ -106,6 +106,11 @@ bool Member::calls_for_operator() const {
     return thinking() && brain_->agent->state().decision.needs_operator;
 }
 
+bool Member::keeps_commits() const {
+    return calls_for_operator() &&
+           brain_->agent->state().decision.memory.rewind == ha::Memory::Rewind::refused;
+}
+
 Recollection Member::recalls() const {
     return agent::KeptRecollection(kept_, {}).value();
 }

@@ -41,6 +41,7 @@ class Member {
     Duration thinking_for() const;
 
     bool calls_for_operator() const;
+    bool keeps_commits() const;  // that the leader lacks, and says so
     Recollection recalls() const;
     // While it is off: the disk is as another program has left it, with this text in place of the
     // recollection.

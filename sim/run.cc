@@ -11,6 +11,7 @@
 #include "lib/json/section.h"
 #include "sim/clients.h"
 #include "sim/director.h"
+#include "sim/disk_losses.h"
 #include "sim/faults.h"
 #include "sim/narrator.h"
 #include "sim/remote_primary.h"
@@ -147,6 +148,7 @@ class Run {
     Clients clients_;
     Faults faults_;
     StoreLosses losses_{{world_, judge_, health_, members_, shape_.ttl}, store_server_};
+    DiskLosses disks_{{world_, judge_, health_, members_, shape_.ttl}};
     std::optional<Director> director_;
     std::optional<UpgradeOperator> upgrades_;
 };
@@ -287,13 +289,17 @@ void Run::live_on() {
         quiet = why == nullptr ? quiet + 1 : 0;
         result_.to_rest = clock_.now() - begin;
         if (clock_.now() > limit) {
+            if (disks_.nothing_is_left()) return;
             std::string state;
             for (const auto& member : members_)
                 state += fmt::format("\n    {}: {}", member->server().name(), member->server().describe());
             return judge_.violation(kRest, fmt::format("{} after {}{}", why == nullptr ? "still moving" : why,
                                                        to_text(clock_.now() - begin), state));
         }
-        if (clock_.now() - begin > seconds(40) + shape_.ttl) losses_.answer_calls(faults_);
+        if (clock_.now() - begin > seconds(40) + shape_.ttl) {
+            losses_.answer_calls(faults_);
+            disks_.answer_calls(faults_);
+        }
         if ((judge_.paused() || judge_.store_says_paused()) && (clock_.now() - begin) / seconds(1) % 10 == 9)
             faults_.request(static_cast<int>(dice_.below(members_.size())), "PATCH", "/config",
                             {{"pause", nullptr}});
@@ -307,11 +313,12 @@ RunResult Run::go() {
     wait_for_cluster();
     if (going()) {
         const auto until = clock_.now() + (director_ ? options_.scenario->until : options_.faults);
-        if (director_)
-            director_->start();
-        else if (!options_.upgrades || dice_.chance(0.4))  // among many faults, few upgrades even begin
+        if (director_) director_->start();
+        // Among many other faults, few upgrades even begin, and few members are reachable when a disk fails.
+        else if (!(options_.upgrades || options_.lossy_disks) || dice_.chance(0.4))
             faults_.start(until);
         if (!director_) losses_.strike_until(until, Dice(dice_).fork());
+        if (options_.lossy_disks) disks_.strike_until(until, dice_.fork().fork());
         if (options_.upgrades)
             upgrades_
                 .emplace(Cluster{world_, judge_, health_, members_, shape_.ttl}, faults_, dice_.fork().fork())
@@ -325,6 +332,7 @@ RunResult Run::go() {
     result_.simulated = clock_.now() - begin;
     result_.acknowledged = judge_.acknowledged_count();
     result_.lost = judge_.lost_count();
+    result_.operator_decided = disks_.has_answered();
     result_.upgrades = static_cast<std::uint64_t>(members_.front()->server().disk().major - kFirstMajor);
     result_.members = shape_.members;
     result_.description = shape_.description;

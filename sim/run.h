@@ -25,6 +25,7 @@ struct RunOptions {
         without;  // safety rules that do not exist in this run, with commas between; "guard": its deadline
     std::shared_ptr<const Scenario> scenario;  // instead of faults by chance; has its own seed and cluster
     bool upgrades = false;                     // an operator asks for major upgrades among the faults
+    bool lossy_disks = false;                  // disks lose WAL that they have confirmed
     Duration faults = std::chrono::seconds(50);
     Trace::Reading reading = Trace::Reading::nothing;
     std::function<void(const Trace::Line&)> listener = {};  // hears the trace instead of the standard output
@@ -39,7 +40,8 @@ struct RunResult {
     std::uint64_t acknowledged = 0;
     std::uint64_t lost = 0;  // commits that were not promised
     std::uint64_t elections = 0;
-    std::uint64_t upgrades = 0;  // that the cluster has behind it
+    bool operator_decided = false;  // about commits that were lost, or may have been
+    std::uint64_t upgrades = 0;     // that the cluster has behind it
     int members = 0;
     std::string description;                                  // of the cluster: members, ttl, modes
     std::map<std::string, std::uint64_t, std::less<>> rules;  // how often each rule decided

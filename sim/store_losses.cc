@@ -106,14 +106,17 @@ void StoreLosses::answer_calls(Faults& faults) {
     const Instant now = cluster_.world.clock.now();
     if (!cluster_.judge.store_is_lost() || now < answered_ + seconds(30)) return;
     const bool one_cannot_speak = std::ranges::any_of(cluster_.members, [&](const auto& member) {
-        return member->server().disk().directory != DataDirectory::valid;
+        return member->server().disk().directory != DataDirectory::valid ||
+               !member->server().can_become_consistent();
     });
     const Member* best = nullptr;
     const auto data = [](const Member& of) {
         return std::pair(of.server().disk().wal.timeline(), of.server().disk().wal.size());
     };
     for (const auto& member : cluster_.members)
-        if (member->calls_for_operator() && (!best || data(*member) > data(*best))) best = member.get();
+        if (member->calls_for_operator() && member->server().can_become_consistent() &&
+            cluster_.judge.may_lead(member->number()) && (!best || data(*member) > data(*best)))
+            best = member.get();
     if (!one_cannot_speak || !best) return;
     answered_ = now;
     faults.request(best->number(), "POST", "/failover", {{"candidate", best->server().name()}});

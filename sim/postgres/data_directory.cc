@@ -35,7 +35,7 @@ void Server::bootstrap(Done<void> done) {
         disk_.system_id = SystemId{world_.last_system_id += 1 + world_.dice.below(1000)};
         append(0, true, Timeline{1});
         disk_.flushed = 1;
-        disk_.checkpoint = {Timeline{1}, disk_.wal.end()};
+        disk_.checkpoint = kFirstCheckpoint;
         world_.witness.new_timeline(*this, Timeline{1});
         if (const auto still = may_lead(); !still) return finish(still);
         come_up(true, seconds(60));
@@ -88,6 +88,7 @@ void Server::quarantine(Done<void> done) {
         allowed = fail(ErrorCode::conflict, "the server is running");
     }
     later(milliseconds(5), [this, allowed] {
+        if (allowed) world_.witness.discards(*this);
         if (allowed) disk_ = Disk{};
         finish(allowed);
     });
@@ -123,6 +124,12 @@ Status Server::rewind_to(const Upstream& source) {
     if (from == nullptr) return fail("the connection to " + source.host + " broke");
     if (from->disk_.system_id != disk_.system_id)
         return fail(ErrorCode::invalid, "source and target clusters are from different systems");
+    const auto left = from->disk_.wal.left(disk_.wal.timeline());
+    // Its crash recovery ends with a checkpoint. Before the fork, pg_rewind takes that for common WAL.
+    if (!disk_.standby_signal && disk_.control != ControlState::shut_down && disk_.wal.end() < left) {
+        append(0, true, disk_.wal.timeline());
+        disk_.flushed = disk_.wal.size();
+    }
     if (disk_.control != ControlState::shut_down_in_recovery)
         disk_.checkpoint.timeline = disk_.wal.timeline();
     disk_.control = disk_.standby_signal ? ControlState::shut_down_in_recovery : ControlState::shut_down;
@@ -132,11 +139,11 @@ Status Server::rewind_to(const Upstream& source) {
         note("no rewind required");
         return {};
     }
-    const auto left = from->disk_.wal.left(disk_.wal.timeline());
     if (left && disk_.wal.end() <= *left) {
         note("no rewind required");
         return {};
     }
+    world_.witness.discards(*this);
     const auto newest = disk_.newest_known;
     copy_from(*from);
     disk_.newest_known = std::max(newest, disk_.newest_known);

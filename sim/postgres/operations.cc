@@ -99,6 +99,8 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
         allowed = fail("the server did not start");
     else if (disk_.major > kFirstMajor && !may_start_new_version_)
         allowed = fail("The new version did not start.");
+    else if (!disk_.standby_signal && !can_become_consistent())
+        allowed = fail("could not locate a valid checkpoint record");
     else if (!spec.standby)
         allowed = may_lead();
     if (!allowed) return later(milliseconds(20), [this, allowed] { finish(allowed); });
@@ -138,6 +140,7 @@ void Server::come_up(bool as_primary, Duration timeout) {
 
 void Server::came_up() {
     if (ending_) return;
+    if (!as_primary_ && !can_become_consistent() && disk_.upstream.none()) return;  // it waits for WAL
     use_tables();
     process_ = Process::running;
     process_crashed_ = recovers_by_itself_ = false;
@@ -345,9 +348,12 @@ void Server::gone(bool told) {
     as_primary_ = false;
     recovery_ = true;
     note("gone", told ? 1 : 0);
+    if (when_down_) std::exchange(when_down_, nullptr)();
     if (starting_over) {
         const bool as_primary = *std::exchange(restart_as_primary_, std::nullopt);
         if (std::exchange(takes_restored_, false)) take_restored();
+        if (as_primary && !paused_ && (disk_.control != ControlState::shut_down || !can_become_consistent()))
+            return finish(fail("it did not shut down cleanly"));
         if (const auto allowed = as_primary ? may_lead() : Status{}; !allowed) return finish(allowed);
         return come_up(as_primary, seconds(60));
     }
@@ -376,6 +382,7 @@ void Server::follow(const Upstream& upstream, Done<void> done) {
         ++connecting_;
         close_receiver();
         connect_soon(milliseconds(5));
+        if (process_ == Process::starting && !can_become_consistent()) came_up();
         finish({});
     });
 }
@@ -402,9 +409,10 @@ void Server::restart_restored(Done<void> done) {
 
 void Server::take_restored() {
     disk_.wal.truncate(restored_->size);
+    disk_.checkpoint = {restored_->timeline, disk_.wal.end()};
     append(0, true, restored_->timeline);
     disk_.flushed = disk_.wal.size();
-    disk_.checkpoint = disk_.min_recovery = {disk_.wal.timeline(), disk_.wal.end()};
+    disk_.min_recovery = {disk_.wal.timeline(), disk_.wal.end()};
     disk_.control = ControlState::shut_down;
     disk_.newest_known = restored_->timeline;
     note("the restored data takes over", restored_->timeline.value);

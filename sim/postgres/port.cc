@@ -16,6 +16,7 @@ void PostgresPort::on_event(Events events) {
 void PostgresPort::observe(Instant deadline, Done<PostgresState> done) {
     // A server under load answers late, and sometimes not in time.
     const bool silent = world_.dice.chance(0.002);
+    if (silent) world_.witness.stumbles(server_);
     const auto delay = silent ? deadline - world_.clock.now() : world_.dice.about(milliseconds(1));
     // Like the real port, this one does not read pg_control again while the server runs.
     Done<PostgresState> tell = [this, done = std::move(done)](Result<PostgresState> state) mutable {
@@ -54,6 +55,13 @@ void PostgresPort::sync_slots(std::map<std::string, Lsn> wanted, Done<void> done
     server_.sync_slots(std::move(names), gate_->through(std::move(done)));
 }
 
+void PostgresPort::read_wal(Done<WalPosition> done) {
+    world_.clock.after(milliseconds(5),
+                       [&server = server_, answer = gate_->through(std::move(done))]() mutable {
+                           answer(server.end_of_wal());
+                       });
+}
+
 void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) {
     auto answer = gate_->through(std::move(done));
     const Server* server = world_.at(upstream.host);
@@ -70,6 +78,7 @@ void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, 
                                return answer(fail(ErrorCode::unavailable, "connection refused"));
                            UpstreamHistory history = server->history();
                            history.continues_own_wal = own.wal_is_continued_by(history);
+                           history.own_commits_on = own.timeline_with_own_commits(*server);
                            answer(std::move(history));
                        });
 }

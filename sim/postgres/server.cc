@@ -144,6 +144,10 @@ void Server::kill_postmaster() {
 void Server::crash_process() {
     if (!primary() || ending_ || busy_ || hang_ != Hang::no || postmaster_hangs()) return;
     note("a process crashed");
+    if (!paused_) {
+        process_crashed_ = true;
+        return kill_postmaster();
+    }
     gone(false);
     come_up(true, Duration::zero());
     process_crashed_ = recovers_by_itself_ = true;
@@ -205,7 +209,8 @@ void Server::put_disk_of_another_system() {
     disk_.flushed = disk_.wal.size();
     disk_.newest_known = timeline;
     disk_.control = ControlState::shut_down_in_recovery;
-    disk_.checkpoint = disk_.min_recovery = {timeline, disk_.wal.end()};
+    disk_.checkpoint = {timeline, Lsn{}};
+    disk_.min_recovery = {timeline, disk_.wal.end()};
     disk_.standby_signal = true;
 }
 
@@ -311,7 +316,8 @@ PostgresState Server::observe(bool guard_only) const {
         receiver.sender_host = host_of(receiving_->sender->member());
         receiver.sender_port = 5432;
         receiver.timeline = out.timeline;
-        receiver.latest_end = wal.end_at(disk_.flushed);
+        const Disk& source = receiving_->sender->disk_;
+        receiver.latest_end = source.wal.end_at(source.flushed);
         out.receiver = receiver;
     }
     for (const auto& stream : sending_) {
@@ -342,7 +348,7 @@ PostgresState Server::observe(bool guard_only) const {
     out.synchronous_standby_names = sync_names_in_force_;
     out.server_version = disk_.major * 10000;
     out.system_id = disk_.system_id;
-    out.postmaster_start_time = started_;
+    out.postmaster_start_time = out.sessions_since = started_;
     for (const auto& [timeline, lsn] : wal.switchpoints())
         out.timeline_history.push_back({timeline, lsn, "no recovery target specified", "", {}});
     return out;

@@ -42,6 +42,8 @@ class Witness {
     virtual void promoting(Server& server) = 0;
     virtual void went_back(Server&) {}  // to an earlier moment, as an operator has asked
     virtual void fenced(Server&) {}     // the guard's deadline has passed, and a primary runs
+    virtual void discards(Server&) {}   // its WAL, by a rewind or with the whole data directory
+    virtual void stumbles(Server&) {}   // it does not answer for a moment
     virtual void violation(std::string_view invariant, std::string what) = 0;
 };
 
@@ -68,6 +70,7 @@ struct World {
 std::string host_of(int member);
 
 inline constexpr int kFirstMajor = 15;
+inline constexpr WalPosition kFirstCheckpoint{Timeline{1}, Lsn{8}};  // where its record begins
 
 struct Disk {
     DataDirectory directory = DataDirectory::absent;
@@ -154,7 +157,10 @@ class Server {
     bool commit(int client, std::uint64_t value);
 
     // --- the port's operations, without the brain (port.h). One at a time; a second one is a violation.
-    void configure(std::string sync_names) { configured_sync_names_ = std::move(sync_names); }
+    void configure(std::string sync_names, bool paused = false) {
+        configured_sync_names_ = std::move(sync_names);
+        paused_ = paused;
+    }
     void bootstrap(Done<void> done);
     void clone(const Upstream& source, Done<void> done);
     void start(const StartSpec& spec, Duration timeout, Done<void> done);
@@ -182,7 +188,7 @@ class Server {
     // Data of an earlier moment lies beside its own, and begins this timeline.
     void put_restored(Timeline timeline);
     void kill_postmaster();  // SIGKILL; the guard ends the backends a moment later
-    void crash_process();    // of the primary, whose postmaster then recovers by itself
+    void crash_process();    // of the primary, whose postmaster then exits, or in a pause recovers by itself
     void brain_died();       // operations that are its children end with it
     void guard_died();       // everything here dies
     void guard_started() { guard_alive_ = true; }
@@ -212,6 +218,15 @@ class Server {
         return hang_ == Hang::stuck || !wait_for_the_disk_.empty() || world_.clock.now() < stuck_until_;
     }
     void network_changed();
+
+    // --- a disk that loses WAL (lost_wal.cc)
+    void cut_wal(std::size_t records);  // so many are gone from its end
+    void put_disk(Disk snapshot);
+    // Called once, when the processes have ended and before the agent hears of that.
+    void when_down(Then then) { when_down_ = std::move(then); }
+    WalPosition end_of_wal() const;
+    bool can_become_consistent() const;  // with the WAL that it has
+    Timeline timeline_with_own_commits(const Server& other) const;
 
     // --- what users do to it (users.cc). All of this ends with its processes.
     void write_in_bulk();  // so much WAL that a crash recovery takes long
@@ -324,6 +339,7 @@ class Server {
     bool crashed_ = false;
     bool process_crashed_ = false;
     bool recovers_by_itself_ = false;
+    bool paused_ = false;  // the cluster, as the configuration says
     bool writes_ended_ = false;
     bool hands_over_ = false;  // with the stop that is under way
     bool ending_ = false;      // end_all is under way
@@ -353,6 +369,7 @@ class Server {
     std::optional<Instant> armed_until_;
     Timer guard_timer_;
     Postgres::Events events_;
+    Then when_down_;
 
     std::optional<ReplayObstacle> replay_obstacle_;
     Instant held_since_;

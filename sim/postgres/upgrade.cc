@@ -35,7 +35,7 @@ Workspace linked_to(const Disk& former, int major, SystemId system_id, const Wal
         record.timeline = Timeline{1};
         disk.wal.append(record);
     }
-    disk.checkpoint = {Timeline{1}, disk.wal.end()};
+    disk.checkpoint = kFirstCheckpoint;
     disk.wal.append(first);
     disk.flushed = disk.wal.size();
     return {.exists = true,

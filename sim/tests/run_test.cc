@@ -14,7 +14,7 @@ std::string complaint(const RunOptions& options, const RunResult& result) {
     if (!result.violation) return "";
     return result.violation->invariant + ": " + result.violation->what + "\n  repeat: pgherd-sim --seed " +
            std::to_string(options.seed) + " --members " + std::to_string(options.members) +
-           (options.upgrades ? " --upgrades" : "");
+           (options.upgrades ? " --upgrades" : "") + (options.lossy_disks ? " --lossy-disks" : "");
 }
 
 TEST(Run, TheSameSeedTakesTheSameCourse) {
@@ -34,6 +34,7 @@ TEST(Run, SeedsThatOnceFailedPass) {
         std::string option;
         std::istringstream(line) >> options.seed >> options.members >> option;
         options.upgrades = option == "--upgrades";
+        options.lossy_disks = option == "--lossy-disks";
         EXPECT_EQ(complaint(options, run(options)), "") << line;
     }
 }

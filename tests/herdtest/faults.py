@@ -16,7 +16,7 @@ def postmaster_killed(cluster, member):
 
 @contextlib.contextmanager
 def backend_killed(cluster, member):
-    """As by the OOM killer. The postmaster then ends all other sessions, and begins a crash recovery by itself."""
+    """As by the OOM killer. The postmaster then ends all other sessions."""
     with contextlib.suppress(ValueError):  # the session cannot answer
         member.sql("copy (select) to program 'kill -9 $PPID'")
     yield

@@ -80,8 +80,8 @@ def test_a_standby_takes_over_after_a_crash_and_a_statement_does_not_chase_the_l
         assert last_change(cluster)["cause"] == "postgres-crashed"
 
 
-def test_a_postmaster_that_exits_after_a_crash_does_not_pass_the_lead_round_either():
-    with running({"restart_after_crash": "off"}) as cluster:
+def test_a_postmaster_that_recovers_by_itself_does_not_pass_the_lead_round_either():
+    with running({"restart_after_crash": "on"}) as cluster:
         first = busy_leader(cluster)
         second = after_crash(cluster, first, faults.backend_killed)
         assert second is not first

@@ -74,10 +74,9 @@ SIMULATOR = _build("sim", "release", "pgherd-sim")
 FUZZERS = _build("fuzz", "fuzz", "pgherd_fuzz_targets")
 
 
-def _sweep(lane: str, seeds: int, members: int = 0, upgrades: bool = False) -> Job:
-    size = (["--members", str(members)] if members else []) + (["--upgrades"] if upgrades else [])
-    return _compute(lane, " ".join([f"{seeds} seeds", *size]), "build/release/sim/pgherd-sim", "--jobs", str(CORES), "--seeds", str(seeds),
-                    *size, needs=SIMULATOR)
+def _sweep(lane: str, seeds: int, *options: str) -> Job:
+    return _compute(lane, " ".join([f"{seeds} seeds", *options]), "build/release/sim/pgherd-sim", "--jobs", str(CORES),
+                    "--seeds", str(seeds), *options, needs=SIMULATOR)
 
 
 def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
@@ -126,8 +125,8 @@ SHORT: Mapping[str, Sequence[Job]] = {
     "faults": _each_file("faults", [FAULTS]),
     "real": _each_file("real", REAL),
     "package": _each_file("package", [pathlib.Path("tests/package/test_contents.py")], PACKAGE),
-    "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500), _sweep("sim", 30, members=7),
-            _sweep("sim", 150, upgrades=True)],
+    "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500),
+            _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks")],
     "lint": [_build("lint", "release", "pgherd_link_tests"),
              _compute("lint", "clang-tidy", *IDLE, "tools/check", "clang-tidy", needs=BUILD)],
     "fuzz": [_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)],
@@ -137,7 +136,8 @@ LONG: Mapping[str, Sequence[Job]] = {
     "install": _fresh_debian(),
     "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
     "asan": _unit("asan", "asan"),
-    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, members=7), _sweep("sweep", 5000, upgrades=True),
+    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
+              _sweep("sweep", 20000, "--lossy-disks"),
               _compute("sweep", "orders of hooks", "env", "HISTORIES=10000", "build/release/src/platform_charm_test",
                        needs=_build("sweep", "release", "platform_charm_test")),
               _compute("sweep", "the operator's histories", "env", "HISTORIES=1000", "build/release/src/platform_operator_test",

@@ -55,13 +55,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                 write("failover", IfRevision{request.modified}, std::nullopt);
             },
             [&](const ha::WriteSync& wanted) { write_sync_record(wanted.record); },
-            [&](const ha::ClaimTimeline& wanted) {
-                write("timeline", unchanged_since(state_.seen.cluster->claim.modified),
-                      write_timeline({.timeline = wanted.timeline,
-                                      .member = state_.config.name,
-                                      .modified = {},
-                                      .restored = wanted.restored}));
-            },
+            [&](const ha::ClaimTimeline& wanted) { claim_timeline(wanted); },
             [&](const ha::AskPeers& ask) {
                 ask_peers(ask.members, ask.briefly ? kBriefly : question_limit());
             },
@@ -69,11 +63,15 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::AskUpstream& ask) {
                 ask_upstream(ask.member, ask.briefly ? kBriefly : 2 * question_limit());
             },
+            [&](const ha::ReadWal&) { instance_.read_wal(); },
             [&](const ha::Bootstrap&) { bootstrap(rule); },
             [&](const ha::Clone& clone) { this->clone(clone.source, rule); },
             [&](const ha::StartPrimary&) { start_postgres({.standby = false, .upstream = {}}, rule); },
             [&](const ha::StartStandby& start) {
-                start_postgres({.standby = true, .upstream = upstream(start.upstream)}, rule);
+                start_postgres({.standby = true,
+                                .upstream = upstream(start.upstream),
+                                .own_wal_first = ha::replays_own_wal_first(state_.seen)},
+                               rule);
             },
             [&](const ha::Stop& stop) { this->stop(stop.kind, rule); },
             [&](const ha::Promote& wanted) { promote(wanted.timeline, rule); },
@@ -157,6 +155,17 @@ void Agent::write_sync_record(const SyncRecord& record) {
     });
 }
 
+void Agent::claim_timeline(const ha::ClaimTimeline& wanted) {
+    const TimelineClaim& before = state_.seen.cluster->claim;
+    TimelineClaim claim{.timeline = wanted.timeline,
+                        .member = state_.config.name,
+                        .restored = wanted.restored,
+                        .unverified = before.unverified};
+    if (wanted.unverified_from.known())
+        claim.unverified.add({wanted.unverified_from, Timeline{wanted.timeline.value - 1}});
+    write("timeline", unchanged_since(before.modified), write_timeline(claim));
+}
+
 // The claim is replaced and not deleted, because a member that recalls it would take that for a loss.
 void Agent::record_upgraded_cluster(SystemId id) {
     const ClusterView& view = *state_.seen.cluster;
@@ -174,10 +183,10 @@ void Agent::ask_peers(const std::vector<MemberName>& members, Duration limit) {
     if (!view) return;
     if (state_.seen.doubt)
         return questions_.ask_peers(*view, members, limit, Asker::other, trust_.best().members);
-    bool as_candidate =
-        !instance_.state().primary() && (view->unlocked() || view->led_by(state_.config.name));
+    const bool as_primary = instance_.state().primary() || memory_.recovering_since;
+    bool as_candidate = !as_primary && (view->unlocked() || view->led_by(state_.config.name));
     if (as_candidate && view->unlocked()) instance_.observe();
-    const Asker otherwise = instance_.state().primary() ? Asker::primary : Asker::other;
+    const Asker otherwise = as_primary ? Asker::primary : Asker::other;
     questions_.ask_peers(*view, members, limit, as_candidate ? Asker::candidate : otherwise);
 }
 
@@ -218,6 +227,8 @@ void Agent::bootstrap(std::string_view rule) {
 }
 
 void Agent::clone(const MemberName& source, std::string_view rule) {
+    // The last answer of the leader was compared with the former data.
+    questions_.forget_answers();
     auto start = [this, from = upstream(source)](Postgres& postgres, Done<void> done) {
         postgres.clone(from, instance_.progress_sink(), std::move(done));
     };

@@ -140,6 +140,7 @@ void Agent::observe() {
     seen.lock_decided_at = lease_.picture();
     seen.watchdog_usable = lease_.enforced();
     seen.pg = instance_.state();
+    seen.stored_wal = instance_.stored_wal();
     seen.wal_stands_still = instance_.wal_stands_still();
     seen.running = instance_.running();
     seen.finished = instance_.finished();
@@ -153,6 +154,8 @@ void Agent::observe() {
     seen.asked.to_reload = reload_.due(seen.now);
     seen.lease_given_up = lease_.given_up();
     seen.rehearsal = upgrades_.rehearsal();
+    if (seen.cluster)
+        for (const auto& [name, member] : seen.cluster->members) seen.last_in_store[name] = seen.now;
     seen.peers = questions_.peers();
     seen.upstream = questions_.upstream();
     observe_self();

@@ -104,6 +104,7 @@ class Agent {
     void release_lock();
     void take_initialize();
     void write_sync_record(const SyncRecord& record);
+    void claim_timeline(const ha::ClaimTimeline& wanted);
     void record_upgraded_cluster(SystemId id);
     void ask_peers(const std::vector<MemberName>& members, Duration limit);
     void ask_failsafe(const std::vector<MemberName>& members);

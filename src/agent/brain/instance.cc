@@ -59,6 +59,7 @@ void Instance::observation(Result<PostgresState> result) {
         wal_stands_still_ = result->primary() && result->flush_awaited && state_.flush_awaited &&
                             result->position == state_.position;
         state_ = std::move(*result);
+        if (state_.postmaster != Postmaster::stopped || state_.data != DataDirectory::valid) forget_wal();
         // After a restart of the agent, the value that an earlier agent has set is in force.
         if (!sync_names_ && state_.in_recovery) sync_names_ = state_.synchronous_standby_names;
         state_.crashed = state_.crashed || crashed;
@@ -102,6 +103,7 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
     PGHERD_ASSERT(!running_ && !ended_, "two operations of PostgreSQL at once");
     running_ = ha::RunningOperation{operation, clock_.now(), rule, as_primary};
     fenced_ = false;
+    forget_wal();
     progress_.clear();
     log_.write({LogLevel::info,
                 "operation-begins",
@@ -163,6 +165,22 @@ void Instance::hurry_replay() {
         hurrying_ = false;
         if (!result) log_.warning("replay", with_context(result.error(), "cannot hurry the replay").message);
     }));
+}
+
+void Instance::read_wal() {
+    if (reading_wal_ != Reading::no) return;
+    reading_wal_ = Reading::under_way;
+    postgres_.read_wal(scope_.bind([this](const Result<WalPosition>& end) {
+        if (!end) log_.warning("wal-unreadable", with_context(end.error(), "cannot check the WAL").message);
+        if (std::exchange(reading_wal_, Reading::no) == Reading::under_way)
+            stored_wal_ = {end.value_or(WalPosition{}), clock_.now()};
+        changed_();
+    }));
+}
+
+void Instance::forget_wal() {
+    stored_wal_.reset();
+    if (reading_wal_ == Reading::under_way) reading_wal_ = Reading::outdated;
 }
 
 Postgres::Progress Instance::progress_sink() {

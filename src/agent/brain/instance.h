@@ -38,6 +38,7 @@ class Instance {
     const Histogram& observations() const { return observations_; }
     // Sessions wait for the WAL to reach the disk, and between the last two observations nothing has.
     bool wal_stands_still() const { return wal_stands_still_; }
+    const std::optional<ha::StoredWal>& stored_wal() const { return stored_wal_; }
     std::optional<Lsn> sync_noted() const { return sync_noted_; }
     // synchronous_standby_names as last set here. Nothing: the agent has just started and does not know.
     const std::optional<std::string>& sync_names() const { return sync_names_; }
@@ -52,12 +53,15 @@ class Instance {
     void will_start_with(const std::string& sync_names) { sync_names_ = sync_names; }
     void set_sync_names(std::string names);
     void hurry_replay();
+    // Finds stored_wal(), which holds until the next operation or start.
+    void read_wal();
     Postgres::Progress progress_sink();
     Postgres& port() { return postgres_; }
 
   private:
     void on_event(PostgresEvent event);
     void observation(Result<PostgresState> result);
+    void forget_wal();
 
     Postgres& postgres_;
     Clock& clock_;
@@ -71,6 +75,8 @@ class Instance {
     bool observe_again_ = false;
     std::vector<Then> await_next_look_;
     bool hurrying_ = false;
+    enum class Reading { no, under_way, outdated } reading_wal_ = Reading::no;
+    std::optional<ha::StoredWal> stored_wal_;
     std::optional<ha::RunningOperation> running_;
     std::optional<ha::FinishedOperation> finished_;
     std::optional<ha::FinishedOperation> ended_;  // becomes `finished_` with the next observation

@@ -64,6 +64,7 @@ Ailment own_ailment(const AgentState& state, const Member& member) {
     const bool promotes = state.seen.running && state.seen.running->operation == ha::Operation::promote;
     if (!pg.primary() && (promotes || (pg.standby() && member.role == Role::primary)))
         return Ailment::not_promoted;
+    if (state.decision.memory.rewind == ha::Memory::Rewind::refused) return Ailment::diverged;
     const Ailment at_work = pg.standby()   ? ailment_of_replay(pg)
                             : pg.primary() ? ailment_of_writes(state)
                                            : Ailment::none;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agent/brain/own_health.h"
+#include "agent/syncrep/syncrep.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -36,6 +37,9 @@ bool has_hardly_moved(StatusRecord stored, const StatusRecord& now, const AgentS
     const std::int64_t lag = state.seen.config.maximum_lag_on_failover;
     if (are_close(stored.optime, now.optime, lag < 0 ? kFar : std::min(kFar, std::uint64_t(lag) / 4)))
         stored.optime = now.optime;
+    if (stored.acknowledged && now.acknowledged &&
+        are_close(stored.acknowledged->position.lsn, now.acknowledged->position.lsn))
+        stored.acknowledged->position.lsn = now.acknowledged->position.lsn;
     for (auto& [name, position] : stored.slots) {
         const auto spec = state.seen.config.slots.find(name);
         const bool logical = spec != state.seen.config.slots.end() && spec->second.logical;
@@ -44,6 +48,15 @@ bool has_hardly_moved(StatusRecord stored, const StatusRecord& now, const AgentS
             position = found->second;
     }
     return write_status(stored) == write_status(now);
+}
+
+// It never goes back, so a primary that has lost WAL cannot erase the evidence.
+std::optional<Acknowledged> acknowledged_so_far(const ClusterView& view, const PostgresState& pg) {
+    if (view.sync.empty() || !pg.system_id) return std::nullopt;
+    auto position = syncrep::acknowledged_position(pg);
+    if (const auto& before = view.status.acknowledged; before && before->system_id == pg.system_id)
+        position = std::max(position, std::optional(before->position));
+    return position.transform([&](WalPosition at) { return Acknowledged{*pg.system_id, at}; });
 }
 
 MemberState member_state(const ha::Observation& seen) {
@@ -233,6 +246,7 @@ void Publisher::publish_status(const AgentState& state, const std::map<std::stri
     status.optime = state.seen.pg.position;
     status.slots = slots;
     status.retain_slots = state.retained_slots;
+    status.acknowledged = acknowledged_so_far(*mirror_.view(), state.seen.pg);
     const StatusRecord& stored = mirror_.view()->status;
     std::string value = write_status(status);
     const bool can_wait = write_status(stored) != value && has_hardly_moved(stored, status, state);

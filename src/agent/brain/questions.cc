@@ -85,6 +85,7 @@ void Questions::answered(std::uint64_t round, std::int64_t era, const PeerIdenti
         answer.replayed = result->replayed;
         answer.replay_held = result->replay_held;
         answer.lacks_slots = result->lacks_slots;
+        answer.wal_unverified = result->wal_unverified;
         answer.nofailover = result->nofailover;
         answer.priority = result->failover_priority;
         answer.watchdog_failed = result->watchdog_failed;
@@ -184,6 +185,7 @@ void Questions::ask_upstream(const MemberName& member, const Upstream& upstream,
                 answer.in_recovery = result->in_recovery;
                 answer.switchpoints = std::move(result->switchpoints);
                 answer.continues_own_wal = result->continues_own_wal;
+                answer.own_commits_on = result->own_commits_on;
             } else {
                 answer.silent = silent(result.error());
                 answer.error = result.error().message;

@@ -190,7 +190,8 @@ void Requests::claim_timeline(Answer answer) {
                                    .member = state_.config.name,
                                    .modified = {},
                                    .for_restore = true,
-                                   .restored = view->claim.restored}),
+                                   .restored = view->claim.restored,
+                                   .unverified = view->claim.unverified}),
                    {}},
                   kWriteLimit, [claimed, answer = std::move(answer)](Result<Revision> result) mutable {
                       answer(result
@@ -273,6 +274,8 @@ void Requests::reinitialize(bool force, bool from_leader, Answer answer) {
     if (instance_.state().data == DataDirectory::foreign)
         return answer(
             {503, "The data directory holds something that is no PostgreSQL instance, can not reinitialize"});
+    if (state_.decision.memory.rewind == ha::Memory::Rewind::refused && !force)
+        return answer({503, "This member has commits that the leader lacks. Use force to discard them."});
     if (const auto& running = instance_.running(); (running && !force) || asked_.to_reinitialize)
         return answer({503, fmt::format("{} already in progress",
                                         running ? ha::to_string(running->operation) : "reinitialize")});

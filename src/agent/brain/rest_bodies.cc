@@ -63,6 +63,7 @@ void add_server(JsonObject& body, const AgentState& state) {
     body["server_version"] = pg.server_version;
     body["xlog"] = xlog(pg);
     if (pg.reads_own_wal) body["reads_own_wal"] = true;
+    if (pg.standby() && !ha::has_verified_wal(pg, state.decision.memory)) body["wal_unverified"] = true;
     if (pg.replay_held && pg.replay_held != ReplayObstacle::delay) body["replay_stands_still"] = true;
     if (!state.uncopied_slots.empty())
         body["uncopied_slots"] = boost::json::array(state.uncopied_slots.begin(), state.uncopied_slots.end());

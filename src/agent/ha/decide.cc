@@ -21,8 +21,13 @@ bool is_any(const Action& action) {
 
 // What must hold for an action, whichever rule asks for it. Otherwise data could be lost.
 void check_action(const Facts& f, const Action& action) {
-    if (is_any<Promote, StartPrimary, WriteSync, SetSynchronousStandbyNames>(action))
+    if (is_any<Promote, WriteSync, SetSynchronousStandbyNames>(action))
         PGHERD_ASSERT(f.lock_held, "only the holder of the lock may do this");
+    if (is_any<StartPrimary>(action))
+        PGHERD_ASSERT(f.lock_held || f.restarts_in_failsafe, "a primary starts only with the right to lead");
+    if (is_any<Promote, StartPrimary>(action))
+        PGHERD_ASSERT(f.upgrade.holds || !(f.wal.ahead || f.wal.behind_store),
+                      "a member that is known to lack WAL takes no writes");
     if (is_any<Promote>(action))
         PGHERD_ASSERT(
             f.timeline_claimed && !f.before_promotion && !f.failsafe_leader_lives && !f.takeover.must_recruit,
@@ -120,9 +125,20 @@ std::span<const Table> tables() {
          kAfterUpgradeRules},
         {"A user wants a restart or a new copy of the data", any, kUserRules},
         {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},
+        {"PostgreSQL is down, and the lock is not ours",
+         [](const Facts& f) {
+             const bool stays_down =
+                 (f.paused && !f.memory.returns_in_pause) || (f.unlocked && f.race.stands_back);
+             return f.down && f.data_valid && f.registered && !f.lock_recorded && !f.standby_cluster &&
+                    !stays_down;
+         },
+         kStoredWalRules},
         // While the lease still runs, a crashed primary is treated as if the store answered.
         {"The store is silent",
-         [](const Facts& f) { return !f.seen.store_ok && !(f.down && f.lock_held && f.now < f.stop_at); },
+         [](const Facts& f) {
+             return !f.seen.store_ok && !(f.down && f.lock_held && f.now < f.stop_at) &&
+                    !f.restarts_in_failsafe;
+         },
          kSilenceRules},
         {"PostgreSQL starts or stops by itself", [](const Facts& f) { return f.starting || f.stopping; },
          kTransitionRules},
@@ -139,7 +155,8 @@ std::span<const Table> tables() {
         {"The data directory",
          [](const Facts& f) { return !f.memory.bootstrapping || !f.data_valid || f.down; }, kDataRules},
         {"Paused", [](const Facts& f) { return f.paused; }, kPauseRules},
-        {"The lock is recorded as ours", [](const Facts& f) { return f.lock_recorded; }, kOwnLockRules},
+        {"The lock is recorded as ours",
+         [](const Facts& f) { return f.lock_recorded && !f.restarts_in_failsafe; }, kOwnLockRules},
         {"We have the lock, PostgreSQL is down", [](const Facts& f) { return f.lock_recorded && f.down; },
          kRecoveryRules},
         {"This standby is in trouble", [](const Facts& f) { return !f.may_write; }, kStandbyRules},
@@ -150,6 +167,8 @@ std::span<const Table> tables() {
          kPromotionRules},
         {"The leader is silent, and its lease has not ended",
          [](const Facts& f) { return f.takeover.leader_is_gone; }, kSilentLeaderRules},
+        {"Another member leads, and WAL may have been lost", [](const Facts& f) { return f.another_leads; },
+         kLostWalRules},
         {"Another member leads, PostgreSQL is down", [](const Facts& f) { return f.another_leads && f.down; },
          kRejoinRules},
         {"Another member leads", [](const Facts& f) { return f.another_leads; }, kReplicaRules},

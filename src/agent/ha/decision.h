@@ -43,7 +43,8 @@ struct WriteSync {  // replace `sync` if it has not changed since record.modifie
 };
 struct ClaimTimeline {  // replace `timeline` if it has not changed
     Timeline timeline;
-    Timeline restored;  // see TimelineClaim
+    Timeline restored;              // see TimelineClaim
+    Timeline unverified_from = {};  // this one and all up to `timeline` are left without proof; 0: none
 };
 struct PutStoreRight {                    // write the recalled records, and end the doubt
     bool with_standbys;                   // false: `sync` names its leader only
@@ -68,6 +69,7 @@ struct AskUpstream {
     MemberName member;
     bool briefly = false;
 };
+struct ReadWal {};  // how far that of the stopped instance goes
 // --- PostgreSQL
 struct Bootstrap {};
 struct Clone {
@@ -123,8 +125,8 @@ struct Exit {           // only an operator can help; the exit code is 1
 using Action =
     std::variant<AcquireLock, TakeOverLock, RenewLock, ReleaseLock, TakeInitialize, WriteInitialize,
                  DropInitialize, WriteConfig, ClearRequest, WriteSync, ClaimTimeline, AskPeers, AskFailsafe,
-                 AskUpstream, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind,
-                 Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
+                 AskUpstream, ReadWal, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow,
+                 Rewind, Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
                  Restart, Reinitialize, CopySlots, Reload, RefuseRestart, RefuseReinitialize, GiveUpLease,
                  PutStoreRight, ForgetCluster, WriteUpgrade, RecordUpgradedCluster, UpgradeData,
                  UpgradeBeside, EndAgent, Exit>;
@@ -150,6 +152,12 @@ Decision decide(const Observation& seen, const Memory& memory);
 std::int64_t question_to_leader(const Memory& memory);
 // The next number that no timeline has, as far as this member knows.
 Timeline unused_timeline(const Observation& seen);
+
+// Whether the standby here has caught up with a primary since it was started. Until then it may have less WAL
+// than it has confirmed.
+bool has_verified_wal(const PostgresState& pg, const Memory& memory);
+// See StartSpec::own_wal_first.
+bool replays_own_wal_first(const Observation& seen);
 
 // What this member tells the leader of a major upgrade. Nothing: none is under way.
 std::optional<UpgradeReport> upgrade_report(const Observation& seen, const Memory& memory);

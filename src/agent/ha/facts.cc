@@ -91,6 +91,8 @@ void derive_recovery(Facts& f) {
     const auto& finished = f.seen.finished;
     f.backed_off = f.memory.retry_after && f.now < *f.memory.retry_after;
     f.start_failed = f.down && f.memory.failed_starts > 0 && finished && !finished->ok;
+    f.restarts_in_failsafe = f.down && f.seen.pg.crashed && f.memory.led && f.lock_recorded && !f.lock_held &&
+                             f.failsafe_holds && !f.seen.store_ok && !f.start_failed && f.now < f.stop_at;
     if (f.memory.recovering_since) {
         f.start_deadline = *f.memory.recovering_since + f.seen.config.primary_start_timeout;
         f.start_expired = f.now >= *f.start_deadline;
@@ -117,16 +119,19 @@ void derive_synchronous(Facts& f) {
     f.impersonated = syncrep::impersonated(input);
 }
 
+bool is_forced_here(const Facts& f) {
+    const FailoverRequest* wanted = f.request.wanted;
+    return wanted && wanted->candidate == f.self() && wanted->leader.empty();
+}
+
 // Every leader changes one of these records before anything else.
 void derive_old_news(Facts& f) {
     const Revision known = f.seen.lock_decided_at;
     const SyncRecord& sync = f.view.sync;
     bool set_changed = sync.modified > known && sync.leader != f.self();
     bool claimed = f.view.claim.modified > known && f.view.claim.member != f.self();
-    const FailoverRequest* wanted = f.request.wanted;
-    bool forced = wanted && wanted->candidate == f.self() && wanted->leader.empty();
     f.won_on_old_news = f.lock_recorded && ((known != Revision() && (set_changed || claimed)) ||
-                                            (!f.race.synchronous_set_allows && !forced));
+                                            (!f.race.synchronous_set_allows && !is_forced_here(f)));
 }
 
 // A claim is good for one promotion only: a promotion that failed half-way may have used its number.
@@ -134,7 +139,9 @@ void derive_timeline(Facts& f) {
     const TimelineClaim& claim = f.view.claim;
     f.timeline_claimed = f.lock_recorded && claim.member == f.self() && !claim.for_restore &&
                          claim.modified > f.view.leader->modified && claim.modified != f.memory.claim_used &&
-                         claim.timeline > std::max(f.position.timeline, f.seen.pg.newest_timeline);
+                         claim.modified != f.memory.wal.claim_before_start &&
+                         claim.timeline > std::max(f.position.timeline, f.seen.pg.newest_timeline) &&
+                         (f.wal.vouched || claim.unverified.contains(f.wal.position.timeline));
     f.unused_timeline = unused_timeline(f.seen);
 }
 
@@ -202,6 +209,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_fetch(f);
     derive_doubt(f);
     derive_rejoin(f);
+    derive_wal(f);
     derive_stuck(f);
     derive_synchronous(f);
     derive_old_news(f);

@@ -108,6 +108,24 @@ struct SuccessionFacts {
     bool checkpoint_can_wait = false;
 };
 
+// A disk may have lost WAL that its member has acknowledged (facts_wal.cc).
+struct WalFacts {
+    // PostgreSQL is stopped.
+    bool incomplete = false;        // its WAL ends before the point at which its data is consistent
+    bool ends_before_fork = false;  // this crashed primary lacks WAL that the leader has received from it
+    // Enough voters with verified WAL have no more than this standby, or no proof is needed.
+    bool vouched = true;
+    bool suspect = false;  // this candidate lacks that proof, and must compare itself with all members
+    // The comparison, for such a candidate and for a stopped primary.
+    std::vector<MemberName> everybody;  // but this member
+    bool compared = false;              // they were asked …
+    bool all_told = false;              // … and each has told its position
+    std::optional<MemberName> ahead;    // has the most WAL, and more than this member
+    bool awaits = false;                // a member that may yet tell its position
+    WalPosition position;               // of this member
+    bool behind_store = false;          // commits were acknowledged beyond that
+};
+
 // The standby here hangs, or its replay does, and only a restart can end that.
 struct StuckFacts {
     bool hinders_promotion = false;
@@ -140,6 +158,7 @@ struct RejoinFacts {
     bool ask_due = false;
     bool leader_promotes = false;  // it has led for a moment, and is a standby yet: there is nothing to ask
     History history = History::unknown;
+    bool has_own_commits = false;      // the leader lacks commits that are here, and they may be acknowledged
     bool leader_has_moved = false;     // to another timeline than the one of this running member
     bool leader_checkpointed = false;  // the leader has finished a checkpoint since its promotion
     bool leader_cannot_start = false;  // the last start of the leader's PostgreSQL has failed
@@ -222,9 +241,10 @@ struct Facts {
     bool backed_off = false;                // something has failed a moment ago
     std::optional<Instant> start_deadline;  // a crashed primary must be up again by then
     bool start_expired = false;
-    bool start_failed = false;     // the last start did not succeed
-    bool makes_a_primary = false;  // the operation under way does
-    bool unanswered = false;       // the primary here has answered nothing, or written no WAL, for too long
+    bool restarts_in_failsafe = false;  // the primary has crashed while the members confirm it for the store
+    bool start_failed = false;          // the last start did not succeed
+    bool makes_a_primary = false;       // the operation under way does
+    bool unanswered = false;  // the primary here has answered nothing, or written no WAL, for too long
 
     bool ends = false;  // the agent is told to end, and the members that stay can do without this one
     // Before this primary stops in order, it gives poolers a moment to hold their clients.
@@ -258,6 +278,7 @@ struct Facts {
     RequestFacts request;
     RejoinFacts rejoin;
     UpgradeFacts upgrade;
+    WalFacts wal;
 
     bool off(std::string_view rule) const {
         for (std::string_view left = without; !left.empty();) {
@@ -283,6 +304,7 @@ void derive_request(Facts& facts);
 void derive_fetch(Facts& facts);
 void derive_doubt(Facts& facts);
 void derive_rejoin(Facts& facts);
+void derive_wal(Facts& facts);
 void derive_stuck(Facts& facts);
 void derive_ending(Facts& facts);
 void derive_synchronous(Facts& facts);
@@ -296,6 +318,8 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine);
 // A stopped server tells the timeline of its latest checkpoint. If it was promoted after that, only the claim
 // of its timeline number shows it.
 Timeline own_timeline(const Facts& facts);
+// Whether an administrator has asked for a failover to this member, whoever has the lock.
+bool is_forced_here(const Facts& facts);
 // Whether a standby would need long to replay what it has received.
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.

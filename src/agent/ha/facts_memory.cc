@@ -116,7 +116,8 @@ void note_role(Facts& f) {
     if (f.paused)
         m.led = f.may_write && f.lock_held;
     else
-        m.led = f.may_write ? m.led || f.entitled : m.led && f.lock_held;
+        m.led =
+            f.may_write ? m.led || f.entitled : m.led && (f.lock_held || (f.failsafe_holds && !f.standby));
     bool serves = f.seen.pg.in_recovery.has_value() && !f.seen.wal_stands_still &&
                   f.seen.pg.logins != Logins::unanswered;
     if ((f.primary && serves) || f.another_leads) m.unfit = false;
@@ -151,6 +152,7 @@ void note_lock(Facts& f) {
         if (std::exchange(m.failed_rewinds, 0) > 0) m.retry_after.reset();
         if (m.rewind != Memory::Rewind::failed || f.standby) m.rewind = Memory::Rewind::check;
     }
+    if (f.lock_recorded && m.rewind == Memory::Rewind::refused) m.rewind = Memory::Rewind::unknown;
     if (f.standby && !f.busy) m.returns_in_pause = false;
     // A cluster that becomes a standby cluster compares its history with the remote primary's.
     if (f.lock_recorded && f.primary && !f.standby_cluster) m.rewind_for = Revision();

@@ -148,6 +148,12 @@ void derive_rejoin(Facts& f) {
     bool streams_from_leader = f.standby && f.seen.pg.streaming() && rejoin.follows &&
                                (rejoin.remote || rejoin.upstream == f.leader);
     if (rejoin.history == History::diverged && streams_from_leader) rejoin.history = History::shared;
+    rejoin.has_own_commits = rejoin.upstream_known && f.data_valid && !f.standby_cluster &&
+                             f.view.claim.unverified.contains(f.seen.upstream->own_commits_on);
+    // The position of a standby shows these commits only when it has replayed them.
+    if (rejoin.has_own_commits && rejoin.history == History::shared &&
+        (f.down ? !f.former_primary : f.seen.pg.reads_own_wal))
+        rejoin.history = History::unknown;
     rejoin.may_wait_in_vain = rejoin.history == History::shared && may_wait_in_vain(f);
     Memory& m = f.memory;
     // Before the leader's first checkpoint, pg_rewind finds an old timeline in its control file. It reports
@@ -155,9 +161,16 @@ void derive_rejoin(Facts& f) {
     if (m.rewind == Memory::Rewind::done && f.down && !f.former_primary &&
         rejoin.history == History::diverged)
         m.rewind = Memory::Rewind::failed;
-    if (m.rewind != Memory::Rewind::check && m.rewind != Memory::Rewind::unknown) return;
-    if (rejoin.history == History::shared) m.rewind = Memory::Rewind::not_needed;
-    if (rejoin.history == History::diverged) m.rewind = Memory::Rewind::needed;
+    // A leader that was restarted on a new timeline has another history than the one that was compared.
+    const bool outdated = f.another_leads && f.seen.upstream && !rejoin.upstream_known;
+    if (m.rewind == Memory::Rewind::needed && outdated && !f.busy) m.rewind = Memory::Rewind::check;
+    if (m.rewind == Memory::Rewind::check || m.rewind == Memory::Rewind::unknown) {
+        if (rejoin.history == History::shared) m.rewind = Memory::Rewind::not_needed;
+        if (rejoin.history == History::diverged) m.rewind = Memory::Rewind::needed;
+    }
+    if (m.rewind == Memory::Rewind::needed && rejoin.has_own_commits && !f.busy &&
+        !f.off("keep-commits-that-the-leader-lacks"))
+        m.rewind = Memory::Rewind::refused;
 }
 
 }  // namespace pgherd::ha

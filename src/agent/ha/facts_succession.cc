@@ -54,7 +54,7 @@ std::optional<MemberName> sooner_standby(const Facts& f) {
     const auto& answers = f.seen.peers.answers;
     const auto votes = std::ranges::count_if(answers, [&](const auto& entry) {
         return f.view.sync.contains(entry.first) && entry.second.in_recovery &&
-               entry.second.position.lsn.valid();
+               entry.second.position.lsn.valid() && !entry.second.wal_unverified;
     });
     if (votes <= f.view.sync.quorum) return std::nullopt;
 

@@ -62,6 +62,7 @@ struct PeerAnswer {
     Lsn replayed = {};  // see PeerStatus
     bool replay_held = false;
     bool lacks_slots = false;
+    bool wal_unverified = false;
     bool nofailover = false;
     int priority = 1;
     bool watchdog_failed = false;
@@ -136,6 +137,13 @@ struct UpstreamAnswer {
     // Where each earlier timeline ended, oldest first.
     std::vector<std::pair<Timeline, Lsn>> switchpoints;
     bool continues_own_wal = false;  // see UpstreamHistory
+    Timeline own_commits_on = {};    // the same
+};
+
+// What the stopped instance has on its disk (see Postgres::read_wal).
+struct StoredWal {
+    WalPosition end;
+    Instant read_at;
 };
 
 // The configuration of this member.
@@ -221,7 +229,8 @@ struct Observation {
 
     // --- PostgreSQL here
     PostgresState pg;
-    bool wal_stands_still = false;  // sessions of the primary wait, and it writes no WAL to its disk
+    std::optional<StoredWal> stored_wal;  // absent: not read since the last operation
+    bool wal_stands_still = false;        // sessions of the primary wait, and it writes no WAL to its disk
     std::optional<RunningOperation> running;
     std::optional<FinishedOperation> finished;  // the latest one
     // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
@@ -250,6 +259,7 @@ struct Observation {
     std::optional<Rehearsal> rehearsal;
 
     // --- the others
+    std::map<MemberName, Instant> last_in_store;  // also of members whose record has ended
     PeerRound peers;
     std::optional<UpstreamAnswer> upstream;
 };
@@ -263,9 +273,26 @@ struct UpgradeMemory {
     bool operator==(const UpgradeMemory&) const = default;
 };
 
+// Whether the WAL here is known to be complete (facts_wal.cc). A run of PostgreSQL is told from the next by
+// PostgresState::sessions_since.
+struct WalMemory {
+    std::optional<WallTime> verified_run;  // in this run the standby has caught up with a primary
+    std::optional<WallTime> target_run;    // in this one it has begun to stream, …
+    Lsn target;                            // … and the primary was here then
+    Instant unready_at;   // when this member was last seen not to be a standby that knows its position
+    Instant starting_at;  // when another member was last waited for because it was starting
+    // The member that was last found to have more WAL. That still counts when it stops answering.
+    MemberName ahead;
+    WalPosition ahead_at;
+    Revision claim_before_start;  // the disk may have lost a promotion that has used this claim
+    bool vouched = false;         // see WalFacts
+    bool operator==(const WalMemory&) const = default;
+};
+
 // What the next decision must know of this one. Only decisions change it; it is lost when the agent ends.
 struct Memory {
-    enum class Rewind { unknown, check, needed, not_needed, done, failed };
+    // `refused`: it is needed, but would discard commits that may have been acknowledged.
+    enum class Rewind { unknown, check, needed, refused, not_needed, done, failed };
     Rewind rewind = Rewind::unknown;          // does this data directory share the leader's history?
     Revision rewind_for;                      // the revision of the leader record that `rewind` is about
     Revision restarted_for;                   // the leader record for which a standby was restarted
@@ -319,6 +346,7 @@ struct Memory {
     bool led_until_the_end = false;          // had the lock when this agent gave up its lease
     bool returns_in_pause = false;           // PostgreSQL went down for an operator's request, and comes back
     UpgradeMemory upgrade;
+    WalMemory wal;
     bool operator==(const Memory&) const = default;
 };
 

@@ -49,6 +49,7 @@ extern const std::span<const Rule> kSuccessionRules;
 extern const std::span<const Rule> kInFlightRules;
 extern const std::span<const Rule> kUserRules;
 extern const std::span<const Rule> kUnreadRules;
+extern const std::span<const Rule> kStoredWalRules;
 extern const std::span<const Rule> kSilenceRules;
 extern const std::span<const Rule> kTransitionRules;
 extern const std::span<const Rule> kDoubtRules;
@@ -65,6 +66,7 @@ extern const std::span<const Rule> kRaceRules;
 extern const std::span<const Rule> kLeaderRules;
 extern const std::span<const Rule> kPromotionRules;
 extern const std::span<const Rule> kSilentLeaderRules;
+extern const std::span<const Rule> kLostWalRules;
 extern const std::span<const Rule> kRejoinRules;
 extern const std::span<const Rule> kReplicaRules;
 
@@ -118,6 +120,26 @@ inline void ask_peers_again(const Facts& f, Decision& d) {
         act(d, AskPeers{f.race.others});
     else
         wake_at(d, f.seen.peers.asked + kAskAgain);
+}
+
+// Clients wait for these answers, so they are asked for more often than others.
+inline void ask_everybody(const Facts& f, Decision& d) {
+    const bool due = !f.wal.compared || f.now - f.seen.peers.asked >= kAskUpstreamAgain;
+    if (due && !f.race.in_progress && !f.wal.everybody.empty()) act(d, AskPeers{f.wal.everybody});
+    wake_at(d, f.now + kAskUpstreamAgain);
+}
+
+// PostgreSQL stays down here while the candidate, or with an empty name any member, has its chance.
+inline void stand_back_for(const MemberName& candidate, Decision& d) {
+    d.memory.handing_over_to = candidate;
+    d.memory.handover_released.reset();
+    d.memory.handover_timed_out = false;
+}
+
+inline void perform_step(Decision& d, const syncrep::Step& step) {
+    if (const auto* swap = std::get_if<syncrep::SwapRecord>(&step)) act(d, WriteSync{swap->record});
+    if (const auto* names = std::get_if<syncrep::SetNames>(&step))
+        act(d, SetSynchronousStandbyNames{names->names});
 }
 
 inline bool failed_bootstrap(const Facts& f) {

@@ -100,6 +100,21 @@ void refuse(const Facts& f, Decision& d, std::string_view why) {
 }
 
 constexpr Rule kUser[] = {
+    {"reinitialize-would-discard-commits",
+     "A new copy of the data is wanted here, but this member has commits that the leader lacks. That takes "
+     "force.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) {
+         const bool undecided = f.rejoin.has_own_commits && f.memory.rewind == Memory::Rewind::check;
+         return f.seen.asked.to_reinitialize && !f.seen.asked.by_force &&
+                (undecided || f.memory.rewind == Memory::Rewind::refused);
+     },
+     [](const Facts& f, Decision& d) {
+         refuse<RefuseReinitialize>(f, d,
+                                    "This member is not reinitialized: it has commits that the leader lacks "
+                                    "(force discards them).");
+     }},
+
     {"reinitialize",
      "A user wants a new copy of the data here. Another member leads, and no commit depends on this one. "
      "PostgreSQL is stopped and the data moved aside.",
@@ -154,6 +169,20 @@ constexpr Rule kUser[] = {
      [](const Facts& f, Decision& d) {
          refuse<RefuseRestart>(f, d,
                                "The primary is not restarted: this member does not hold the leader lock.");
+     }},
+
+    {"restart-refused-while-recovering",
+     "A user wants a restart, but PostgreSQL is down, and is the primary or lacks WAL. The agent starts it "
+     "by "
+     "itself when its WAL allows that.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) {
+         const bool unchecked = (restarts_as_primary(f) && f.lock_held) || f.wal.incomplete;
+         return f.seen.asked.to_restart && f.down && unchecked && !f.paused;
+     },
+     [](const Facts& f, Decision& d) {
+         refuse<RefuseRestart>(f, d,
+                               "PostgreSQL is not restarted: it is down, and the agent is recovering it.");
      }},
 
     {"checkpoint-before-restart",

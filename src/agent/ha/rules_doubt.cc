@@ -18,7 +18,9 @@ constexpr std::uint32_t kUnheardOfTimelines = 16;
 std::uint32_t timelines_to_pass_over(const Facts& f) {
     const bool given_up = f.forced && !f.doubt.missing.empty();
     const bool anybody_may_lead = !f.synchronous && !f.standby_cluster;
-    return !f.primary && (given_up || anybody_may_lead) ? kUnheardOfTimelines : 0;
+    if (f.primary) return 0;
+    // A member that is given up may have passed over as many itself.
+    return (given_up ? kUnheardOfTimelines : 0) + (anybody_may_lead ? kUnheardOfTimelines : 0);
 }
 
 // Without data of this cluster a member has nothing to say, and the rules for the data directory go on.

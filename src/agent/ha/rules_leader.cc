@@ -1,4 +1,4 @@
-// This member has the lock, confirmed, and PostgreSQL runs: lead, hand over, or become a primary first.
+// This member has the lock, confirmed, and PostgreSQL runs: lead, or hand over.
 #include "agent/ha/rule.h"
 
 namespace pgherd::ha {
@@ -8,12 +8,6 @@ namespace {
 // What an operator has asked of this leader. A paused standby cluster is left alone.
 const FailoverRequest* request(const Facts& f) {
     return f.in_office && !(f.standby_cluster && f.paused) ? f.request.wanted : nullptr;
-}
-
-void perform_step(Decision& d, const syncrep::Step& step) {
-    if (const auto* swap = std::get_if<syncrep::SwapRecord>(&step)) act(d, WriteSync{swap->record});
-    if (const auto* names = std::get_if<syncrep::SetNames>(&step))
-        act(d, SetSynchronousStandbyNames{names->names});
 }
 
 void clear_request(const Facts& f, Decision& d, std::string_view why) {
@@ -26,9 +20,7 @@ void clear_request(const Facts& f, Decision& d, std::string_view why) {
 void hand_over_to(const MemberName& candidate, const Facts& f, Decision& d) {
     say(d, "PostgreSQL is stopped in order, to hand over to {}.",
         candidate.empty() ? "any member" : candidate.text());
-    d.memory.handing_over_to = candidate;
-    d.memory.handover_released.reset();
-    d.memory.handover_timed_out = false;
+    stand_back_for(candidate, d);
     d.memory.returns_in_pause = f.paused;
     keep_lock(f, d);
     act(d, Stop{StopKind::graceful});
@@ -39,19 +31,25 @@ void hand_over(const Facts& f, Decision& d) {
     hand_over_to(f.request.wanted->candidate, f, d);
 }
 
-constexpr Duration kRecruitAgain = std::chrono::milliseconds(20);
-
-std::vector<MemberName> voters(const Facts& f) {
-    std::vector<MemberName> others = f.view.sync.standbys;
-    std::erase(others, f.self());
-    return others;
-}
-
 bool full(const Facts& f) {
     return f.primary && f.memory.disk_full && !f.standby_cluster;
 }
 
 constexpr Rule kLeader[] = {
+    {"primary-lacks-acknowledged-commits",
+     "PostgreSQL was restarted here without the agent, and has less WAL than was acknowledged. It is stopped "
+     "at "
+     "once.",
+     "A disk that has lost WAL", false, [](const Facts& f) { return f.primary && f.wal.behind_store; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (!f.paused) return act(d, Stop{StopKind::immediate});
+         d.text =
+             "This primary has less WAL than was acknowledged. Stop it, or resume the cluster, so that a "
+             "standby can take over.";
+         d.needs_operator = true;
+     }},
+
     {"leader-cannot-serve",
      "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL "
      "(its disk is full or hangs, for example). Another member can take over, so PostgreSQL is killed and "
@@ -167,9 +165,7 @@ constexpr Rule kLeader[] = {
      "PostgreSQL runs on, and the lock is released.",
      "A planned switchover", false, [](const Facts& f) { return request(f) && f.standby_cluster; },
      [](const Facts& f, Decision& d) {
-         d.memory.handing_over_to = f.request.wanted->candidate;
-         d.memory.handover_released.reset();
-         d.memory.handover_timed_out = false;
+         stand_back_for(f.request.wanted->candidate, d);
          release_lock(f, d);
      }},
 
@@ -254,125 +250,6 @@ constexpr Rule kLeader[] = {
      keep_lock},
 };
 
-// The mark of a restore is in the same record, and stays there.
-void claim_unused_timeline(const Facts& f, Decision& d) {
-    act(d, ClaimTimeline{f.unused_timeline, f.restored});
-}
-
-constexpr Rule kPromotion[] = {
-    {"must-not-promote", "This member has the lock, but its tags forbid it to lead. It gives the lock back.",
-     "Who may take the lock", false, [](const Facts& f) { return !f.seen.self.may_lead; }, release_lock},
-
-    {"promotion-failed",
-     "The promotion failed. This member gives the lock back and leaves it to others for a while.",
-     "Patroni: is_healthiest_node", false,
-     [](const Facts& f) {
-         return f.memory.pre_promote_failed && f.now < *f.memory.pre_promote_failed + f.seen.config.ttl;
-     },
-     release_lock},
-
-    {"won-on-an-old-picture",
-     "Another member has led between this member's last news and its winning of the lock. It gives the lock "
-     "back and looks again.",
-     "Who may take the lock", true, [](const Facts& f) { return f.won_on_old_news; }, release_lock},
-
-    {"check-the-store-before-promotion",
-     "This member has found the lock in the store without asking anybody, or another member recalls newer "
-     "records than it sees. It makes sure that the store was not restored from a snapshot.",
-     "When the store has lost its records", true,
-     [](const Facts& f) { return f.memory.lock_unchecked || f.seen.peer_knows_more; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         if (f.memory.lock_unchecked && !f.race.in_progress) act(d, AskPeers{f.race.others});
-     }},
-
-    {"lease-too-short-to-promote",
-     "The lease ends too soon for a promotion. The agent waits for its renewal.", "The lease and the guard",
-     false, [](const Facts& f) { return f.lock_held && f.now >= f.stop_at; }, keep_lock},
-
-    {"not-beside-a-failsafe-leader",
-     "This member has the lock, but the last leader may go on without the store. It asks the synchronous set "
-     "again, or gives the lock back.",
-     "When the store is silent", true,
-     [](const Facts& f) {
-         return f.failsafe_leader_lives || f.race.failsafe_forbids || f.race.voters_may_keep_leader;
-     },
-     [](const Facts& f, Decision& d) {
-         bool heard = f.race.asked_lately || f.race.others.empty();
-         if (f.failsafe_leader_lives || f.race.failsafe_forbids || heard) return release_lock(f, d);
-         keep_lock(f, d);
-         if (!f.race.in_progress) act(d, AskPeers{f.race.others});
-     },
-     "failsafe-leader-lives,failsafe-forbids,voters-may-keep-the-last-leader"},
-
-    {"recruited-in-vain",
-     "Too few members of the synchronous set have left the former leader, and its lease has ended meanwhile. "
-     "This member gives the lock back, so that all compare themselves anew.",
-     "Before the lease ends", false,
-     [](const Facts& f) {
-         return f.takeover.must_recruit && !f.takeover.recruited && f.now >= *f.seen.former_leader_until;
-     },
-     release_lock},
-
-    {"leave-before-promotion",
-     "This member has taken the lock from a leader that may still have its lease. Its PostgreSQL stops to "
-     "receive from that one.",
-     "Before the lease ends", false,
-     [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.has_left; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         act(d, Follow{});
-     }},
-
-    {"recruit-before-promotion",
-     "The former leader may still have its lease. This member waits until so many members of the synchronous "
-     "set have left it that it can acknowledge no commit.",
-     "Before the lease ends", true,
-     [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.recruited; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         if (f.now - f.seen.peers.asked >= kRecruitAgain && !f.race.in_progress)
-             act(d, AskPeers{voters(f), true});
-         wake_at(d, f.now + kRecruitAgain);
-     }},
-
-    {"fetch-before-promotion",
-     "A member of the synchronous set has left the former leader with more WAL. This member fetches it from "
-     "there first.",
-     "Before the lease ends", true, [](const Facts& f) { return f.takeover.ahead.has_value(); },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         if (f.seen.following != f.takeover.ahead) act(d, Follow{*f.takeover.ahead});
-         wake_at(d, f.now + kRecruitAgain);
-     }},
-
-    {"synchronous-set-before-promotion",
-     "Before the promotion this member takes over the synchronous set, so that no other member of it can be "
-     "promoted, too.",
-     "Synchronous standbys", true, [](const Facts& f) { return f.before_promotion.has_value(); },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         perform_step(d, *f.before_promotion);
-         // Clients wait, so the store is asked for both at the same time.
-         if (!f.timeline_claimed && !f.off("timeline-before-promotion")) claim_unused_timeline(f, d);
-     }},
-
-    {"timeline-before-promotion",
-     "Before the promotion this member claims a timeline number that nobody has used.", "Timelines", true,
-     [](const Facts& f) { return !f.timeline_claimed; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         claim_unused_timeline(f, d);
-     }},
-
-    {"promote", "This member has the lock, and its PostgreSQL is a standby. It is promoted.",
-     "A failover, round by round", false, [](const Facts&) { return true; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         act(d, Promote{f.timeline_claimed ? f.view.claim.timeline : Timeline{}});
-     }},
-};
-
 bool leads(const Facts& f) {
     return f.lock_held && f.primary && f.seen.store_ok && !f.seen.doubt;
 }
@@ -388,6 +265,16 @@ bool is_wanted_and_held(const Facts& f) {
         return f.seen.pg.replay_paused || (held && held != ReplayObstacle::delay);
     return wanted->candidate.empty() && held == ReplayObstacle::readers &&
            f.now >= f.memory.request_since.value_or(f.now) + kBetterPlaced;
+}
+
+bool waits_for_wal_in_vain(const Facts& f) {
+    constexpr Duration kElection = std::chrono::seconds(30);
+    const bool nobody_leads = f.unlocked && f.seen.store_ok && !f.seen.doubt && !f.paused &&
+                              !f.failsafe_leader_lives && !f.race.primary;
+    return nobody_leads && f.standby && f.seen.self.may_lead && !f.forced &&
+           f.now >= std::max(*f.memory.unlocked_since, f.memory.wal.unready_at) + kElection &&
+           (f.race.lags || f.race.timeline_too_low || !f.race.votes_suffice || f.wal.ahead ||
+            f.wal.behind_store);
 }
 
 constexpr Rule kDuties[] = {
@@ -410,6 +297,17 @@ constexpr Rule kDuties[] = {
      "The primary has crashed, and a failover would lose no commit. The standbys are asked how far they are.",
      "A crash of the primary", false, [](const Facts& f) { return f.succession.ask_due; },
      [](const Facts& f, Decision& d) { act(d, AskPeers{f.view.sync.standbys, true}); }},
+
+    {"nobody-has-enough-wal",
+     "Nobody has led for half a minute, and this member lacks WAL or may do so. It calls for an "
+     "administrator.",
+     "A disk that has lost WAL", false, waits_for_wal_in_vain,
+     [](const Facts&, Decision& d) {
+         if (std::exchange(d.needs_operator, true)) return;
+         d.text +=
+             " Start the missing members. If they are lost for good, run pgherd ctl failover --candidate "
+             "for the member with the most WAL, which may lose commits.";
+     }},
 
     {"hurry-the-replay",
      "This standby may be promoted soon, and its replay stands still. What holds it up is ended.",
@@ -444,8 +342,9 @@ constexpr Rule kDuties[] = {
      "When the store is silent", false,
      [](const Facts& f) {
          bool due = !f.memory.failsafe_asked || f.now - *f.memory.failsafe_asked >= kAskAgain;
-         return !f.seen.store_ok && f.primary && f.entitled && f.seen.config.failsafe_mode && due &&
-                !f.paused && f.view.failsafe.contains(f.self()) &&
+         const bool recovers = f.makes_a_primary && f.memory.recovering_since;
+         return !f.seen.store_ok && (f.primary || recovers) && f.entitled && f.seen.config.failsafe_mode &&
+                due && !f.paused && f.view.failsafe.contains(f.self()) &&
                 f.now >= f.entitled_until - 2 * f.seen.config.ttl / 3;
      },
      [](const Facts& f, Decision& d) {
@@ -517,7 +416,6 @@ constexpr Rule kDuties[] = {
 }  // namespace
 
 constinit const std::span<const Rule> kLeaderRules = kLeader;
-constinit const std::span<const Rule> kPromotionRules = kPromotion;
 std::span<const Rule> duties() {
     return kDuties;
 }

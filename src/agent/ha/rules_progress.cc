@@ -77,11 +77,38 @@ constexpr Rule kSilence[] = {
      },
      [](const Facts&, Decision& d) { act(d, StartStandby{}); }},
 
+    {"store-silent-crashed-standby",
+     "The store does not answer, and the standby here has crashed. It starts again with the upstream that it "
+     "had.",
+     "When the store is silent", false,
+     [](const Facts& f) {
+         const bool follows =
+             f.memory.rewind == Memory::Rewind::not_needed || f.memory.rewind == Memory::Rewind::done;
+         return f.down && f.data_valid && f.seen.pg.crashed && f.seen.pg.standby_configured &&
+                f.another_leads && follows && !f.backed_off;
+     },
+     [](const Facts&, Decision& d) { act(d, StartStandby{former_upstream()}); }},
+
     {"store-silent", "The store does not answer, so nothing can be decided. Everything stays as it is.",
      "When the store is silent", false, [](const Facts&) { return true; }, keep_lock},
 };
 
 constexpr Rule kTransition[] = {
+    {"point-a-starting-standby-to-the-leader",
+     "The start of this standby has timed out, and it may be waiting for WAL that it lacks. It is pointed to "
+     "the "
+     "leader.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) {
+         return f.starting && f.seen.pg.standby_configured && f.memory.failed_starts > 0 && !f.paused &&
+                f.rejoin.leader_checkpointed && !f.rejoin.upstream.empty() &&
+                f.memory.restarted_for != f.view.leader->modified;
+     },
+     [](const Facts& f, Decision& d) {
+         d.memory.restarted_for = f.view.leader->modified;
+         act(d, Follow{f.rejoin.upstream});
+     }},
+
     {"starting", "PostgreSQL is starting. The agent waits and keeps the lock if it has it.",
      "Patroni: handle_starting_instance", false, [](const Facts& f) { return f.starting; },
      [](const Facts& f, Decision& d) {

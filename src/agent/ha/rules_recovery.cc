@@ -13,7 +13,7 @@ bool is_to_archive(const Facts& f) {
 // so when all processes of this member have died (`led` is lost then): a standby serves sooner than a crash
 // recovery.
 bool gives_up(const Facts& f) {
-    if (is_to_archive(f)) return false;
+    if (is_to_archive(f) || f.restarts_in_failsafe) return false;
     if (!f.memory.led || f.memory.unfit) return true;
     // It was to hand over because its disk is full, and could not even stop in order.
     if (f.memory.disk_full && f.memory.handing_over_to) return true;
@@ -31,6 +31,11 @@ bool cannot_start(const Facts& f) {
 bool may_start_in_place(const Facts& f) {
     return f.memory.led && f.former_primary && !f.seen.pg.standby_configured && !f.standby_cluster &&
            f.now < f.stop_at;
+}
+
+void start_as_a_standby(const Facts& f, Decision& d) {
+    keep_lock(f, d);
+    act(d, StartStandby{});
 }
 
 constexpr Rule kOwnLock[] = {
@@ -131,6 +136,56 @@ constexpr Rule kRecovery[] = {
          act(d, Rewind{});
      }},
 
+    {"read-the-wal-before-a-restart",
+     "This member has the lock, and PostgreSQL is down. Its WAL is checked before it starts.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) { return !f.seen.stored_wal && !f.standby_cluster; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, ReadWal{});
+     }},
+
+    {"failover-after-a-loss-of-wal",
+     "The control file, the store or another member shows that the disk here has lost WAL. PostgreSQL stays "
+     "down, and the lock is released.",
+     "A disk that has lost WAL", true,
+     [](const Facts& f) {
+         return f.wal.incomplete || f.wal.ahead || (f.wal.behind_store && f.former_primary);
+     },
+     [](const Facts& f, Decision& d) {
+         say(d, "The disk of this member has lost WAL: it ends at {}, but {}. The lock is released.",
+             to_string(f.wal.position.lsn),
+             f.wal.incomplete ? "the data needs more"
+             : f.wal.ahead    ? f.wal.ahead->text() + " has more"
+                              : "later commits were acknowledged");
+         stand_back_for({}, d);
+         release_lock(f, d);
+     }},
+
+    {"compare-before-a-restart",
+     "The primary went down. Before it is started again, the other members are asked whether they have more "
+     "WAL than its disk.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) {
+         return may_start_in_place(f) && f.wal.position.timeline.known() && !f.wal.compared;
+     },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         ask_everybody(f, d);
+     }},
+
+    {"restart-on-a-new-timeline",
+     "The primary went down, and a member that may have more WAL has not answered, or a later timeline has "
+     "been claimed. PostgreSQL starts as a "
+     "standby and is promoted, so that two histories cannot share a timeline.",
+     "A disk that has lost WAL", true,
+     [](const Facts& f) {
+         const bool was_further =
+             f.wal.position.timeline < f.view.claim.timeline && !f.view.claim.for_restore;
+         return may_start_in_place(f) && (!f.wal.all_told || was_further);
+     },
+     start_as_a_standby},
+
     {"start-in-place",
      "The primary went down while this member had the lock. It is started again on the same timeline.",
      "Who may take the lock", false, may_start_in_place,
@@ -144,11 +199,7 @@ constexpr Rule kRecovery[] = {
     {"start-as-a-standby-first",
      "This member has the lock, but its PostgreSQL has not been a primary under it. It starts as a standby "
      "and is promoted later.",
-     "Patroni: recover", false, [](const Facts&) { return true; },
-     [](const Facts& f, Decision& d) {
-         keep_lock(f, d);
-         act(d, StartStandby{});
-     }},
+     "Patroni: recover", false, [](const Facts&) { return true; }, start_as_a_standby},
 };
 
 }  // namespace

@@ -27,10 +27,7 @@ constexpr Rule kGivingWay[] = {
              "released.",
              f.succession.sooner->text());
          give_up_recovery(f, d);
-         // PostgreSQL stays down while the standbys choose.
-         d.memory.handing_over_to = MemberName();
-         d.memory.handover_released.reset();
-         d.memory.handover_timed_out = false;
+         stand_back_for(MemberName(), d);
          release_lock(f, d);
      }},
 

@@ -37,6 +37,21 @@ void stay_out_or_fetch(const Facts& f, Decision& d) {
 
 constexpr Duration kFetchAgain = std::chrono::milliseconds(50);
 
+// Other rules deal with a member that leads instead of this one, and with data from before a restore.
+bool is_next(const Facts& f) {
+    return !f.race.ahead && !f.race.primary && !f.before_restore;
+}
+
+void fetch_missing_wal(const Facts& f, Decision& d) {
+    const MemberName& source = *f.wal.ahead;
+    say(d, "This member does not take the lock: {} has more WAL, which is fetched from there.",
+        source.text());
+    const bool free = !f.seen.pg.streaming() || f.seen.following != f.view.sync.leader;
+    if (free && f.view.member(source) && f.seen.following != source && !f.backed_off) act(d, Follow{source});
+    if (f.race.ask_again) ask_everybody(f, d);
+    wake_at(d, f.now + kFetchAgain);
+}
+
 constexpr Rule kDown[] = {
     {"handover-waits",
      "This member has released the lock for another one. PostgreSQL stays down until that one leads or its "
@@ -129,7 +144,46 @@ constexpr Rule kRace[] = {
      "PostgreSQL was started here a moment ago and still reads the WAL that it has. This member does not "
      "take the lock before it knows how far that goes.",
      "Who may take the lock", false,
-     [](const Facts& f) { return f.standby && f.seen.pg.reads_own_wal && !f.request.wants_me; }, stay_out},
+     [](const Facts& f) {
+         return f.standby && f.seen.pg.reads_own_wal && (!f.request.wants_me || f.wal.suspect);
+     },
+     stay_out},
+
+    {"fetch-what-a-disk-may-have-lost",
+     "Too few voters have run without interruption to prove that no commit is missing here, and another "
+     "member has more WAL. This member fetches it first.",
+     "A disk that has lost WAL", true,
+     [](const Facts& f) { return f.wal.ahead && f.wal.compared && (is_next(f) || f.request.wants_me); },
+     fetch_missing_wal, "no-promotion-with-less-wal"},
+
+    {"compare-with-all-members",
+     "Too few voters have run without interruption to prove that no commit is missing here. All members are "
+     "asked how far their WAL goes, and those that are starting get time to tell.",
+     "A disk that has lost WAL", true,
+     [](const Facts& f) { return f.wal.suspect && (!f.wal.compared || f.wal.awaits); }, ask_everybody,
+     "compare-before-promotion"},
+
+    {"acknowledged-commits-are-missing",
+     "The store shows that commits were acknowledged beyond the end of the WAL here. This member does not "
+     "take "
+     "the lock.",
+     "A disk that has lost WAL", true,
+     [](const Facts& f) {
+         const bool would_lead = f.race.answered && is_next(f) && (f.wal.suspect || f.race.votes_suffice);
+         return f.wal.behind_store && f.unlocked && would_lead;
+     },
+     [](const Facts& f, Decision& d) {
+         const WalPosition acknowledged = f.view.status.acknowledged->position;
+         say(d,
+             "This member does not take the lock: commits were acknowledged up to {} on timeline {}, but its "
+             "WAL ends at {} on timeline {}. Start the members that have them. To accept their loss, run "
+             "pgherd ctl failover --candidate {}.",
+             to_string(acknowledged.lsn), acknowledged.timeline.value, to_string(f.wal.position.lsn),
+             f.wal.position.timeline.value, join_command({f.self().text()}));
+         d.needs_operator = true;
+         stay_out_for_now(f, d);
+     },
+     "no-promotion-with-less-wal"},
 
     {"lags-behind-the-last-leader",
      "This member lacks more of the last leader's WAL than maximum_lag_on_failover allows.",

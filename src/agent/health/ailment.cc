@@ -43,6 +43,8 @@ constexpr auto kWordings = std::to_array<Wording>({
      "Replay on {} stands still, because restore_command hangs. Check the archive."},
     {Ailment::replay_stalled, "replay_stalled",
      "Replay on {} stands still, so its readers get old data. Check its disk and PostgreSQL's log."},
+    {Ailment::diverged, "diverged",
+     "{} has commits that the leader lacks, so it does not follow it and gets no readers."},
     {Ailment::other, "other", "{} does not serve its clients. Its own GET /patroni says why."},
 });
 
@@ -70,7 +72,8 @@ bool stops_replay(Ailment ailment) {
 }
 
 bool turns_clients_away(Ailment ailment) {
-    return ailment == Ailment::hangs || ailment == Ailment::refuses_logins || stops_replay(ailment);
+    return ailment == Ailment::hangs || ailment == Ailment::refuses_logins || ailment == Ailment::diverged ||
+           stops_replay(ailment);
 }
 
 Ailment ailment_in(const Member& record) {

@@ -25,7 +25,8 @@ enum class Ailment {
     replay_limits,
     replay_restore_command,
     replay_stalled,
-    other,  // a later release has named it
+    diverged,  // it keeps commits that the leader lacks
+    other,     // a later release has named it
 };
 
 // The names that records and the REST API use. That of `none` is empty.

@@ -75,6 +75,9 @@ SyncRecord taken_over(SyncRecord record, const MemberName& self, const DynamicCo
 // Members under whose name somebody else receives WAL, too. They cannot be synchronous meanwhile.
 std::vector<MemberName> impersonated(const Input& input);
 
+// The end of a record up to which this primary has acknowledged commits; nothing if it cannot be told now.
+std::optional<WalPosition> acknowledged_position(const PostgresState& pg);
+
 // The next step of a leader that runs as a primary.
 Step next_step(const Input& input);
 

@@ -103,6 +103,13 @@ constexpr Row kCauses[] = {
              e.to);
      }},
 
+    {"wal-lost",
+     [](const Evidence& e) { return decided(e.old, {"failover-after-a-loss-of-wal"}) != nullptr; },
+     [](const Evidence& e) {
+         return fmt::format("PostgreSQL of {} went down, and its disk had lost WAL. Check that disk.",
+                            e.from);
+     }},
+
     {"restart", [](const Evidence& e) { return decided(e.old, {"restart-requested"}) != nullptr; },
      [](const Evidence& e) {
          return fmt::format("An operator asked for a restart of PostgreSQL on {}.", e.from);
@@ -207,6 +214,17 @@ constexpr Row kCauses[] = {
      [](const Evidence& e) {
          return fmt::format("PostgreSQL of {} crashed and did not come up within primary_start_timeout.",
                             e.from);
+     }},
+
+    {"session-crashed",
+     [](const Evidence& e) {
+         return crashed(e) && e.from == e.to && noted(e.old, kDecision, "process_crashed");
+     },
+     [](const Evidence& e) {
+         return fmt::format(
+             "A single process of PostgreSQL on {} crashed or was killed, which ends all sessions. It was "
+             "started again in place.",
+             e.from);
      }},
 
     {"postgres-crashed", [](const Evidence& e) { return crashed(e) != nullptr; },

@@ -8,6 +8,7 @@
 
 #include "cluster/model/dynamic_config.h"
 #include "cluster/model/member.h"
+#include "cluster/model/timeline_set.h"
 #include "cluster/model/upgrade.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
@@ -44,11 +45,18 @@ struct SyncRecord {
     bool contains(const MemberName& name) const;  // as a standby
 };
 
+// The end of a WAL record up to which commits have been acknowledged. Every later leader must have it.
+struct Acknowledged {
+    SystemId system_id;  // a major upgrade starts the timelines anew
+    WalPosition position;
+};
+
 // `status`: what the leader last said of itself.
 struct StatusRecord {
     std::optional<Lsn> optime;
     std::map<std::string, Lsn> slots;
     std::vector<std::string> retain_slots;
+    std::optional<Acknowledged> acknowledged = {};  // pgherd's own key, with synchronous replication
 };
 
 struct HistoryLine {
@@ -70,6 +78,8 @@ struct TimelineClaim {
     // Where the history of the latest restored data begins. Who is on an earlier timeline still has the data
     // from before the restore. 0 = the data was never restored.
     Timeline restored;
+    // Timelines that a promotion has left without proof that the new leader had all acknowledged commits.
+    TimelineSet unverified = {};
 };
 
 // `era` (pgherd's own record): absent until the store has lost records for the first time. Its number rises

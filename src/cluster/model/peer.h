@@ -37,9 +37,10 @@ struct PeerStatus {
     // Standby: max(received, replayed). Timeline 0: it did not say. LSN 0: it still reads the WAL that it
     // has.
     WalPosition position;
-    Lsn replayed;              // of a standby; 0: it did not say
-    bool replay_held = false;  // its replay stands still, and not by intention
-    bool lacks_slots = false;  // it has no usable copy of a permanent logical slot
+    Lsn replayed;                 // of a standby; 0: it did not say
+    bool replay_held = false;     // its replay stands still, and not by intention
+    bool lacks_slots = false;     // it has no usable copy of a permanent logical slot
+    bool wal_unverified = false;  // it has not caught up with a primary since it was started
     bool nofailover = false;
     int failover_priority = 1;
     bool watchdog_failed = false;

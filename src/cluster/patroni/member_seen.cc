@@ -23,7 +23,8 @@ MemberSeen parse_member_seen(const JsonObject& object) {
             .no_load_balance = tags.noloadbalance || flag_in(object, "turns_clients_away"),
             .offers_tls = !object.contains("tls") || flag_in(object, "tls"),
             .may_lead = tags.may_lead(),
-            .pending_restart = flag_in(object, "pending_restart")};
+            .pending_restart = flag_in(object, "pending_restart"),
+            .diverged = text_in(object, "ailment") == "diverged"};
 }
 
 }  // namespace pgherd

@@ -21,6 +21,7 @@ struct MemberSeen {
     bool offers_tls = true;        // unless it says that it has none
     bool may_lead = true;          // as far as its tags say
     bool pending_restart = false;  // a changed parameter counts only then
+    bool diverged = false;         // it keeps commits that the leader lacks
     bool operator==(const MemberSeen&) const = default;
 
     bool leads() const { return role == "leader" || role == "standby_leader"; }

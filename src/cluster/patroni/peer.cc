@@ -72,6 +72,7 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     Section(*wal, "xlog", ignored).read("paused", status.replay_held);
     section.read("replay_stands_still", status.replay_held);
     status.lacks_slots = object.contains("uncopied_slots");
+    section.read("wal_unverified", status.wal_unverified);
     bool reads_own_wal = false;
     section.read("reads_own_wal", reads_own_wal);
     if (reads_own_wal) status.position.lsn = Lsn();

@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/records.h"
+#include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "lib/json/json.h"
 #include "lib/json/section.h"
 
@@ -16,18 +18,49 @@ std::optional<Lsn> lsn_of(const Json& json) {
     return number && *number >= 0 ? std::optional(Lsn{std::uint64_t(*number)}) : std::nullopt;
 }
 
+std::optional<Timeline> timeline_of(const Json& json) {
+    const auto timeline = scalar_int(json);
+    if (!timeline || *timeline < 1 || *timeline > std::numeric_limits<std::uint32_t>::max())
+        return std::nullopt;
+    return Timeline{std::uint32_t(*timeline)};
+}
+
+std::optional<Timeline> timeline_in(const JsonObject& object, std::string_view key) {
+    const Json* number = object.if_contains(key);
+    return number ? timeline_of(*number) : std::nullopt;
+}
+
+// [[first, last], …]
+TimelineSet parse_timeline_set(const Json* json) {
+    TimelineSet set;
+    if (!json || !json->is_array()) return set;
+    for (const Json& range : json->get_array()) {
+        if (!range.is_array() || range.get_array().size() != 2) continue;
+        const auto first = timeline_of(range.at(0)), last = timeline_of(range.at(1));
+        if (first && first <= last) set.add({*first, *last});
+    }
+    return set;
+}
+
+std::optional<Acknowledged> parse_acknowledged(const JsonObject& object) {
+    const auto system_id = parse_uint(text_in(object, "system_id"));
+    const auto timeline = timeline_in(object, "timeline");
+    const auto lsn = object.contains("lsn") ? lsn_of(object.at("lsn")) : std::nullopt;
+    if (!system_id || !timeline || !lsn) return std::nullopt;
+    return Acknowledged{SystemId(*system_id), {*timeline, *lsn}};
+}
+
 // [timeline, lsn, reason, time, new leader]; the last two only where the promotion was seen.
 std::optional<HistoryLine> parse_history_line(const Json& json) {
     const auto* array = json.if_array();
     if (!array || array->size() < 3) return std::nullopt;
-    auto timeline = scalar_int((*array)[0]);
+    auto timeline = timeline_of((*array)[0]);
     auto lsn = lsn_of((*array)[1]);
-    if (!timeline || *timeline < 1 || *timeline > std::numeric_limits<std::uint32_t>::max() || !lsn)
-        return std::nullopt;
+    if (!timeline || !lsn) return std::nullopt;
     auto text = [&](std::size_t index) {
         return index < array->size() ? scalar_text((*array)[index]).value_or("") : std::string();
     };
-    return HistoryLine{{std::uint32_t(*timeline)}, *lsn, text(2), text(3), MemberName(text(4))};
+    return HistoryLine{*timeline, *lsn, text(2), text(3), MemberName(text(4))};
 }
 
 }  // namespace
@@ -50,6 +83,7 @@ Result<StatusRecord> parse_status(std::string_view value) {
     if (const Json* retain = object.if_contains("retain_slots"); retain && retain->is_array())
         for (const Json& name : retain->get_array())
             if (auto text = scalar_text(name)) record.retain_slots.push_back(std::move(*text));
+    record.acknowledged = parse_acknowledged(object_or_empty(object, "acknowledged"));
     return record;
 }
 
@@ -60,6 +94,10 @@ std::string write_status(const StatusRecord& record) {
     for (const auto& [name, lsn] : record.slots) slots[name] = lsn.value;
     object["slots"] = std::move(slots);
     object["retain_slots"] = boost::json::array(record.retain_slots.begin(), record.retain_slots.end());
+    if (const auto& known = record.acknowledged)
+        object["acknowledged"] = JsonObject{{"system_id", std::to_string(known->system_id.value())},
+                                            {"timeline", known->position.timeline.value},
+                                            {"lsn", known->position.lsn.value}};
     return to_text(object);
 }
 
@@ -73,17 +111,7 @@ Result<std::vector<HistoryLine>> parse_history(std::string_view value) {
     return history;
 }
 
-namespace {
-std::optional<Timeline> timeline_in(const JsonObject& object, std::string_view key) {
-    const Json* number = object.if_contains(key);
-    const auto timeline = number ? scalar_int(*number) : std::nullopt;
-    if (!timeline || *timeline < 1 || *timeline > std::numeric_limits<std::uint32_t>::max())
-        return std::nullopt;
-    return Timeline{std::uint32_t(*timeline)};
-}
-}  // namespace
-
-// {"timeline":5,"member":"a","restored":4}, or with "for_restore":true
+// {"timeline":5,"member":"a","restored":4,"unverified":[[1,2]]}, or with "for_restore":true
 Result<TimelineClaim> parse_timeline(std::string_view value) {
     auto json = parse_json_object(value);
     if (!json) return std::unexpected(with_context(json.error(), "cannot read the timeline record"));
@@ -95,7 +123,8 @@ Result<TimelineClaim> parse_timeline(std::string_view value) {
                          .member = MemberName(member ? scalar_text(*member).value_or("") : ""),
                          .modified = {},
                          .for_restore = for_restore && for_restore->is_bool() && for_restore->get_bool(),
-                         .restored = timeline_in(*json, "restored").value_or(Timeline{})};
+                         .restored = timeline_in(*json, "restored").value_or(Timeline{}),
+                         .unverified = parse_timeline_set(json->if_contains("unverified"))};
 }
 
 std::string write_timeline(const TimelineClaim& claim) {
@@ -104,6 +133,10 @@ std::string write_timeline(const TimelineClaim& claim) {
     object["member"] = claim.member.text();
     if (claim.for_restore) object["for_restore"] = true;
     if (claim.restored.known()) object["restored"] = claim.restored.value;
+    boost::json::array unverified;
+    for (const auto& [first, last] : claim.unverified.ranges())
+        unverified.push_back(boost::json::array{first.value, last.value});
+    if (!unverified.empty()) object["unverified"] = std::move(unverified);
     return to_text(object);
 }
 

@@ -36,6 +36,8 @@ struct Upstream {
 struct StartSpec {
     bool standby = true;
     Upstream upstream;  // of a standby; none() = it follows nobody and gets WAL from the archive at most
+    // The standby replays all of its own WAL, even where a later timeline branches off before the end of it.
+    bool own_wal_first = false;
 };
 
 // What a server says of itself over the replication protocol (IDENTIFY_SYSTEM, TIMELINE_HISTORY) and by
@@ -49,6 +51,8 @@ struct UpstreamHistory {
     std::vector<std::pair<Timeline, Lsn>> switchpoints;
     // The instance here is stopped, and its WAL ends exactly where this history has left its timeline.
     bool continues_own_wal = false;
+    // The timeline of the instance here, if its WAL may have commits that are not in this history; else 0.
+    Timeline own_commits_on;
 };
 
 // The configuration that the agent wants. The adapter turns it into PostgreSQL's files.
@@ -132,6 +136,8 @@ class Postgres {
     // Moves the data directory of a stopped instance aside, so that a clone can take its place. One former
     // directory is kept.
     virtual void quarantine(Done<void> done) = 0;
+    // A primary that has not shut down cleanly stays down, as its WAL has to be checked first. In a pause it
+    // is started anyway.
     virtual void restart(Duration timeout, Done<void> done) = 0;
     // The same for a standby, with copies of these logical slots of its primary: PostgreSQL reads them only
     // when it starts. False: this standby lacks the WAL that they need, so it was not restarted.
@@ -175,6 +181,9 @@ class Postgres {
     virtual void keep_logical_slots(std::map<std::string, LogicalSlot>, Done<void> done) { done(Status{}); }
     // Consumers of logical slots get only what the standbys with these physical slots have (version 17 on).
     virtual void await_standbys(std::vector<std::string>, Done<void> done) { done(Status{}); }
+    // The newest timeline of which the stopped instance has WAL, and how far that WAL is intact from the
+    // latest checkpoint on. A standby's is read only up to its minimum recovery point. Timeline 0: unknown.
+    virtual void read_wal(Done<WalPosition> done) = 0;
     virtual void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) = 0;
     // The parameters that the installed version of PostgreSQL refuses, each with the reason. No server need
     // run.

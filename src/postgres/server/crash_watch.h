@@ -1,7 +1,8 @@
 // Tells at once when a process of the primary has crashed, and whether a failover would cost commits then.
 //
-// The postmaster ends all of its processes after such a crash, and recovers by itself. It tells nobody, and
-// its lock file says "ready" all the time. But the checkpointer ends for no other reason but a shutdown.
+// The postmaster ends all of its processes after such a crash, and then exits or recovers by itself. It tells
+// nobody, and its lock file says "ready" all the time. But the checkpointer ends for no other reason but a
+// shutdown.
 #pragma once
 
 #include <optional>

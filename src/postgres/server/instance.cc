@@ -254,6 +254,7 @@ RenderInput Instance::render_input() const {
     input.logical_slots = std::ranges::any_of(wanted_.dynamic.slots, logical);
     input.keeps_wal_files = unarchived_->waits();
     input.rewinds = rewinds_;
+    input.paused = wanted_.dynamic.pause;
     input.checkpoint_share = checkpoint_share_;
     input.awaited_slots = slots_->awaited();
     input.restored = restored_;

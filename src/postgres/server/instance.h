@@ -108,6 +108,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void await_standbys(std::vector<std::string> slots, Done<void> done) override;
     void copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
                     Done<bool> done) override;
+    void read_wal(Done<WalPosition> done) override { run(read_wal(), done); }
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override {
         run(upstream_history(upstream, deadline), done);
     }
@@ -173,6 +174,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> rewind(Upstream source, Progress progress);
     // upstream_history.cc
     Async<UpstreamHistory> upstream_history(Upstream upstream, Instant deadline);
+    Async<WalPosition> read_wal();
     // hooks.cc
     asio::awaitable<void> run_callback(std::string event, ChildSpec command, std::shared_ptr<void> running);
     Async<void> pre_promote();

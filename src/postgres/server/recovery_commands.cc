@@ -100,12 +100,8 @@ bool RecoveryCommands::look(pid_t startup) {
 bool RecoveryCommands::skip_silent_archive(Duration patience) {
     if (command_ == 0 || !asks_archive_) return false;
     const bool begins = !skipped_ && waited_ >= patience;
-    if (begins) {
-        skipped_ = true;
-        skipped_until_ = boottime_now() + kSkipped;
-        // Without the file, the command that runs is still ended.
-        static_cast<void>(write_file(identity_, skip_file(), "", 0600, Sync::later));
-    }
+    // Without the file, the command that runs is still ended.
+    if (begins) static_cast<void>(skip_archive(boottime_now() + kSkipped));
     if (skipped_) interrupt(command_);
     return begins;
 }
@@ -118,6 +114,12 @@ bool RecoveryCommands::end_other_command(Duration patience) {
     }
     command_since_ = command_seen_;
     return true;
+}
+
+Status RecoveryCommands::skip_archive(Instant until) {
+    skipped_ = true;
+    skipped_until_ = until;
+    return write_file(identity_, skip_file(), "", 0600, Sync::later);
 }
 
 void RecoveryCommands::use_archive() {

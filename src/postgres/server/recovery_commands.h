@@ -39,6 +39,7 @@ class RecoveryCommands {
     // written, PostgreSQL shuts down over that.
     bool end_other_command(Duration patience);
 
+    Status skip_archive(Instant until);
     void use_archive();
     void use_archive_when_due();
 

@@ -211,6 +211,8 @@ Parameters defaults(const RenderInput& input) {
                       {"wal_receiver_timeout", "10s"},
                       {"wal_sender_timeout", "10s"},
                       {"recovery_init_sync_method", "syncfs"}};
+    // The agent checks the WAL before a crash recovery. The postmaster would go on with whatever is left.
+    if (!input.paused) result["restart_after_crash"] = "off";
     // A standby or a subscriber that is away does not fill the disk of all others. Who comes back later than
     // this needs a new copy.
     if (input.wal_volume > 0)

@@ -60,6 +60,7 @@ struct RenderInput {
     std::int64_t wal_volume = 0;                  // bytes of the volume that has pg_wal; 0 = unknown
     // The physical slots of the standbys for which consumers of logical slots wait.
     std::vector<std::string> awaited_slots = {};
+    bool paused = false;  // the agent starts nothing
 };
 
 // The command line that the configuration asks for.

@@ -31,6 +31,7 @@ class Instance::Replay {
     };
 
     explicit Replay(Instance& server) : server_(server), commands_(server.identity_, server.data_dir()) {}
+    RecoveryCommands& commands() { return commands_; }
 
     // replay_watch.cc: beside everything else
     // Called after each answer of the server. Sets `replay_held`, and clears the way to the upstream.

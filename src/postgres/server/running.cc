@@ -21,6 +21,7 @@
 #include "postgres/server/login_watch.h"
 #include "postgres/server/replay.h"
 #include "postgres/server/slots.h"
+#include "postgres/server/stored_wal.h"
 #include "postgres/server/unarchived_wal.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/server/wal_volume.h"
@@ -160,8 +161,12 @@ Async<void> Instance::launch_once(bool as_primary, Instant deadline) {
     may_be_primary_ = as_primary;
     if (!as_primary) crashes_->forget();
     replay_->forget();
+    // The archive would bring the history files of later timelines back.
+    const bool without_archive = spec_ && spec_->own_wal_first;
+    if (without_archive) PGHERD_CO_CHECK(replay_->commands().skip_archive(deadline));
     PGHERD_CO_CHECK(co_await guard_.confirmed(guard_.client().start(order)));
     auto ready = co_await await_ready(deadline);
+    if (without_archive) replay_->commands().use_archive();
     if (as_primary) logins_->expect_members();
     if (ready || !gone()) co_return ready;
     crashed_ = true;
@@ -223,6 +228,7 @@ Async<void> Instance::start(StartSpec spec, Duration timeout) {
     if (has_rewind_scratch(data_dir())) PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
     PGHERD_CO_CHECK(remove_dangling_timelines(data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(data_dir()));
+    if (spec.own_wal_first) PGHERD_CO_CHECK(forget_later_timelines(data_dir()));
     spec_ = spec;
     // Beside standby.signal it would do nothing, but outlast the promotion.
     if (custom_recovery_.empty()) PGHERD_CO_CHECK(remove_file(data_dir() + "/recovery.signal"));
@@ -241,6 +247,8 @@ Async<void> Instance::restart(Duration timeout) {
     PGHERD_CO_CHECK(co_await learn_upstream());
     PGHERD_CO_CHECK(co_await stop(StopMode::fast, MemberName(), deadline, AfterStop::start));
     StartSpec spec = spec_.value_or(StartSpec{.standby = true});
+    if (!spec.standby && !wanted_.dynamic.pause && control_state(data_dir()) != ControlState::shut_down)
+        co_return fail("PostgreSQL did not shut down cleanly, so the agent recovers it as after a crash");
     setback_.reset();
     PGHERD_CO_CHECK(co_await start(std::move(spec), std::max<Duration>(left_until(deadline), seconds(5))));
     if (setback_)

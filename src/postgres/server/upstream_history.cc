@@ -1,13 +1,18 @@
-// Asks another server for its role and for the history of its timeline.
+// Asks another server for its role and for the history of its timeline, and reads the WAL here that is
+// compared with it.
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "cluster/model/wal_dir.h"
 #include "lib/base/text.h"
+#include "lib/eventloop/call_on.h"
 #include "postgres/backups/line.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/instance.h"
+#include "postgres/server/stored_wal.h"
 #include "postgres/server/wal_files.h"
+#include "postgres/server/wal_volume.h"
 
 namespace pgherd::postgres {
 
@@ -37,6 +42,14 @@ Async<UpstreamHistory> identify(Connection& link, Instant deadline) {
     co_return history;
 }
 
+template <class Value>
+Async<Value> on_wal_thread(EventLoop& loop, std::function<Result<Value>()> work) {
+    Worker worker(loop, "read-wal", 1);
+    auto result = co_await call_on(worker, std::move(work), std::chrono::hours(24));
+    if (!result) co_return fail("the disk does not answer");
+    co_return std::move(*result);
+}
+
 }  // namespace
 
 // The role is asked before and after the timeline. During a promotion the new timeline shows before the new
@@ -59,8 +72,20 @@ Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant dea
         if (history.in_recovery != std::exchange(before, history.in_recovery)) continue;
         if (gone() && control_ && !control_->clean_shutdown() && control_->system_id == history.system_id)
             history.continues_own_wal = continues_wal_of(data_dir(), *control_, history.switchpoints);
+        PGHERD_CO_TRY(history.own_commits_on,
+                      co_await on_wal_thread<Timeline>(loop_, [dir = data_dir(), history] {
+                          return timeline_with_own_commits(dir, history.switchpoints, history.timeline);
+                      }));
         co_return history;
     }
+}
+
+Async<WalPosition> Instance::read_wal() {
+    // A volume that is not mounted has lost nothing.
+    PGHERD_CO_CHECK(check_linked_wal(data_dir(), wal_dir_of(config_)));
+    PGHERD_CO_TRY(const ControlData control, co_await read_control());
+    co_return co_await on_wal_thread<WalPosition>(
+        loop_, [dir = data_dir(), control] { return end_of_stored_wal(dir, control); });
 }
 
 }  // namespace pgherd::postgres

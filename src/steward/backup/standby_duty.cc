@@ -24,8 +24,10 @@ Async<Report> StandbyDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     const MemberSeen* self = now->member(now->self);
     const MemberSeen* primary = now->primary_member();
-    // In a paused cluster an operator decides what is copied.
-    const bool may_help = primary && !now->beside_primary() && self && runs(*self) && !now->config.pause;
+    // In a paused cluster, and for a member that keeps commits of its own, an operator decides what is
+    // copied.
+    const bool may_help =
+        primary && !now->beside_primary() && self && runs(*self) && !now->config.pause && !self->diverged;
     if (may_help) {
         PGHERD_CO_CHECK(make_place());
         look_for_missed();

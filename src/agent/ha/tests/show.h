@@ -86,6 +86,7 @@ struct ShowAction {
     std::string operator()(const AskUpstream& a) const {
         return fmt::format("AskUpstream({})", a.member.text());
     }
+    std::string operator()(const ReadWal&) const { return "ReadWal"; }
     std::string operator()(const Bootstrap&) const { return "Bootstrap"; }
     std::string operator()(const Clone& a) const { return fmt::format("Clone({})", a.source.text()); }
     std::string operator()(const StartPrimary&) const { return "StartPrimary"; }
@@ -96,7 +97,9 @@ struct ShowAction {
     std::string operator()(const Promote& a) const { return fmt::format("Promote({})", a.timeline.value); }
     std::string operator()(const ClaimTimeline& a) const {
         const std::string restored = a.restored.known() ? fmt::format(" restored={}", a.restored.value) : "";
-        return fmt::format("ClaimTimeline({}{})", a.timeline.value, restored);
+        const std::string unverified =
+            a.unverified_from.known() ? fmt::format(" unverified_from={}", a.unverified_from.value) : "";
+        return fmt::format("ClaimTimeline({}{}{})", a.timeline.value, restored, unverified);
     }
     std::string operator()(const Follow& a) const { return fmt::format("Follow({})", a.upstream.text()); }
     std::string operator()(const Rewind& a) const { return fmt::format("Rewind({})", a.source.text()); }
@@ -185,6 +188,7 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"poolers_asked", show(m.poolers_asked)},
             {"poolers_done", show(m.poolers_done)},
             {"led_until_the_end", show(m.led_until_the_end)},
+            {"wal_verified", show(m.wal.verified_run.has_value())},
             {"upgrade_failure", m.upgrade.failure},
             {"returns_in_pause", show(m.returns_in_pause)}};
 }

@@ -1,7 +1,8 @@
-// The one list of all words with which a case changes its world. Those of an upgrade are in upgrade_words.h.
+// The one list of all words with which a case changes its world. More are in upgrade_words.h and wal_words.h.
 #pragma once
 
 #include "upgrade_words.h"
+#include "wal_words.h"
 #include "world.h"
 
 namespace pgherd::ha::testing {
@@ -383,6 +384,7 @@ inline void set_answer(World& w, std::vector<std::string> words) {
                 answer.recalls = true;
             }},
            {"newer_config", [&](auto&) { answer.newer_config = true; }},
+           {"unverified", [&](auto&) { answer.wal_unverified = true; }},
            {"bound", [&](auto&) { answer.failsafe_bound = true; }},
            {"unsure", [&](auto&) { answer.failsafe_unsure = true; }},
            {"misses", [&](auto&) { answer.misses = Revision(7); }},
@@ -516,6 +518,7 @@ inline void apply(World& world, const std::string& line) {
                                                       {"request", plain.operator()<set_request>()},
                                                       {"sync", plain.operator()<set_sync>()},
                                                       {"pg", plain.operator()<set_postgres>()},
+                                                      {"wal", plain.operator()<set_wal>()},
                                                       {"running", set_running},
                                                       {"finished", set_finished},
                                                       {"round", plain.operator()<set_round>()},

@@ -28,9 +28,15 @@ struct World {
         Observation result = seen;
         for (const auto& [name, member] : view.members) result.asks_voters[name] = member.failsafe_votes;
         if (!never_read) result.cluster = std::make_shared<ClusterView>(view);
+        if (seen.pg.control && !seen.stored_wal && !wal_unread)
+            result.stored_wal = {intact_wal(), seen.now - std::chrono::seconds(1)};
         return result;
     }
+    WalPosition intact_wal() const {
+        return {std::max(seen.pg.control->timeline, seen.pg.timeline), Lsn{1ULL << 40}};
+    }
     bool never_read = false;
+    bool wal_unread = false;
 };
 
 inline Instant at(double seconds) {
@@ -120,9 +126,9 @@ inline const std::map<std::string, Operation>& operations() {
 }
 inline const std::map<std::string, Memory::Rewind>& rewinds() {
     using R = Memory::Rewind;
-    static const std::map<std::string, R> all = {{"unknown", R::unknown}, {"check", R::check},
-                                                 {"needed", R::needed},   {"not_needed", R::not_needed},
-                                                 {"done", R::done},       {"failed", R::failed}};
+    static const std::map<std::string, R> all = {
+        {"unknown", R::unknown}, {"check", R::check},   {"needed", R::needed},  {"not_needed", R::not_needed},
+        {"done", R::done},       {"failed", R::failed}, {"refused", R::refused}};
     return all;
 }
 

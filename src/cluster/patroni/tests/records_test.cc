@@ -190,6 +190,27 @@ TEST(TimelineRecord, ReadsWhatItWrites) {
     EXPECT_EQ(write_timeline({.timeline = {5}, .member = MemberName("a")}), R"({"timeline":5,"member":"a"})");
 }
 
+TEST(TimelineRecord, KeepsTheUnverifiedTimelinesThatItCanRead) {
+    const auto claim = parse_timeline(R"({"timeline":9,"unverified":[[1,2],[3,3],[5],[6,5],"x",[7,8]]})");
+    EXPECT_EQ(write_timeline(claim.value()), R"({"timeline":9,"member":"","unverified":[[1,3],[7,8]]})");
+}
+
+TEST(TimelineRecord, StaysSmallAndForgetsNoUnverifiedTimeline) {
+    TimelineSet set;
+    for (std::uint32_t timeline = 1; timeline < 100; timeline += 2) set.add({{timeline}, {timeline}});
+    EXPECT_EQ(set.ranges().size(), 8U);
+    for (std::uint32_t timeline = 1; timeline < 100; timeline += 2) EXPECT_TRUE(set.contains({timeline}));
+    EXPECT_FALSE(set.contains({98}));
+    EXPECT_FALSE(set.contains({}));
+}
+
+TEST(StatusRecord, HasTheAcknowledgedPositionOnlyIfThatIsComplete) {
+    const std::string text = R"({"optime":96,"slots":{},"retain_slots":[],)"
+                             R"("acknowledged":{"system_id":"7000000000000000755","timeline":2,"lsn":88}})";
+    EXPECT_EQ(write_status(parse_status(text).value()), text);
+    EXPECT_FALSE(parse_status(R"({"acknowledged":{"timeline":2,"lsn":88}})").value().acknowledged);
+}
+
 TEST(Cluster, IsReadFromAllItsRecords) {
     auto view =
         parse_cluster(Revision(42), {{"leader", record("a", 9, 77)},

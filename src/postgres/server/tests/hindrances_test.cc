@@ -161,6 +161,7 @@ TEST_F(HindranceTest, TellsWhatAClientGetsAndStopsAPostmasterThatHangs) {
     Member one(loop_, root_.path(), "one");
     set(one, "max_connections", "25");
     set(one, "superuser_reserved_connections", "22");
+    set(one, "restart_after_crash", "on");
     ASSERT_DONE(one.bootstrap());
     const auto gets = [&](Logins logins) {
         return one.becomes([&](const PostgresState& now) { return now.primary() && now.logins == logins; });

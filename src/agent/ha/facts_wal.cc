@@ -1,0 +1,205 @@
+// Whether this member has all WAL that was acknowledged (docs/internals/ha.md, "A disk that has lost WAL").
+//
+// A running server knows its position from memory. One that was restarted knows only what its disk has kept,
+// which may be less. So its position proves nothing until it has been compared with other copies.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "agent/ha/decision.h"
+#include "agent/ha/facts.h"
+
+namespace pgherd::ha {
+
+namespace {
+
+// How long a candidate without proof waits for a member to tell its position.
+constexpr Duration kMemberStarts = std::chrono::seconds(30);  // its agent is there
+constexpr Duration kMemberReturns = std::chrono::seconds(5);  // it is in `sync`, and unreachable
+// A member whose record has ended may still receive WAL.
+constexpr Duration kStillAMember = std::chrono::minutes(10);
+
+bool is_incomplete(const Observation& seen) {
+    const auto& control = seen.pg.control;
+    if (!control || !seen.stored_wal || !seen.stored_wal->end.timeline.known()) return false;
+    const Lsn end = seen.stored_wal->end.lsn;
+    return end <= control->checkpoint || end < control->min_recovery_end;
+}
+
+void note_catching_up(Facts& f) {
+    const PostgresState& pg = f.seen.pg;
+    WalMemory& m = f.memory.wal;
+    if (!pg.running() || f.primary || pg.reads_own_wal) m.unready_at = f.now;
+    const Member* leader = f.view.leader_member();
+    if (!f.standby || !pg.streaming() || !leader || !leader->takes_writes() || f.seen.following != f.leader)
+        return;
+    if (std::exchange(m.target_run, pg.sessions_since) != pg.sessions_since || !m.target.valid())
+        m.target = pg.receiver->latest_end;
+    if (pg.position >= m.target && !f.wal.behind_store) m.verified_run = pg.sessions_since;
+}
+
+void compare_with_store(Facts& f) {
+    const auto& known = f.view.status.acknowledged;
+    f.wal.behind_store = f.synchronous && known && known->system_id == f.system_id &&
+                         f.wal.position.lsn.valid() && is_ahead(known->position, f.wal.position);
+}
+
+bool was_asked_since(const Facts& f, Instant since) {
+    const Instant asked = f.seen.peers.asked;
+    return asked != Instant{} && asked >= since && f.now - asked <= kRoundIsFresh;
+}
+
+PeerAnswer answer_of(const Facts& f, const MemberName& name) {
+    const auto found = f.seen.peers.answers.find(name);
+    return found == f.seen.peers.answers.end() ? PeerAnswer{} : found->second;
+}
+
+// More than `quorum` voters include one that has confirmed the last commit.
+bool voters_vouch(const Facts& f, Instant since) {
+    const SyncRecord& sync = f.view.sync;
+    return sync.quorum < std::ranges::count_if(
+                             sync.standbys,
+                             [&](const MemberName& name) {
+                                 if (name == f.self()) return has_verified_wal(f.seen.pg, f.memory);
+                                 const PeerAnswer answer = answer_of(f, name);
+                                 // Who takes the lock before the lease ends fetches from the voters
+                                 // afterwards.
+                                 return was_asked_since(f, since) && answer.position.lsn.valid() &&
+                                        !answer.wal_unverified &&
+                                        (f.takeover.misses_leader || !is_ahead(answer.position, f.position));
+                             });
+}
+
+// The other members that may have WAL.
+std::set<MemberName> other_copies(const Facts& f) {
+    std::set<MemberName> copies(f.view.sync.standbys.begin(), f.view.sync.standbys.end());
+    copies.insert({f.view.sync.leader, f.memory.wal.ahead});
+    for (const auto& [name, last] : f.seen.last_in_store)
+        if (f.now - last < kStillAMember) copies.insert(name);
+    for (const auto& [name, member] : f.view.members) copies.insert(name);
+    std::erase_if(copies, [&](const MemberName& name) {
+        const Member* member = f.view.member(name);
+        const bool has_no_data =
+            member && member->role == Role::uninitialized && member->state != MemberState::creating_replica;
+        return name.empty() || name == f.self() || has_no_data;
+    });
+    return copies;
+}
+
+// Whether a member that has not told its position is about to.
+bool is_starting(const Facts& f, const MemberName& name) {
+    const Member* member = f.view.member(name);
+    if (!member || member->state == MemberState::start_failed) return false;
+    if (member->running()) return answer_of(f, name).reachable;
+    // A primary that has handed over stays down until its successor leads.
+    return member->role == Role::replica || member->state == MemberState::starting;
+}
+
+void wait_for_member(Facts& f, const MemberName& name, Duration waited) {
+    if (waited >= (f.synchronous ? kMemberStarts : kBetterPlaced)) return;
+    Instant& starting_at = f.memory.wal.starting_at;
+    if (is_starting(f, name)) starting_at = f.now;
+    const Member* member = f.view.member(name);
+    const bool in_set = f.view.sync.leader == name || f.view.sync.contains(name);
+    const bool may_return =
+        in_set && (!member || member->running()) && !f.memory.led && waited < kMemberReturns;
+    // A member that has just finished its start is asked once more.
+    if (may_return || (!f.wal.everybody.empty() && f.seen.peers.asked <= starting_at)) f.wal.awaits = true;
+}
+
+void compare_with_members(Facts& f, Instant since) {
+    WalFacts& wal = f.wal;
+    WalMemory& m = f.memory.wal;
+    for (const auto& [name, member] : f.view.members)
+        if (name != f.self()) wal.everybody.push_back(name);
+    const bool fresh = was_asked_since(f, since);
+    wal.compared = std::ranges::all_of(wal.everybody, [&](const MemberName& name) {
+        return fresh && f.seen.peers.complete && f.seen.peers.answers.contains(name);
+    });
+    wal.all_told = true;
+    WalPosition most = wal.position;
+    for (const MemberName& name : other_copies(f)) {
+        WalPosition theirs = fresh ? answer_of(f, name).position : WalPosition{};
+        if (!theirs.lsn.valid()) {
+            wal.all_told = false;
+            wait_for_member(f, name, f.now - since);
+            if (name == m.ahead) theirs = m.ahead_at;
+        }
+        if (!is_ahead(theirs, most)) continue;
+        wal.ahead = name;
+        most = theirs;
+    }
+    m.ahead = wal.ahead.value_or(MemberName());
+    m.ahead_at = most;
+}
+
+void judge_stopped_instance(Facts& f) {
+    WalFacts& wal = f.wal;
+    wal.incomplete = is_incomplete(f.seen);
+    if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
+    if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
+    if (!f.rejoin.upstream_known) return;
+    wal.ends_before_fork =
+        !f.clean && std::ranges::any_of(f.seen.upstream->switchpoints, [&](const auto& left) {
+            return left.first == wal.position.timeline && left.second > wal.position.lsn;
+        });
+}
+
+void look_for_proof(Facts& f, Instant since) {
+    WalFacts& wal = f.wal;
+    Memory& m = f.memory;
+    // Once this member has made `sync` its own, the voters by which it has counted are no longer in it.
+    const bool has_the_set = f.view.sync.leader == f.self();
+    wal.vouched = m.wal.vouched =
+        is_forced_here(f) || voters_vouch(f, since) || (has_the_set && m.wal.vouched);
+    if (is_forced_here(f)) wal.behind_store = false;
+    // A verified standby asks the voters first, whose answers usually are the proof.
+    const bool has_counted = f.lock_recorded || (f.race.answered && f.race.votes_suffice);
+    wal.suspect = !wal.vouched && (has_counted || !has_verified_wal(f.seen.pg, m));
+}
+
+void judge_candidate(Facts& f) {
+    const Memory& m = f.memory;
+    const Instant since = std::max(
+        {m.wal.unready_at, m.unlocked_since.value_or(Instant{}), m.missed_since.value_or(Instant{})});
+    // With asynchronous replication an election is all the comparison that there is. A server that was
+    // restarted under its lock has had none.
+    if (f.synchronous)
+        look_for_proof(f, since);
+    else
+        f.wal.suspect = f.lock_recorded && m.wal.unready_at >= m.leader_since && !is_forced_here(f);
+    if (f.wal.suspect && f.position.lsn.valid()) compare_with_members(f, since);
+}
+
+void forget_what_is_over(Facts& f) {
+    WalMemory& m = f.memory.wal;
+    const Member* leader = f.view.leader_member();
+    if (f.primary || (f.another_leads && leader && leader->takes_writes())) m.ahead = {};
+    if (f.down || f.primary || f.another_leads) m.vouched = false;
+    if (f.down) m.claim_before_start = f.view.claim.modified;
+}
+
+}  // namespace
+
+bool has_verified_wal(const PostgresState& pg, const Memory& memory) {
+    return pg.sessions_since == memory.wal.verified_run;
+}
+
+bool replays_own_wal_first(const Observation& seen) {
+    return seen.cluster && seen.stored_wal && !is_incomplete(seen) &&
+           seen.cluster->claim.unverified.contains(seen.stored_wal->end.timeline);
+}
+
+void derive_wal(Facts& f) {
+    const auto& stored = f.seen.stored_wal;
+    if (!f.down) f.wal.position = {std::max(own_timeline(f), Timeline{1}), f.position.lsn};
+    if (f.down && stored) f.wal.position = stored->end;
+    compare_with_store(f);
+    note_catching_up(f);
+    forget_what_is_over(f);
+    if (f.standby_cluster) return;
+    if (f.down && stored) judge_stopped_instance(f);
+    if (f.standby && (!f.another_leads || f.takeover.misses_leader)) judge_candidate(f);
+}
+
+}  // namespace pgherd::ha

@@ -1,0 +1,137 @@
+// What is read from the WAL that a real PostgreSQL has written, before and after damage.
+#include <gtest/gtest.h>
+
+#include "postgres/server/tests/member.h"
+#include "postgres/server/wal_files.h"
+
+namespace pgherd::postgres {
+namespace {
+
+using testing::Member;
+using namespace std::chrono_literals;
+
+class StoredWalTest : public testing::MembersTest {
+  protected:
+    static constexpr std::uint64_t kSegment = 16 << 20;
+
+    void SetUp() override { ASSERT_DONE(one_.bootstrap()); }
+
+    // Gives the end of the record, which is flushed by the commit that follows it.
+    Lsn write(std::uint64_t bytes) {
+        return parse_lsn(one_.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', " +
+                                  std::to_string(bytes) + "))"))
+            .value();
+    }
+    static WalPosition end_of(Member& member) {
+        return member
+            .get<WalPosition>([&](Done<WalPosition> done) { member.postgres().read_wal(std::move(done)); })
+            .value();
+    }
+    // PostgreSQL's own opinion.
+    Lsn recovered() {
+        EXPECT_TRUE(one_.start_standby({}));
+        EXPECT_TRUE(
+            one_.becomes([](const PostgresState& now) { return now.standby() && !now.reads_own_wal; }));
+        return one_.observe().replayed;
+    }
+    std::string file_with(Lsn position) {
+        return one_.data_dir() + "/pg_wal/" + wal_file_name(one_.data_dir(), {{1}, position}).value();
+    }
+    // The second member is promoted, and the first one goes on.
+    void fork() {
+        ASSERT_DONE(two_.clone(one_.upstream()));
+        ASSERT_DONE(two_.start_standby({}));
+        ASSERT_DONE(two_.promote());
+    }
+    Timeline own_commits() {
+        return one_
+            .get<UpstreamHistory>([&](Done<UpstreamHistory> done) {
+                one_.postgres().upstream_history(two_.upstream(), boottime_now() + 10s, std::move(done));
+            })
+            .value()
+            .own_commits_on;
+    }
+
+    Member one_{loop_, root_.path(), "one"}, two_{loop_, root_.path(), "two"};
+};
+
+TEST_F(StoredWalTest, EndsWhereARecoveryEnds) {
+    one_.sql(
+        "SELECT count(pg_logical_emit_message(true, 'test', repeat('x', n % 97))) FROM generate_series(1, "
+        "50000) n");
+    one_.sql("SELECT pg_switch_wal()");
+    const Lsn written = write(kSegment);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    const WalPosition end = end_of(one_);
+    EXPECT_GT(end.lsn, written);
+    EXPECT_EQ(end, (WalPosition{{1}, recovered()}));
+}
+
+TEST_F(StoredWalTest, EndsBeforeARecordWithOneWrongByte) {
+    const Lsn damaged{write(50000).value / 8192 * 8192 - 100};
+    write(100);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    std::fstream(file_with(damaged)).seekp(static_cast<std::streamoff>(damaged.value % kSegment)).put('y');
+    const Lsn end = end_of(one_).lsn;
+    EXPECT_LT(end, damaged);
+    EXPECT_EQ(end, recovered());
+}
+
+TEST_F(StoredWalTest, EndsAtAFileThatIsCutOffOrMissing) {
+    const Lsn gap{write(2 * kSegment).value / kSegment * kSegment - kSegment};
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    std::filesystem::resize_file(file_with(gap), 10000);
+    EXPECT_EQ(end_of(one_).lsn.value, gap.value + 8192);
+    std::filesystem::remove(file_with(gap));
+    EXPECT_EQ(end_of(one_).lsn, gap);
+}
+
+TEST_F(StoredWalTest, GoesOnBehindARecordThatACrashHasLeftUnfinished) {
+    fork();
+    const Lsn unfinished = write(kSegment);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    std::filesystem::remove(file_with(unfinished));
+    ASSERT_DONE(one_.start_primary());
+    EXPECT_FALSE(own_commits().known());
+    write(1);
+    EXPECT_EQ(own_commits(), Timeline{1});
+}
+
+TEST_F(StoredWalTest, FollowsAPromotionFromTheCheckpointBeforeIt) {
+    fork();
+    two_.sql("CREATE TABLE t ()");
+    const Lsn written = two_.observe().position;
+    ASSERT_DONE(two_.stop(StopMode::immediate));
+    EXPECT_GE(end_of(two_), (WalPosition{{2}, written}));
+}
+
+TEST_F(StoredWalTest, ACheckpointBeyondTheForkIsNoCommitButWalThatIsGoneMayHaveHadOne) {
+    fork();
+    one_.sql("CHECKPOINT; SELECT pg_switch_wal()");
+    ASSERT_DONE(one_.stop(StopMode::fast));
+    EXPECT_FALSE(own_commits().known());
+    std::filesystem::remove(file_with(two_.observe().timeline_history.at(0).lsn));
+    EXPECT_EQ(own_commits(), Timeline{1});
+}
+
+TEST_F(StoredWalTest, IsReplayedToItsEndAlthoughTheArchiveHasALaterTimeline) {
+    fork();
+    one_.sql("CREATE TABLE kept AS SELECT 1");
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    one_.instance().dynamic.parameters["restore_command"] = "cp " + two_.data_dir() + "/pg_wal/%f %p";
+    one_.postgres().configure(one_.instance());
+    std::filesystem::create_hard_link(two_.data_dir() + "/pg_wal/00000002.history",
+                                      one_.data_dir() + "/pg_wal/00000002.history");
+    ASSERT_DONE(one_.act(
+        [&](Done<void> done) { one_.postgres().start({.own_wal_first = true}, 20s, std::move(done)); }));
+    EXPECT_EQ(one_.sql("TABLE kept"), "1");
+}
+
+TEST_F(StoredWalTest, IsNotRecoveredUncheckedByARestart) {
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    EXPECT_FALSE(one_.act([&](Done<void> done) { one_.postgres().restart(20s, std::move(done)); }));
+    EXPECT_FALSE(one_.observe().running());
+}
+
+}  // namespace
+}  // namespace pgherd::postgres

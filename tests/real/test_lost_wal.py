@@ -1,0 +1,173 @@
+"""Members that come back with less WAL than they have acknowledged."""
+import contextlib
+import json
+import pathlib
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from herdtest import faults, processes, rounds
+from herdtest.busy import wait_for_replay
+from herdtest.cluster import Cluster
+from herdtest.waiting import wait_for
+
+SEGMENT = 16 << 20
+
+
+@pytest.fixture
+def cluster():
+    # A page that was written would show the loss by itself.
+    parameters = {"bgwriter_lru_maxpages": 0, "autovacuum": "off"}
+    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum", "postgresql": {"parameters": parameters}})) as made:
+        made.start()
+        rounds.wait_for_voters(made)
+        made.leader().sql("create table t (n int)")
+        yield made
+
+
+def position(leader):
+    return int(leader.sql("select pg_current_wal_flush_lsn() - '0/0'"))
+
+
+def acknowledged(cluster):
+    return json.loads(cluster.etcd.ctl("get", "--print-value-only", "/service/test/status"))["acknowledged"]["lsn"]
+
+
+def commit_one_row(leader):
+    """Gives a function that takes this commit, a hundred bytes or so, from a member's disk."""
+    before = position(leader)
+    leader.sql("insert into t values (1)")
+    file = leader.sql("select pg_walfile_name(pg_current_wal_lsn())")
+    wait_for_replay(leader)
+
+    def lose(member):
+        with open(f"{member.data_dir}/pg_wal/{file}", "r+b") as wal:
+            wal.seek(before % SEGMENT)
+            wal.write(bytes(SEGMENT - before % SEGMENT))
+    return lose
+
+
+def power_fails(cluster):
+    everything = [pid for member in cluster.members for pid in member.family()]
+    for pid in everything:
+        processes.send(pid, signal.SIGSTOP)
+    for member in cluster.members:
+        member.kill_all()
+    processes.wait_gone(everything)
+
+
+def outage_after_an_unpublished_commit(cluster):
+    leader = cluster.leader()
+    for member in cluster.members:
+        processes.send(member.brain, signal.SIGSTOP)
+    lose = commit_one_row(leader)
+    power_fails(cluster)
+    return lose
+
+
+def rows(member):
+    return int(member.sql("select count(*) from t"))
+
+
+def all_have(cluster, count):
+    cluster.wait_healthy()
+    wait_for(f"{count} rows everywhere", lambda: all(rows(member) == count for member in cluster.members))
+
+
+def ctl(cluster, *words):
+    return subprocess.run(cluster.ctl(*words), capture_output=True, text=True, check=False)
+
+
+def wait_until_it_keeps_its_commit(member):
+    wait_for(f"{member.name} to call for an administrator",
+             lambda: (status := member.status())["ailment"] == "diverged" and status["needs_operator"])
+    assert member.request("GET", "/replica")[0] == 503
+    wait_for("its row", lambda: rows(member) == 1)
+
+
+@pytest.mark.parametrize("crash", [faults.postmaster_killed, faults.backend_killed])
+def test_a_crashed_primary_restarts_in_place_only_if_it_has_all_its_wal(cluster, crash):
+    old = cluster.leader()
+    with crash(cluster, old):
+        wait_for("the restart", lambda: old.has_decided("start-in-place"))
+    assert cluster.wait_healthy() is old and old.status()["timeline"] == 1
+    rounds.wait_for_voters(cluster)
+
+    lose = commit_one_row(old)
+    # PostgreSQL writes its current page again and again, so the commit must not be on that one.
+    old.sql("select pg_switch_wal()")
+    wait_for_replay(old)
+    lose(old)
+    with crash(cluster, old):
+        cluster.wait_leader(other_than=old)
+    all_have(cluster, 1)
+    assert old.has_decided("replace-a-primary-that-has-lost-wal")
+    assert '"wal-lost"' in ctl(cluster, "why", "--format", "json").stdout
+
+
+def test_a_primary_that_returns_alone_from_a_snapshot_waits_because_the_store_knows_better(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    snapshot = f"{old.directory}/snapshot"
+    with faults.stopped(processes.descendants(old.postmaster)):
+        subprocess.run(["cp", "-a", old.data_dir, snapshot], check=True)
+    commit_one_row(old)
+    committed = position(old)
+    wait_for("the store to know of it", lambda: acknowledged(cluster) >= committed)
+    power_fails(cluster)
+    shutil.rmtree(old.data_dir)
+    shutil.move(snapshot, old.data_dir)
+
+    old.start()
+    wait_for("its refusal to lead", lambda: old.has_decided("acknowledged-commits-are-missing"))
+    wait_for("the status to say so", lambda: "commits were acknowledged" in ctl(cluster, "status").stdout)
+    for member in standbys:
+        member.start()
+    all_have(cluster, 1)
+
+
+def test_standbys_that_have_lost_a_commit_get_it_from_a_primary_that_may_no_longer_lead(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    lose = outage_after_an_unpublished_commit(cluster)
+    old.write_configuration({**json.loads(pathlib.Path(old.config_file).read_text()), "tags": {"nofailover": True}})
+    old.start()
+    old.wait_for_rest()
+    for member in standbys:
+        lose(member)
+        member.start()
+    all_have(cluster, 1)
+
+
+def test_standbys_keep_a_commit_that_the_leader_has_lost_and_one_of_them_can_take_over(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    outage_after_an_unpublished_commit(cluster)(old)
+    old.start()
+    assert rows(cluster.wait_leader()) == 0
+
+    for member in standbys:
+        member.start()
+    for member in standbys:
+        wait_until_it_keeps_its_commit(member)
+    assert ctl(cluster, "status").returncode != 0
+    with faults.everything_killed(cluster, standbys[0]):
+        pass
+    wait_until_it_keeps_its_commit(standbys[0])
+
+    assert ctl(cluster, "failover", "--force", "--candidate", standbys[0].name).returncode == 0
+    all_have(cluster, 1)
+
+
+def test_a_former_primary_keeps_a_commit_that_both_standbys_have_lost_until_force_discards_it(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    lose = outage_after_an_unpublished_commit(cluster)
+    for member in standbys:
+        lose(member)
+        member.start()
+    assert rows(cluster.wait_leader()) == 0
+
+    old.start()
+    wait_until_it_keeps_its_commit(old)
+    assert old.request("POST", "/reinitialize", {})[0] == 503
+    assert ctl(cluster, "reinit", old.name, "--force").returncode == 0
+    all_have(cluster, 0)
