@@ -308,8 +308,13 @@ void Judge::lost_wal(const Server& server, const Wal& before) {
 void Judge::discards(Server& server) {
     const auto asked = may_discard_.find(server.member());
     if (asked != may_discard_.end() && clock_.now() - asked->second < seconds(60)) return;
+    const auto leader_has = [&](const Acknowledged& commit) {
+        return leader_ &&
+               servers_[static_cast<std::size_t>(*leader_)]->disk().wal.holds(commit.place, commit.id);
+    };
     for (const auto& commit : acknowledgements_)
-        if (commit.stranded && commit.promise == promise_ && server.disk().wal.holds(commit.place, commit.id))
+        if (commit.stranded && !leader_has(commit) && commit.promise == promise_ &&
+            server.disk().wal.holds(commit.place, commit.id))
             return violation(kLastCopy, fmt::format("{} discards a commit that was acknowledged {} ago",
                                                     server.name(), to_text(clock_.now() - commit.at)));
 }

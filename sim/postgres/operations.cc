@@ -107,6 +107,7 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
     if (disk_.standby_signal && !spec.standby)
         world_.witness.violation("a standby becomes a primary only by a promotion",
                                  name() + " is started as a primary");
+    if (spec.own_wal_first) disk_.target = disk_.newest_known = disk_.wal.timeline();
     disk_.standby_signal = spec.standby;
     disk_.upstream = spec.standby ? spec.upstream : Upstream{};
     come_up(!spec.standby, timeout);

@@ -56,9 +56,10 @@ Upstream Agent::upstream(const MemberName& name) const {
     const Member* member = mirror_.view() ? mirror_.view()->member(name) : nullptr;
     if (!member) return {};
     Upstream wanted{name, member->host(), member->port(), "", member->tls.value_or(true)};
-    // A member that may not lead keeps slots only for those that always stream from it.
-    const bool has_slot =
-        member->tags.may_lead() || state_.config.tags.replicatefrom == name || mirror_.view()->led_by(name);
+    // A member that may not lead keeps slots only for those that always stream from it. Without a leader, a
+    // candidate fetches from a standby, which may not have made its slots yet.
+    const bool has_slot = (member->tags.may_lead() && !mirror_.view()->unlocked()) ||
+                          state_.config.tags.replicatefrom == name || mirror_.view()->led_by(name);
     if (config.use_slots && has_slot) wanted.slot = ha::slot_name(self);
     if (naming().qualifies_with(name))
         wanted.application_name = syncrep::qualified_name(self, state_.config.scope);

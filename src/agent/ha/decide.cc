@@ -127,8 +127,8 @@ std::span<const Table> tables() {
         {"The store was never read", [](const Facts& f) { return !f.store_read; }, kUnreadRules},
         {"PostgreSQL is down, and the lock is not ours",
          [](const Facts& f) {
-             const bool stays_down =
-                 (f.paused && !f.memory.returns_in_pause) || (f.unlocked && f.race.stands_back);
+             const bool stays_down = (f.paused && !f.memory.returns_in_pause) ||
+                                     (f.unlocked && f.seen.store_ok && f.race.stands_back);
              return f.down && f.data_valid && f.registered && !f.lock_recorded && !f.standby_cluster &&
                     !stays_down;
          },

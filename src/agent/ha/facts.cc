@@ -141,7 +141,7 @@ void derive_timeline(Facts& f) {
                          claim.modified > f.view.leader->modified && claim.modified != f.memory.claim_used &&
                          claim.modified != f.memory.wal.claim_before_start &&
                          claim.timeline > std::max(f.position.timeline, f.seen.pg.newest_timeline) &&
-                         (f.wal.vouched || claim.unverified.contains(f.wal.position.timeline));
+                         (f.wal.vouched || claim.unverified.contains(f.wal.unverified_from));
     f.unused_timeline = unused_timeline(f.seen);
 }
 

@@ -115,7 +115,8 @@ struct WalFacts {
     bool ends_before_fork = false;  // this crashed primary lacks WAL that the leader has received from it
     // Enough voters with verified WAL have no more than this standby, or no proof is needed.
     bool vouched = true;
-    bool suspect = false;  // this candidate lacks that proof, and must compare itself with all members
+    Timeline unverified_from;  // otherwise: the timeline that its promotion would leave
+    bool suspect = false;      // this candidate lacks that proof, and must compare itself with all members
     // The comparison, for such a candidate and for a stopped primary.
     std::vector<MemberName> everybody;  // but this member
     bool compared = false;              // they were asked …

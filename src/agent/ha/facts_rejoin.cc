@@ -144,12 +144,14 @@ void derive_rejoin(Facts& f) {
     bool remote = f.standby_cluster && !f.another_leads;
     rejoin.follows = remote ? !f.seen.following : f.seen.following == rejoin.upstream;
     if (rejoin.upstream_known) rejoin.history = compare(f);
-    // PostgreSQL compares the histories itself before it streams.
-    bool streams_from_leader = f.standby && f.seen.pg.streaming() && rejoin.follows &&
-                               (rejoin.remote || rejoin.upstream == f.leader);
-    if (rejoin.history == History::diverged && streams_from_leader) rejoin.history = History::shared;
     rejoin.has_own_commits = rejoin.upstream_known && f.data_valid && !f.standby_cluster &&
                              f.view.claim.unverified.contains(f.seen.upstream->own_commits_on);
+    // PostgreSQL compares the histories itself before it streams. But a standby that has diverged still
+    // streams the last common WAL file for a moment, again and again.
+    bool streams_from_leader = f.standby && f.seen.pg.streaming() && rejoin.follows &&
+                               (rejoin.remote || rejoin.upstream == f.leader);
+    if (rejoin.history == History::diverged && streams_from_leader && !rejoin.has_own_commits)
+        rejoin.history = History::shared;
     // The position of a standby shows these commits only when it has replayed them.
     if (rejoin.has_own_commits && rejoin.history == History::shared &&
         (f.down ? !f.former_primary : f.seen.pg.reads_own_wal))

@@ -26,6 +26,15 @@ bool is_incomplete(const Observation& seen) {
     return end <= control->checkpoint || end < control->min_recovery_end;
 }
 
+void find_position(Facts& f) {
+    WalPosition& read = f.memory.wal.end_on_disk;
+    if (f.down && f.seen.stored_wal) f.wal.position = read = f.seen.stored_wal->end;
+    if (f.down) return;
+    f.wal.position = f.position;
+    // A restarted server does not count a last record that is unfinished, but its standbys still do.
+    if (f.standby && f.memory.led && f.position.lsn.valid()) f.wal.position = std::max(f.position, read);
+}
+
 void note_catching_up(Facts& f) {
     const PostgresState& pg = f.seen.pg;
     WalMemory& m = f.memory.wal;
@@ -35,7 +44,8 @@ void note_catching_up(Facts& f) {
         return;
     if (std::exchange(m.target_run, pg.sessions_since) != pg.sessions_since || !m.target.valid())
         m.target = pg.receiver->latest_end;
-    if (pg.position >= m.target && !f.wal.behind_store) m.verified_run = pg.sessions_since;
+    // An idle primary may not have sent anything yet.
+    if (m.target.valid() ? pg.position >= m.target : !f.wal.behind_store) m.verified_run = pg.sessions_since;
 }
 
 void compare_with_store(Facts& f) {
@@ -57,17 +67,15 @@ PeerAnswer answer_of(const Facts& f, const MemberName& name) {
 // More than `quorum` voters include one that has confirmed the last commit.
 bool voters_vouch(const Facts& f, Instant since) {
     const SyncRecord& sync = f.view.sync;
-    return sync.quorum < std::ranges::count_if(
-                             sync.standbys,
-                             [&](const MemberName& name) {
-                                 if (name == f.self()) return has_verified_wal(f.seen.pg, f.memory);
-                                 const PeerAnswer answer = answer_of(f, name);
-                                 // Who takes the lock before the lease ends fetches from the voters
-                                 // afterwards.
-                                 return was_asked_since(f, since) && answer.position.lsn.valid() &&
-                                        !answer.wal_unverified &&
-                                        (f.takeover.misses_leader || !is_ahead(answer.position, f.position));
-                             });
+    const auto vouches = [&](const MemberName& name) {
+        if (name == f.self()) return has_verified_wal(f.seen.pg, f.memory);
+        const PeerAnswer answer = answer_of(f, name);
+        // A member that takes the lock before the lease ends fetches from the voters afterwards.
+        const bool has_no_more = f.takeover.misses_leader || !is_ahead(answer.position, f.wal.position);
+        return was_asked_since(f, since) && answer.position.lsn.valid() && !answer.wal_unverified &&
+               has_no_more;
+    };
+    return std::ranges::count_if(sync.standbys, vouches) > sync.quorum;
 }
 
 // The other members that may have WAL.
@@ -152,6 +160,7 @@ void look_for_proof(Facts& f, Instant since) {
     const bool has_the_set = f.view.sync.leader == f.self();
     wal.vouched = m.wal.vouched =
         is_forced_here(f) || voters_vouch(f, since) || (has_the_set && m.wal.vouched);
+    if (!wal.vouched) wal.unverified_from = std::max(own_timeline(f), Timeline{1});
     if (is_forced_here(f)) wal.behind_store = false;
     // A verified standby asks the voters first, whose answers usually are the proof.
     const bool has_counted = f.lock_recorded || (f.race.answered && f.race.votes_suffice);
@@ -169,6 +178,10 @@ void judge_candidate(Facts& f) {
     else
         f.wal.suspect = f.lock_recorded && m.wal.unready_at >= m.leader_since && !is_forced_here(f);
     if (f.wal.suspect && f.position.lsn.valid()) compare_with_members(f, since);
+    // What the last leader has written beyond its last acknowledged commit is not worth waiting for if no
+    // member has it.
+    if (f.synchronous && f.view.status.acknowledged && f.wal.all_told && !f.wal.ahead && !f.wal.behind_store)
+        f.race.lags = false;
 }
 
 void forget_what_is_over(Facts& f) {
@@ -186,19 +199,21 @@ bool has_verified_wal(const PostgresState& pg, const Memory& memory) {
 }
 
 bool replays_own_wal_first(const Observation& seen) {
-    return seen.cluster && seen.stored_wal && !is_incomplete(seen) &&
-           seen.cluster->claim.unverified.contains(seen.stored_wal->end.timeline);
+    if (!seen.cluster || !seen.stored_wal || is_incomplete(seen)) return false;
+    const TimelineClaim& claim = seen.cluster->claim;
+    const Timeline own = seen.stored_wal->end.timeline;
+    // The history file of a promotion that was cut short would keep this member from fetching more WAL.
+    const bool promoted_in_vain = claim.member == seen.self.name && own.known() && own < claim.timeline;
+    return claim.unverified.contains(own) || (promoted_in_vain && !seen.config.standby_cluster);
 }
 
 void derive_wal(Facts& f) {
-    const auto& stored = f.seen.stored_wal;
-    if (!f.down) f.wal.position = {std::max(own_timeline(f), Timeline{1}), f.position.lsn};
-    if (f.down && stored) f.wal.position = stored->end;
+    find_position(f);
     compare_with_store(f);
     note_catching_up(f);
     forget_what_is_over(f);
     if (f.standby_cluster) return;
-    if (f.down && stored) judge_stopped_instance(f);
+    if (f.down && f.seen.stored_wal) judge_stopped_instance(f);
     if (f.standby && (!f.another_leads || f.takeover.misses_leader)) judge_candidate(f);
 }
 

@@ -284,6 +284,7 @@ struct WalMemory {
     // The member that was last found to have more WAL. That still counts when it stops answering.
     MemberName ahead;
     WalPosition ahead_at;
+    WalPosition end_on_disk;      // before the latest start
     Revision claim_before_start;  // the disk may have lost a promotion that has used this claim
     bool vouched = false;         // see WalFacts
     bool operator==(const WalMemory&) const = default;

@@ -73,7 +73,7 @@ constexpr Rule kSilence[] = {
      "Patroni: _handle_dcs_error", false,
      [](const Facts& f) {
          return f.down && f.data_valid && f.seen.pg.control && f.memory.was_primary && !f.backed_off &&
-                !f.memory.bootstrapping;
+                !f.memory.bootstrapping && !f.wal.incomplete;
      },
      [](const Facts&, Decision& d) { act(d, StartStandby{}); }},
 

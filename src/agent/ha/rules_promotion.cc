@@ -16,8 +16,7 @@ std::vector<MemberName> voters(const Facts& f) {
 
 // The mark of a restore is in the same record, and stays there.
 void claim_unused_timeline(const Facts& f, Decision& d) {
-    act(d,
-        ClaimTimeline{f.unused_timeline, f.restored, f.wal.vouched ? Timeline{} : f.wal.position.timeline});
+    act(d, ClaimTimeline{f.unused_timeline, f.restored, f.wal.unverified_from});
 }
 
 constexpr Rule kPromotion[] = {

@@ -46,7 +46,8 @@ void fetch_missing_wal(const Facts& f, Decision& d) {
     const MemberName& source = *f.wal.ahead;
     say(d, "This member does not take the lock: {} has more WAL, which is fetched from there.",
         source.text());
-    const bool free = !f.seen.pg.streaming() || f.seen.following != f.view.sync.leader;
+    // A leader that goes on without the store may depend on this standby.
+    const bool free = !f.seen.pg.streaming() || !f.race.voters_may_keep_leader;
     if (free && f.view.member(source) && f.seen.following != source && !f.backed_off) act(d, Follow{source});
     if (f.race.ask_again) ask_everybody(f, d);
     wake_at(d, f.now + kFetchAgain);

@@ -20,6 +20,13 @@ namespace pgherd::postgres {
 
 namespace {
 
+// The first file of this timeline has only what it shares with the timeline before.
+bool has_no_record(const WalDirectory& wal, WalPosition begin) {
+    const Lsn next_file{(begin.lsn.value / wal.file_size + 1) * wal.file_size};
+    return wal.has(wal.name(begin.timeline, begin.lsn)) && wal.has_nothing_from(begin.timeline, begin.lsn) &&
+           !wal.reaches(wal.name(begin.timeline, next_file), Lsn{next_file.value + 1});
+}
+
 Result<WalDirectory> read_own_history(const std::string& data_dir) {
     PGHERD_TRY(WalDirectory wal, read_wal_directory(data_dir));
     Timeline own;
@@ -29,6 +36,9 @@ Result<WalDirectory> read_own_history(const std::string& data_dir) {
         if (begin && (!own.known() || wal.has(care::history_name(begin->timeline)))) own = begin->timeline;
     }
     PGHERD_TRY(wal.beginnings, timeline_beginnings(data_dir, own));
+    if (wal.beginnings.size() < 2 || !has_no_record(wal, wal.beginnings.back())) return wal;
+    const Timeline parent = wal.beginnings[wal.beginnings.size() - 2].timeline;
+    if (wal.has(wal.name(parent, Lsn{wal.beginnings.back().lsn.value - 1}))) wal.beginnings.pop_back();
     return wal;
 }
 

@@ -1,6 +1,6 @@
 // What the WAL on an instance's disk really holds, read record by record. These calls may take seconds.
 //
-// The instance's own history is that of the newest timeline of which it has a WAL file. A history file alone
+// The instance's own history is that of the newest timeline of which it has a record. A history file alone
 // does not count: a standby fetches those of timelines that it cannot follow, too.
 #pragma once
 

@@ -19,6 +19,7 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
                 memory.unready_at = instant(v);
             }},
            {"primary_at", [&](auto& v) { w.seen.pg.receiver->latest_end = lsn(v); }},
+           {"ended", [&](auto& v) { memory.end_on_disk = wal(v); }},
            {"vouched", [&](auto&) { memory.vouched = true; }},
            {"starting_at", [&](auto& v) { memory.starting_at = instant(v); }},
            {"old_claim", [&](auto&) { memory.claim_before_start = w.view.claim.modified; }},

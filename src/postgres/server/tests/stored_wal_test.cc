@@ -127,6 +127,17 @@ TEST_F(StoredWalTest, IsReplayedToItsEndAlthoughTheArchiveHasALaterTimeline) {
     EXPECT_EQ(one_.sql("TABLE kept"), "1");
 }
 
+TEST_F(StoredWalTest, IsNotOnATimelineWhosePromotionHasWrittenNoRecord) {
+    write(100);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    const WalPosition end = end_of(one_);
+    const std::string wal = one_.data_dir() + "/pg_wal/";
+    std::ofstream(wal + "00000002.history") << "1\t" << to_string(end.lsn) << "\tpromoted\n";
+    std::filesystem::copy_file(file_with(end.lsn),
+                               wal + wal_file_name(one_.data_dir(), {{2}, end.lsn}).value());
+    EXPECT_EQ(end_of(one_), end);
+}
+
 TEST_F(StoredWalTest, IsNotRecoveredUncheckedByARestart) {
     ASSERT_DONE(one_.stop(StopMode::immediate));
     EXPECT_FALSE(one_.act([&](Done<void> done) { one_.postgres().restart(20s, std::move(done)); }));
