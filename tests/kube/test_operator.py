@@ -116,10 +116,13 @@ def test_scaling_down_hands_over_first_and_forgets_the_removed_members(pg):
         pg.kubectl("scale", "pgc", "shop", "--replicas=5")
         pg.wait_reason("Ready")
         pg.lead_with("shop-4")
+        # Until the former primary is synchronous and ready again, the operator would hand over to shop-1.
+        wait_for("four voters", lambda: pg.ctl("list").count("Quorum Standby") == 4)
+        pg.kubectl("wait", "--for=condition=Ready", "pod/shop-0")
         failovers = pg.events("Failover")
         pg.change(members=2)
         assert (sorted(pg.pods()), pg.events("Failover")) == (["shop-0", "shop-1"], failovers)
-        assert [text for text in pg.events("Switchover") if text.startswith("shop-0 has taken over from shop-4")]
+        assert [text for text in pg.events("Switchover") if text.startswith("shop-0 has taken over from shop-4")], pg.ctl("why")
         wait_for("no slot of a removed member", lambda: pg.psql("select slot_name from pg_replication_slots") == "shop_1")
         assert "member_slots_ttl" not in pg.ctl("show-config")
         pg.ctl("status")
