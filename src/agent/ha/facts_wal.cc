@@ -4,7 +4,6 @@
 // which may be less. So its position proves nothing until it has been compared with other copies.
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
@@ -42,10 +41,11 @@ void note_catching_up(Facts& f) {
     const Member* leader = f.view.leader_member();
     if (!f.standby || !pg.streaming() || !leader || !leader->takes_writes() || f.seen.following != f.leader)
         return;
-    if (std::exchange(m.target_run, pg.sessions_since) != pg.sessions_since || !m.target.valid())
-        m.target = pg.receiver->latest_end;
-    // An idle primary may not have sent anything yet.
-    if (m.target.valid() ? pg.position >= m.target : !f.wal.behind_store) m.verified_run = pg.sessions_since;
+    // An idle primary may not have told its position yet, and a later one may have less WAL.
+    const Lsn primary_at = pg.receiver->latest_end;
+    if (!primary_at.valid() && f.wal.behind_store) return;
+    m.target = m.run == pg.sessions_since ? std::min(m.target, primary_at) : primary_at;
+    m.run = pg.sessions_since;
 }
 
 void compare_with_store(Facts& f) {
@@ -195,7 +195,7 @@ void forget_what_is_over(Facts& f) {
 }  // namespace
 
 bool has_verified_wal(const PostgresState& pg, const Memory& memory) {
-    return pg.sessions_since == memory.wal.verified_run;
+    return pg.sessions_since == memory.wal.run && pg.position >= memory.wal.target;
 }
 
 bool replays_own_wal_first(const Observation& seen) {

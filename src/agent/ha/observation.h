@@ -276,9 +276,8 @@ struct UpgradeMemory {
 // Whether the WAL here is known to be complete (facts_wal.cc). A run of PostgreSQL is told from the next by
 // PostgresState::sessions_since.
 struct WalMemory {
-    std::optional<WallTime> verified_run;  // in this run the standby has caught up with a primary
-    std::optional<WallTime> target_run;    // in this one it has begun to stream, …
-    Lsn target;                            // … and the primary was here then
+    std::optional<WallTime> run;  // in this run the standby has streamed from a primary, …
+    Lsn target;                   // … which was here then
     Instant unready_at;   // when this member was last seen not to be a standby that knows its position
     Instant starting_at;  // when another member was last waited for because it was starting
     // The member that was last found to have more WAL. That still counts when it stops answering.

@@ -188,7 +188,7 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"poolers_asked", show(m.poolers_asked)},
             {"poolers_done", show(m.poolers_done)},
             {"led_until_the_end", show(m.led_until_the_end)},
-            {"wal_verified", show(m.wal.verified_run.has_value())},
+            {"wal_target", to_string(m.wal.target)},
             {"upgrade_failure", m.upgrade.failure},
             {"returns_in_pause", show(m.returns_in_pause)}};
 }

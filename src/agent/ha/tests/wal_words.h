@@ -20,6 +20,7 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
             }},
            {"primary_at", [&](auto& v) { w.seen.pg.receiver->latest_end = lsn(v); }},
            {"ended", [&](auto& v) { memory.end_on_disk = wal(v); }},
+           {"target", [&](auto& v) { memory.target = lsn(v); }},
            {"vouched", [&](auto&) { memory.vouched = true; }},
            {"starting_at", [&](auto& v) { memory.starting_at = instant(v); }},
            {"old_claim", [&](auto&) { memory.claim_before_start = w.view.claim.modified; }},
