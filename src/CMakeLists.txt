@@ -86,7 +86,7 @@ pgherd_module(NAME platform/operator_loop DEPS lib/command_line lib/json lib/eve
   cluster/kube_api platform/kubernetes platform/operator)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
-  lib/http postgres/host agent/ha)
+  lib/http postgres/host agent/ha agent/health)
 pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluster/patroni postgres/host postgres/server platform/local)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout

@@ -1,16 +1,19 @@
 """Members that come back with less WAL than they have acknowledged."""
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import signal
+import sqlite3
 import subprocess
 
 import pytest
 
-from herdtest import faults, processes, rounds
+from herdtest import faults, paths, processes, rounds
 from herdtest.busy import wait_for_replay
 from herdtest.cluster import Cluster
+from herdtest.local import LocalHerd, pgherd
 from herdtest.waiting import wait_for
 
 SEGMENT = 16 << 20
@@ -171,3 +174,30 @@ def test_a_former_primary_keeps_a_commit_that_both_standbys_have_lost_until_forc
     assert old.request("POST", "/reinitialize", {})[0] == 503
     assert ctl(cluster, "reinit", old.name, "--force").returncode == 0
     all_have(cluster, 0)
+
+
+def test_up_leaves_a_member_with_an_old_snapshot_running_so_that_the_loss_can_be_accepted():
+    with contextlib.closing(LocalHerd()) as herd:
+        spec = pathlib.Path(herd.parent, "spec.yml")
+        spec.write_text("name: shop\nmembers: 1\npooler: off\nmonitoring: off\n")
+        data, snapshot = f"{herd.directory}/member-1/data", f"{herd.parent}/snapshot"
+        herd.start(spec)
+        herd.run("down", "--dir", herd.directory)
+        subprocess.run(["cp", "-a", data, snapshot], check=True)
+        herd.start()
+        herd.ctl("query", "-c", "create table t ()")
+        with contextlib.closing(sqlite3.connect(f"file:{herd.directory}/store.db?mode=ro", uri=True)) as store:
+            wait_for("the store to know of it", lambda: json.loads(
+                store.execute("select value from record where key = 'status'").fetchall()[0][0])["acknowledged"]["timeline"] == 2)
+        herd.run("down", "--dir", herd.directory)
+        shutil.rmtree(data)
+        shutil.move(snapshot, data)
+
+        assert pgherd("up", "--detach", "--timeout", "20", "--dir", herd.directory, check=False).returncode == 1
+        reader, nobody_reads = os.pipe()
+        os.close(reader)
+        with os.fdopen(nobody_reads, "w") as pipe:
+            status = subprocess.run([paths.PGHERD, "ctl", "--dir", herd.directory, "status"], stdout=pipe, stderr=pipe, check=False)
+        assert status.returncode == 1
+        herd.ctl("failover", "--force", "--candidate", "member-1")
+        herd.wait_healthy()

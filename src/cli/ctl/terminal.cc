@@ -22,7 +22,8 @@ Status require_somebody(const Terminal& terminal, const std::string& question) {
 }  // namespace
 
 void ProcessTerminal::complain(std::string_view text) {
-    fmt::print(stderr, "{}\n", text);
+    // fmt::print would throw if the reader of a pipe has gone.
+    std::fputs(fmt::format("{}\n", text).c_str(), stderr);
 }
 
 bool ProcessTerminal::interactive() const {

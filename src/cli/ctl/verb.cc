@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/health/ailment.h"
 #include "lib/base/text.h"
 
 namespace pgherd::ctl {
@@ -99,9 +100,9 @@ Result<const Member*> one_member(const ClusterView& view, std::optional<RoleFilt
     if (!name.empty()) {
         found = view.member(MemberName(name));
     } else if (auto members = members_with_role(view, role.value_or(RoleFilter::leader)); !members.empty()) {
-        const auto running =
-            std::ranges::find_if(members, [](const Member* member) { return member->running(); });
-        found = running == members.end() ? members.front() : *running;
+        found = std::ranges::max(members, {}, [](const Member* member) {
+            return std::pair(member->running(), !health::turns_clients_away(health::ailment_in(*member)));
+        });
     }
     if (!found)
         return fail(view.members.empty() ? "no member of the cluster is running"

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "agent/health/ailment.h"
 #include "cluster/patroni/records.h"
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/command_words.h"
@@ -182,6 +183,14 @@ void Herd::settle(std::string why_not) {
     exit_code_ = 1;
     // Not from inside of a refresh.
     loop_.clock().post([this] { stop(); });
+}
+
+bool Herd::awaits_a_decision() const {
+    return std::ranges::any_of(cluster_.members, [&](const auto& entry) {
+        const Member& member = entry.second;
+        return member.running() &&
+               (cluster_.unlocked() || health::ailment_in(member) == health::Ailment::diverged);
+    });
 }
 
 std::string Herd::why_not_healthy() {

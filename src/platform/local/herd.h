@@ -36,6 +36,8 @@ class Herd {
 
     // Gives the exit code.
     int run();
+    // Members with data run, but elect no leader, or one of them keeps commits that the leader lacks.
+    bool awaits_a_decision() const;
 
   private:
     void seen(Result<SnapshotPtr> result);

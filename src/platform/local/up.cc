@@ -108,9 +108,11 @@ int run_daemon(Plan& plan, const UpOptions& options, Caller& caller) {
         if (!why_not.empty()) {
             caller.tell(kWhyNot, why_not);
             fmt::print(stderr, "{}\n", why_not);
-            return false;
+            if (!herd.awaits_a_decision()) return false;
+            caller.tell(kWhyNot, "the members keep running; `pgherd ctl status` says what they wait for");
+        } else {
+            caller.tell(kDone, "");
         }
-        caller.tell(kDone, "");
         caller.hang_up();
         return true;
     });

@@ -496,6 +496,15 @@ TEST_F(Verbs, ShowConfigAndHistoryAndDsnReadTheStoreOnly) {
     EXPECT_TRUE(remote.calls.empty());
 }
 
+TEST_F(Verbs, DsnPassesOverAStandbyThatTurnsClientsAway) {
+    remote.put("members/b", R"({"conn_url":"postgres://10.0.0.2:5432/postgres","state":"running",)"
+                            R"("role":"replica","ailment":"diverged"})");
+    remote.put_member("c",
+                      R"("state":"running","role":"replica","conn_url":"postgres://10.0.0.3:5433/postgres")");
+    EXPECT_EQ(run({"dsn", "-r", "replica"}), 0);
+    EXPECT_EQ(terminal.printed, "host=10.0.0.3 port=5433\n");
+}
+
 TEST_F(Verbs, FlushTakesBackAScheduledSwitchoverAnywhere) {
     EXPECT_EQ(run({"flush", "demo", "switchover"}), 0);
     EXPECT_TRUE(printed("No pending scheduled switchover"));
