@@ -10,7 +10,7 @@
 add_library(pgherd_warnings INTERFACE)
 target_compile_options(pgherd_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wold-style-cast -Wunused -Woverloaded-virtual
-  -Wno-missing-field-initializers -Wno-missing-designated-field-initializers -fno-omit-frame-pointer)
+  -Wno-missing-field-initializers -Wno-missing-designated-field-initializers -fno-omit-frame-pointer ${PGHERD_QUIET})
 if(PGHERD_WERROR)
   target_compile_options(pgherd_warnings INTERFACE -Werror)
 endif()

@@ -1,10 +1,11 @@
-# What comes from Debian, each as one target. Asio and Beast are compiled once, here, so that the translation units that
+# What comes from the distribution, each as one target. Asio and Beast are compiled once, here, so that the translation units that
 # include them only see declarations.
 #
 # The same objects are linked in three ways. A program chooses by a property:
 #
 #   PGHERD_SHARED  Every library is shared, so that packaging tools see it and the distribution updates it. This program is installed.
 #   none           Only libc and OpenSSL are shared, and libpq is loaded on demand. It runs on later releases of Debian too, as in the image.
+#                  Where the distribution has no static form of a library, the shared one is taken.
 #   PGHERD_STATIC  Nothing is shared. The charm's program is linked so.
 add_compile_definitions(
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
@@ -18,13 +19,26 @@ find_package(yaml-cpp REQUIRED)
 if(BUILD_TESTING)
   find_package(GTest REQUIRED)
 endif()
-find_path(BOOST_INCLUDE_DIR boost/asio.hpp REQUIRED)
+find_package(Boost 1.81 REQUIRED CONFIG)
 
 set(shared "$<BOOL:$<TARGET_PROPERTY:PGHERD_SHARED>>")
 set(static "$<BOOL:$<TARGET_PROPERTY:PGHERD_STATIC>>")
-find_library(SSL_STATIC libssl.a REQUIRED)
-find_library(CRYPTO_STATIC libcrypto.a REQUIRED)
-set(OPENSSL_EITHER $<IF:${static},${SSL_STATIC},OpenSSL::SSL> $<IF:${static},${CRYPTO_STATIC},OpenSSL::Crypto>)
+
+# Sets `result` to the library `name`, which is shared only in the program that is installed.
+function(pgherd_find_library result name)
+  find_library(PGHERD_LIBRARY_${name} NAMES lib${name}.a ${name} REQUIRED)
+  set(${result} $<IF:${shared},-l${name},${PGHERD_LIBRARY_${name}}> PARENT_SCOPE)
+endfunction()
+
+# A static OpenSSL does not say which libraries it was configured with. The linker takes from these only what is used.
+set(openssl_static "")
+foreach(name ssl crypto z zstd jitterentropy)
+  find_library(PGHERD_STATIC_${name} lib${name}.a)
+  if(PGHERD_STATIC_${name})
+    list(APPEND openssl_static "$<${static}:${PGHERD_STATIC_${name}}>")
+  endif()
+endforeach()
+set(OPENSSL_EITHER ${openssl_static} $<$<NOT:${static}>:OpenSSL::SSL> $<$<NOT:${static}>:OpenSSL::Crypto>)
 
 add_library(third_party_fmt_static STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/fmt.cc)
 # Other objects call its templates and destructors, so those must not be inlined or merged away.
@@ -33,12 +47,12 @@ add_library(third_party_fmt INTERFACE)
 target_link_libraries(third_party_fmt INTERFACE $<IF:${shared},fmt,third_party_fmt_static>)
 
 add_library(third_party_json INTERFACE)
-find_library(JSON_STATIC libboost_json.a REQUIRED)
-target_include_directories(third_party_json SYSTEM INTERFACE ${BOOST_INCLUDE_DIR})
-target_link_libraries(third_party_json INTERFACE $<IF:${shared},boost_json,${JSON_STATIC}>)
+pgherd_find_library(json boost_json)
+target_include_directories(third_party_json SYSTEM INTERFACE ${Boost_INCLUDE_DIRS})
+target_link_libraries(third_party_json INTERFACE ${json})
 
 add_library(third_party_asio STATIC ${CMAKE_SOURCE_DIR}/cmake/boost_asio.cc)
-target_include_directories(third_party_asio SYSTEM PUBLIC ${BOOST_INCLUDE_DIR})
+target_include_directories(third_party_asio SYSTEM PUBLIC ${Boost_INCLUDE_DIRS})
 target_link_libraries(third_party_asio PUBLIC ${OPENSSL_EITHER} Threads::Threads)
 
 add_library(third_party_pq_on_demand STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/libpq.cc)
@@ -49,13 +63,13 @@ target_include_directories(third_party_pq SYSTEM INTERFACE ${PostgreSQL_INCLUDE_
 target_link_libraries(third_party_pq INTERFACE $<IF:${shared},${PostgreSQL_LIBRARIES},third_party_pq_on_demand>)
 
 add_library(third_party_sqlite INTERFACE)
-find_library(SQLITE_STATIC libsqlite3.a REQUIRED)
-target_link_libraries(third_party_sqlite INTERFACE $<IF:${shared},sqlite3,${SQLITE_STATIC}> m ${CMAKE_DL_LIBS} Threads::Threads)
+pgherd_find_library(sqlite sqlite3)
+target_link_libraries(third_party_sqlite INTERFACE ${sqlite} m ${CMAKE_DL_LIBS} Threads::Threads)
 add_library(third_party_yaml INTERFACE)
-find_library(YAML_STATIC libyaml-cpp.a REQUIRED)
-target_link_libraries(third_party_yaml INTERFACE $<IF:${shared},-lyaml-cpp,${YAML_STATIC}>)
+pgherd_find_library(yaml yaml-cpp)
+target_link_libraries(third_party_yaml INTERFACE ${yaml})
 add_library(third_party_crypt INTERFACE)
-find_library(CRYPT_STATIC libcrypt.a REQUIRED)
-target_link_libraries(third_party_crypt INTERFACE $<IF:${shared},crypt,${CRYPT_STATIC}>)
+pgherd_find_library(crypt crypt)
+target_link_libraries(third_party_crypt INTERFACE ${crypt})
 add_library(third_party_openssl INTERFACE)
 target_link_libraries(third_party_openssl INTERFACE ${OPENSSL_EITHER})

@@ -120,7 +120,7 @@ add_executable(pgherd cli/pgherd.cc)
 target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-# The program that is installed. The libraries that are named here come before those of a preset's -static-libstdc++, and so they win.
+# The program that is installed. The libraries that are named here come before those of -static-libstdc++, and so they win.
 if(NOT CMAKE_CROSSCOMPILING)
   add_executable(pgherd_shared cli/pgherd.cc)
   target_link_libraries(pgherd_shared PRIVATE stdc++ gcc_s pgherd::cli_main pgherd_warnings)

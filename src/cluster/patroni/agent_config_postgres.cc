@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/model/wal_dir.h"
 #include "cluster/patroni/agent_config.h"

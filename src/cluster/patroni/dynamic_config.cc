@@ -5,6 +5,7 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/patroni/dynamic_config_section.h"
 #include "cluster/patroni/patroni_spellings.h"

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/cron.h"
