@@ -1,6 +1,6 @@
-"""Packages of Debian that are unpacked into a folder instead of being installed: of this machine's release, or of a newer one.
+"""Packages of Debian that are unpacked into a folder instead of being installed: of this machine's release, or of another one.
 
-They come from where the machine's own apt takes its packages. The machine's lists of packages never learn of the newer release."""
+They come from where the machine's own apt takes its packages. The machine's lists of packages never learn of the other release."""
 import contextlib
 import glob
 import os
@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-_RELEASE = "bookworm"
+_MIRROR = "http://deb.debian.org/debian"  # for a machine that is not Debian
 _KEYS = "/usr/share/keyrings/debian-archive-keyring.gpg"
 _AS_ROOT = ["-o", "APT::Sandbox::User=root"]  # apt's own user cannot enter the folders of the downloads
 
@@ -39,31 +39,39 @@ def unpack(folder, packages):
         _unpack(folder, packages)
 
 
-def unpack_newer(folder, release, programs):
-    """Unpacks packages of a newer release with their libraries. `programs` maps each package to the path of its program.
+def unpack_other(folder, release, programs):
+    """Unpacks packages of another release with their libraries. `programs` maps each package to a pattern for its programs' paths.
 
     The programs are changed to use the loader and the libraries in `folder`. Unlike a wrapper that starts the loader, this
     leaves a process its own name, arguments and /proc/PID/exe, and does not touch the environment of its children."""
     print(f"fetching {', '.join(programs)} from Debian {release}", file=sys.stderr, flush=True)
     with _apt_for(release) as options:
         _unpack(folder, _with_libraries(programs, options), options)
-    [loader] = glob.glob(os.path.join(folder, "usr/lib/*-linux-*/ld-linux*"))
-    for program in programs.values():
-        path = folder + program
+    libraries = [path for place in ("lib", "usr/lib") for path in glob.glob(f"{folder}/{place}/*-linux-*")]
+    [loader] = [path for place in libraries for path in glob.glob(f"{place}/ld-linux*")]
+    for path in {path for pattern in programs.values() for path in glob.glob(folder + pattern)}:
         # patchelf damages programs that are written in Go. Those ask so little of the C library that the machine's will do.
-        if ".go.buildinfo" not in _run("readelf", "--sections", "--wide", path):
+        if _is_elf(path) and ".go.buildinfo" not in _run("readelf", "--sections", "--wide", path):
             # DT_RPATH, unlike DT_RUNPATH, also holds for what the libraries load.
-            _run("patchelf", "--force-rpath", "--set-rpath", os.path.dirname(loader), path)
+            _run("patchelf", "--force-rpath", "--set-rpath", ":".join(libraries), path)
             _run("patchelf", "--set-interpreter", loader, path)
+
+
+def _is_elf(path):
+    with open(path, "rb") as file:
+        return file.read(4) == b"\x7fELF"
+
+
+def installed_version(package):
+    """Without its epoch. Empty if the package is not installed."""
+    found = subprocess.run(["dpkg-query", "--show", "--showformat=${Version}", package], capture_output=True, text=True, check=False)
+    return found.stdout.rpartition(":")[2]
 
 
 @contextlib.contextmanager
 def _apt_for(release):
     """Options with which apt knows that release only, and believes that nothing is installed."""
-    archives = _run("apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)", f"Release: {_RELEASE}", "Component: main",
-                    "Identifier: Packages").split()
-    if not archives:
-        raise RuntimeError(f"cannot find Debian {release}: apt has no source for {_RELEASE} main, beside which it would be")
+    archives = [*_run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian", "Identifier: Packages").split(), _MIRROR]
     with tempfile.TemporaryDirectory(prefix="pgherd-apt-") as work:
         os.makedirs(f"{work}/lists/partial")
         pathlib.Path(work, "sources.list").write_text(f"deb [signed-by={_KEYS} target=Packages] {archives[0]} {release} main\n")

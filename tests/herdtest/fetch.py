@@ -2,6 +2,7 @@
 
 usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
+  oldest    Debian 12's PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, unless they are installed
   s3        the S3 server
   kube      Kubernetes, Helm, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
@@ -10,7 +11,7 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   images    the workload image for each of them, and two more; pgherd must be built
   drivers   the drivers for Java, Go and Node.js
 
-Without a group it fetches the first four. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
+Without a group it fetches the first five. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
 trouble is that micromamba is missing, and else with 1."""
 import functools
 import os
@@ -31,13 +32,15 @@ def _kube():
 
 
 GROUPS = {
+    "oldest": [functools.partial(programs.postgres_bin, "oldest"), functools.partial(programs.helpers, "oldest")],
     "s3": [s3.program],
     "kube": [_kube, helm.program],
     "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
-    "newest": [functools.partial(programs.postgres_bin, "newest"), programs.newer_debian, minors.fetch,
+    "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE)],
-    "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS] + [programs.newer_debian],
+    "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]
+                + [functools.partial(programs.helpers, "newest")],
     "images": workload_images.BUILDS,
 }
 
@@ -47,7 +50,7 @@ def main(groups):
         print(__doc__, file=sys.stderr)
         return 1
     status = 0
-    for group in groups or ["s3", "kube", "pypi", "newest"]:
+    for group in groups or ["oldest", "s3", "kube", "pypi", "newest"]:
         for fetch in GROUPS[group]:
             try:
                 fetch()

@@ -1,6 +1,6 @@
 """The versions of the programs that pgherd runs or talks to, and the way to test with other ones than the machine has.
 
-The oldest are Debian 12's, which are installed. The newest come from conda-forge (PostgreSQL) and Debian 13, and lie in the cache.
+The oldest are Debian 12's. The newest come from conda-forge (PostgreSQL) and Debian testing. Those that are not installed lie in the cache.
 pgherd looks for some programs where Debian puts them, so a chosen one is mounted over that place, in a mount namespace of the
 testing process. The rest of the machine sees nothing of it.
 
@@ -13,7 +13,9 @@ testing process. The rest of the machine sees nothing of it.
 import contextlib
 import ctypes
 import functools
+import glob
 import os
+import re
 import typing
 
 from . import cache, conda, debian
@@ -30,13 +32,13 @@ class Program(typing.NamedTuple):
 # Debian's updates may add to a version: 15 stands for 15.20, too.
 TABLE = {
     "postgres": Program("15", "18", "postgresql", "/usr/lib/postgresql"),
-    "pgbouncer": Program("1.18", "1.24", "pgbouncer", "/usr/sbin/pgbouncer"),
-    "pgbackrest": Program("2.45", "2.55", "pgbackrest", "/usr/bin/pgbackrest"),
-    "exporter": Program("0.11", "0.17", "prometheus-postgres-exporter", "/usr/bin/prometheus-postgres-exporter"),
+    "pgbouncer": Program("1.18", "1.26", "pgbouncer", "/usr/sbin/pgbouncer"),
+    "pgbackrest": Program("2.45", "2.60", "pgbackrest", "/usr/bin/pgbackrest"),
+    "exporter": Program("0.11", "0.19", "prometheus-postgres-exporter", "/usr/bin/prometheus-postgres-exporter"),
     "etcd": Program("3.4", "3.5", "etcd-server", "/usr/bin/etcd"),
 }
 CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
-NEWER_DEBIAN = "trixie"
+DEBIAN = {"oldest": "bookworm", "newest": "forky"}
 # Upgrades begin with this release of Debian's. Its security updates make tables that the releases of CONDA_POSTGRES do not know.
 UPGRADABLE = "15.18"
 
@@ -56,8 +58,16 @@ def version(name, wanted):
     return getattr(TABLE[name], wanted) if wanted in ENDS else str(wanted)
 
 
+@functools.cache
+def installed(name):
+    """The machine's own version, as exactly as TABLE gives versions."""
+    if name == "postgres":
+        return max((path.split("/")[-3] for path in glob.glob(f"{TABLE[name].path}/*/bin/postgres")), key=int)
+    return ".".join(re.findall(r"\d+", debian.installed_version(TABLE[name].package))[:2])
+
+
 def in_use(name):
-    return _mounted.get(name, TABLE[name].oldest)
+    return _mounted.get(name, installed(name))
 
 
 def parse(text):
@@ -76,17 +86,24 @@ def postgres_bin(wanted):
         packages = [f"postgresql-{name}={UPGRADABLE}-0+deb12u1" for name in ("15", "client-15")] + ["postgresql-15-pgaudit"]
         root = cache.folder("postgres/upgradable", cache.digest(*packages), lambda folder: debian.unpack(folder, packages), public=True)
         return f"{root}{TABLE['postgres'].path}/15/bin"
-    if major not in CONDA_POSTGRES:
-        return f"{TABLE['postgres'].path}/{major}/bin"
-    return os.path.join(conda.environment(f"postgres/{major}", f"postgresql={CONDA_POSTGRES[major]}", public=True), "bin")
+    if major in CONDA_POSTGRES:
+        return os.path.join(conda.environment(f"postgres/{major}", f"postgresql={CONDA_POSTGRES[major]}", public=True), "bin")
+    place = f"{TABLE['postgres'].path}/{major}/bin"
+    if major == installed("postgres"):
+        return place
+    return _of_debian("postgres/oldest", DEBIAN["oldest"], {f"postgresql{part}-{major}": f"{place}/*" for part in ("", "-client")}) + place
 
 
-def newer_debian():
-    """The folder in which the newest of all programs but PostgreSQL are unpacked."""
-    wanted = [program for name, program in TABLE.items() if name != "postgres"]
-    paths = {program.package: program.path for program in wanted}
-    return cache.folder("newer-debian", cache.digest(NEWER_DEBIAN, repr(wanted)),
-                        lambda folder: debian.unpack_newer(folder, NEWER_DEBIAN, paths), public=True)
+def _of_debian(kind, release, paths):
+    return cache.folder(kind, cache.digest(release, repr(paths)), lambda folder: debian.unpack_other(folder, release, paths), public=True)
+
+
+def helpers(end):
+    """The root below which all programs but PostgreSQL have the version of that end. Empty where that is the machine's."""
+    wanted = {name: program for name, program in TABLE.items() if name != "postgres"}
+    if all(installed(name) == version(name, end) for name in wanted):
+        return ""
+    return _of_debian(f"helpers/{end}", DEBIAN[end], {program.package: program.path for program in wanted.values()})
 
 
 @contextlib.contextmanager
@@ -106,13 +123,14 @@ def using(**choice):
 
 def _mount(versions):
     for name, program in TABLE.items():
-        wanted = versions.get(name, program.oldest)
+        wanted = versions.get(name, installed(name))
         if wanted == in_use(name):
             continue
         if _mounted.pop(name, None):
             sh("umount", "--lazy", program.path)
-        if wanted != program.oldest:
-            source = _alone(wanted) if name == "postgres" else newer_debian() + program.path
+        if wanted != installed(name):
+            end = "oldest" if wanted == program.oldest else "newest"
+            source = _alone(wanted) if name == "postgres" else helpers(end) + program.path
             _own_mounts()
             sh("mount", "--bind", source, program.path)
             _mounted[name] = wanted
@@ -120,9 +138,9 @@ def _mount(versions):
 
 def _alone(major):
     """A folder like Debian's /usr/lib/postgresql with this version only."""
-    installed = os.path.dirname(postgres_bin(major))
-    return cache.folder(f"postgres/{major}-alone", cache.digest(installed),
-                        lambda folder: os.symlink(installed, os.path.join(folder, major.partition(".")[0])), public=True)
+    place = os.path.dirname(postgres_bin(major))
+    return cache.folder(f"postgres/{major}-alone", cache.digest(place),
+                        lambda folder: os.symlink(place, os.path.join(folder, major.partition(".")[0])), public=True)
 
 
 @functools.cache

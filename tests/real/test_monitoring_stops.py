@@ -125,7 +125,7 @@ def monitored_cluster(ends, end):
     """Its postgres_exporter also gets the option in the file `option`."""
     herd = backed_up.BackedUpHerd()
     ends.callback(herd.close)
-    program = (programs.newer_debian() if end == "newest" else "") + EXPORTER
+    program = programs.helpers(end) + EXPORTER
     pathlib.Path(herd.parent, "option").touch()
     wrapper = pathlib.Path(herd.parent, os.path.basename(EXPORTER))
     wrapper.write_text(f'#!/bin/sh\nexec {program} "$@" $(cat {herd.parent}/option)\n')
