@@ -3,6 +3,7 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
 import subprocess
 
 from herdtest import paths
@@ -14,8 +15,8 @@ SHOP = os.path.join(paths.ROOT, "examples", "kubernetes", "shop.yaml")
 BACKUP = os.path.join(paths.ROOT, "examples", "kubernetes", "backup.yaml")
 
 
-def install(kube):
-    kube.apply(OPERATOR)
+def install(kube, manifest=OPERATOR):
+    kube.apply(manifest)
     kube.kubectl("wait", "--for=condition=Established", "crd/postgresclusters.pgherd.dev", "crd/postgresbackups.pgherd.dev")
     scale_operator(kube, 1)
 
@@ -28,6 +29,13 @@ def scale_operator(kube, replicas):
 
 def restrict(kube, namespace):
     kube.kubectl("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
+
+
+def repository(pg, bucket):
+    pg.put_secret("s3", **{name: pathlib.Path(bucket.path(name)).read_text() for name in ("key", "secret", "ca.crt")})
+    references = {"accessKeySecretRef": "key", "secretKeySecretRef": "secret", "caSecretRef": "ca.crt"}
+    return {"bucket": "backups", "endpoint": bucket.repository()["endpoint"],
+            **{field: {"name": "s3", "key": key} for field, key in references.items()}}
 
 
 def secret_values(pg, name):
@@ -43,6 +51,7 @@ def query_as(pg, secret, statement):
     variables = {"PGHOSTADDR": pg.service("primary"), "PGSSLMODE": "verify-full", "PGSSLROOTCERT": ca, "PGCONNECT_TIMEOUT": "10"}
     done = subprocess.run(pg.kube.command(["psql", "-XAtw", secret["uri"], "-c", statement]), env={**os.environ, **variables},
                           capture_output=True, text=True, timeout=60, check=False)
+    print(done.stderr, end="")
     return None if done.returncode else done.stdout.strip()
 
 
@@ -69,8 +78,16 @@ class Operated(Pg):
 
     def wait_reason(self, reason, kind="Ready", deadline=240):
         """Gives the condition's message."""
-        return wait_for(f"{kind} with the reason {reason}", lambda: (found := self.condition(kind)) and found["reason"] == reason
-                        and found["message"], deadline, hint=self.story)
+        message = wait_for(f"{kind} with the reason {reason}", lambda: (found := self.condition(kind)) and found["reason"] == reason
+                           and found["message"], deadline, hint=self.story)
+        if reason == "Ready":
+            self.wait_route()
+        return message
+
+    def wait_route(self):
+        """kube-proxy routes a Service to a pod a moment after the pod is ready. Nothing in the API tells when."""
+        probe = self.kube.command(["pg_isready", "--quiet", "--timeout=1", "--host", self.service("primary")])
+        wait_for("a route to the primary", lambda: subprocess.run(probe, check=False).returncode == 0, hint=self.story)
 
     def change(self, **spec):
         self.patch(**spec)

@@ -1,6 +1,5 @@
 """The life of one PostgresCluster under Pod Security "restricted", from `kubectl apply` to its deletion. The tests run in this order."""
 import json
-import pathlib
 import re
 
 import pytest
@@ -8,7 +7,7 @@ import pytest
 import agents
 import operated
 from herdtest.s3 import S3Server
-from operated import Operated, query_as
+from operated import Operated, query_as, repository
 from testbed.network import CONTROL_PLANE
 from testbed.waiting import wait_for
 
@@ -27,13 +26,6 @@ def bucket(kube, tmp_path_factory):
     server = S3Server(str(tmp_path_factory.mktemp("s3")), host=CONTROL_PLANE, inside=kube.command).start()
     yield server
     server.stop()
-
-
-def repository(pg, bucket):
-    pg.put_secret("s3", **{name: pathlib.Path(bucket.path(name)).read_text() for name in ("key", "secret", "ca.crt")})
-    references = {"accessKeySecretRef": "key", "secretKeySecretRef": "secret", "caSecretRef": "ca.crt"}
-    return {"bucket": "backups", "endpoint": bucket.repository()["endpoint"],
-            **{field: {"name": "s3", "key": key} for field, key in references.items()}}
 
 
 def test_the_example_becomes_ready_and_its_users_log_in(pg):

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Adds a release to this folder: what its program stores, and its surface. It needs root.
 
-usage: tests/releases/make.py COMMIT PROGRAM CHARM
-PROGRAM and CHARM are build/release/pgherd and build/charm/pgherd.charm of that commit."""
+usage: tests/releases/make.py CHECKOUT
+CHECKOUT is a clean checkout of the release, in which the program and the charm are built."""
 import contextlib
 import json
 import os
@@ -14,7 +14,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import surface
-from herdtest import paths
+from herdtest import paths, programs
 from herdtest.cluster import FAST
 from herdtest.local import pgherd
 from herdtest.member import configuration
@@ -91,11 +91,24 @@ def make_up_cluster(cluster):
 def make_etcd_cluster(cluster):
     dcs = {**FAST, "synchronous_mode": "quorum", "failsafe_mode": True,
            "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": {"wal_recycle": "off"}}}
-    for member in cluster.members:
-        member.write_configuration(configuration(member.name, cluster.scope, member.host, member.directory, member.data_dir, member.port,
-                                                 member.rest_port, {"etcd3": {"hosts": [cluster.etcd.endpoint]}}, dcs))
-    old = cluster.start().wait_healthy()
-    old.sql(f"{CREATE}; {ADD}")
+
+    def configure(bin_dir):
+        for member in cluster.members:
+            config = configuration(member.name, cluster.scope, member.host, member.directory, member.data_dir, member.port,
+                                   member.rest_port, {"etcd3": {"hosts": [cluster.etcd.endpoint]}}, dcs)
+            config["postgresql"]["bin_dir"] = bin_dir
+            member.write_configuration(config)
+
+    # The cluster begins one version earlier, so that it has the record of a major upgrade.
+    major, former = programs.in_use("postgres"), PLACE / "former"
+    former.symlink_to(os.path.dirname(programs.postgres_bin(int(major) - 1)))
+    configure(f"{former}/bin")
+    cluster.start().wait_healthy().sql(f"{CREATE}; {ADD}")
+    wait_for("a synchronous standby", lambda: "Quorum Standby" in {row["Role"] for row in cluster.json("list")})
+    sh(*cluster.ctl("upgrade", "--to", major, "--postgres-bin", paths.postgres_bin(), "--force"))
+    configure(paths.postgres_bin())
+    former.unlink()
+    old = cluster.wait_healthy()
     wait_for("a synchronous standby", lambda: "Quorum Standby" in {row["Role"] for row in cluster.json("list")})
     sh(*cluster.ctl("switchover", "--force"))
     sh(*cluster.ctl("edit-config", "--force", "--pg", "statement_timeout=77s"))
@@ -107,7 +120,9 @@ def make_etcd_cluster(cluster):
     wait_for("the rows on the standby", lambda: old.sql(ROWS) == leader.sql(ROWS))
     old.sql("checkpoint")
     wait_for("the switchover in the history", lambda: cluster.json("history"))
+    upgrade = json.loads(leader.request("GET", "/upgrade")[1])
     facts = {"rows": leader.sql(ROWS), "leader": leader.name, "records_while_running": cluster.records(),
+             "upgrade": {key: upgrade[key] for key in ("phase", "from", "to", "began")},
              **{verb: cluster.json(verb) for verb in ("show-config", "history")}}
     old.stop()
     leader.stop()
@@ -142,10 +157,12 @@ def pack(archive):
 
 
 def main():
-    if len(sys.argv) != 4 or not re.fullmatch(r"[0-9a-f]{7}", sys.argv[1]):
-        sys.exit(f"{__doc__}\nCOMMIT is the first seven digits of the hash.")
-    commit, program, charm = sys.argv[1:]
-    lines = surface.charm(charm)
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    checkout = sys.argv[1]
+    commit, program = sh("git", "-C", checkout, "rev-parse", "HEAD")[:7], f"{checkout}/build/release/pgherd"
+    lines = surface.charm(f"{checkout}/build/charm/pgherd.charm") | surface.resources(checkout)
+    programs.postgres_bin(int(programs.in_use("postgres")) - 1)  # while there is a network
     with empty_place():
         paths.PGHERD = shutil.copy(program, f"{PLACE}/pgherd")  # so that no stored file tells where the program came from
         release = Release(pgherd("version").stdout.split()[1], commit)

@@ -26,6 +26,7 @@ FACTS = PLACE / "facts.json"
 ROWS = "select count(*), md5(string_agg(id || ':' || note, ',' order by id)) from orders"
 RESTORE_POINT = "before_the_last_orders"
 
+_REVISIONS = 300  # more than the etcd of any release has seen
 _CLONE_NEWNS, _CLONE_NEWUTS, _CLONE_NEWNET = 0x20000, 0x4000000, 0x40000000
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -44,6 +45,10 @@ class Release(typing.NamedTuple):
     @property
     def surface(self):
         return HERE / str(self) / "surface.txt"
+
+    def promises(self):
+        """The lines of its surface, with those that were recorded later."""
+        return {line for path in self.surface.parent.glob("surface*.txt") for line in path.read_text().splitlines()}
 
 
 def releases():
@@ -121,6 +126,9 @@ class EtcdCluster(Cluster):
         return {base64.b64decode(record["key"]).decode(): base64.b64decode(record.get("value", "")).decode() for record in found}
 
     def put_records(self, records):
+        """At later revisions than the members recall. At earlier ones the store would look as if it had lost records."""
+        for _ in range(_REVISIONS):
+            self._ask_etcd("put", key="filler", value="")
         for key, value in records.items():
             self._ask_etcd("put", key=key, value=value)
 

@@ -18,7 +18,7 @@ PATHS = ("/", "/async", "/asynchronous", "/cluster", "/config", "/config/check",
          "/health", "/heartbeat", "/history", "/leader", "/liveness", "/log", "/mark", "/master", "/metrics", "/patroni", "/primary",
          "/quorum", "/read-only", "/read-only-quorum", "/read-only-sync", "/read-only-synchronous", "/read-write", "/readiness",
          "/reinitialize", "/reload", "/replica", "/restart", "/standby-leader", "/standby_leader", "/steward", "/switchover",
-         "/switchover/ready", "/sync", "/synchronous", "/timeline", "/ui", "/why")
+         "/switchover/ready", "/sync", "/synchronous", "/timeline", "/ui", "/upgrade", "/why")
 METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
 # The configuration is not among these: its fields are the user's own, and test_stored.py compares it as a whole.
 JSON_PATHS = ("/patroni", "/cluster", "/history", "/steward", "/why")
@@ -73,6 +73,22 @@ def charm(package):
     for side in ("provides", "requires", "peers"):
         lines |= {f"charm relation {side} {name}: {relation['interface']}" for name, relation in metadata[side].items()}
     return lines | {f"charm {kind} {name}" for kind in ("containers", "resources", "storage") for name in metadata[kind]}
+
+
+def resources(checkout):
+    """The fields of the operator's resources with their types and words, by the definitions that users apply."""
+    def below(schema, path):
+        yield f"resource {path}: {schema.get('type', 'any')}"
+        yield from (f"resource {path} = {word}" for word in schema.get("enum", ()))
+        for name, part in schema.get("properties", {}).items():
+            yield from below(part, f"{path}.{name}")
+        for key, suffix in (("additionalProperties", ".NAME"), ("items", "[]")):
+            if isinstance(schema.get(key), dict):
+                yield from below(schema[key], path + suffix)
+    with open(os.path.join(checkout, "deploy", "kubernetes", "operator.yaml")) as file:
+        definitions = [one["spec"] for one in yaml.safe_load_all(file) if one and one["kind"] == "CustomResourceDefinition"]
+    return {line for definition in definitions for version in definition["versions"] if version["served"]
+            for line in below(version["schema"]["openAPIV3Schema"], f"{version['name']} {definition['names']['kind']}")}
 
 
 def routes(cluster):
@@ -139,10 +155,10 @@ def fields(path, value):
 
 
 def metrics(cluster):
-    """Those of the agents, the stewards, the exporter for PgBouncer and the supervisor, each with its type and its labels."""
+    """Those of the agents, the stewards, both exporters and the supervisor, each with its type and its labels."""
     pages = [(os.path.join(cluster.directory, "supervisor.socket"), "/v1/metrics")]
     for member, ports in cluster.ports.items():
-        pages += [(_rest(cluster, member), "/metrics"), (("127.0.0.1", ports["metrics_port"] + 1), "/metrics")]
+        pages += [(_rest(cluster, member), "/metrics"), *((("127.0.0.1", ports["metrics_port"] + more), "/metrics") for more in (0, 1))]
     lines = set()
     for where, path in pages:
         text = unix_http.request(where, "GET", path).text

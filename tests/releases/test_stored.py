@@ -1,6 +1,7 @@
 """What a release has stored opens whole with today's program."""
 import base64
 import contextlib
+import json
 
 import pytest
 
@@ -9,6 +10,8 @@ from herdtest.member import PASSWORDS
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
 from stored import CLIENT, RESTORE_POINT, ROWS, EtcdCluster, UpCluster, releases, unpacked
+
+pytestmark = pytest.mark.journey
 
 
 @pytest.fixture(params=releases(), ids=str)
@@ -74,9 +77,13 @@ def test_agents_go_on_with_the_records_in_etcd(facts, agents):
     assert agents.json("show-config") == then["show-config"]
     assert begins_with(agents.json("history"), then["history"])
     assert agents.records()["/service/store/initialize"] == then["records"]["/service/store/initialize"]
+    assert "/service/store/era" not in agents.records(), "the members have doubted the store"
     for member in agents.members:
         dsn = f"host=127.0.0.1 port={member.port} user=postgres password={PASSWORDS['postgres']}"
         assert sh("psql", "-XAt", "-c", ROWS, "-c", "show statement_timeout", dsn).split() == [then["rows"], "77s"]
+    if "upgrade" in then:
+        status, text = leader.request("GET", "/upgrade")
+        assert status == 200 and then["upgrade"].items() <= json.loads(text).items()
     leader.sql("delete from orders")
     wait_for("the change on the standby", lambda: agents.standbys()[0].sql("select count(*) from orders") == "0")
 

@@ -1,6 +1,7 @@
 """Today's program still has every command, flag, key, route, JSON field and metric of each release, and so has the charm."""
 import contextlib
 import os
+import re
 
 import pytest
 
@@ -9,14 +10,16 @@ from herdtest import paths, programs
 from herdtest.waiting import wait_for
 from stored import UpCluster, releases, unpacked
 
+pytestmark = pytest.mark.journey
 CHARM = os.path.join(paths.ROOT, "build", "charm", "pgherd.charm")
 each_release = pytest.mark.parametrize("release", releases(), ids=str)
 
 
 def missing(release, kinds, today):
-    promised = {line for line in release.surface.read_text().splitlines() if line.split()[0] in kinds}
+    promised = {line for line in release.promises() if line.split()[0] in kinds}
     assert {line.split()[0] for line in promised} == set(kinds), f"{release.surface} is incomplete"
-    return sorted(promised - today)
+    # A metric that had no type may have gained one.
+    return sorted(promised - today - {re.sub(r"^(metric \S+): \w+$", r"\1: untyped", line) for line in today})
 
 
 @each_release
@@ -35,10 +38,15 @@ def test_the_options_actions_and_relations_of_the_charm_are_still_there(release)
     assert missing(release, ("charm",), surface.charm(CHARM)) == []
 
 
+@pytest.mark.parametrize("release", releases()[1:], ids=str)  # the first had no operator
+def test_the_fields_of_the_operators_resources_are_still_there(release):
+    assert missing(release, ("resource",), surface.resources(paths.ROOT)) == []
+
+
 @each_release
 def test_routes_json_fields_and_metrics_are_still_there(release):
-    # Which statistics there are depends on PgBouncer's version.
-    with programs.using(pgbouncer="oldest"), unpacked(release), contextlib.closing(UpCluster()) as cluster:
+    # Which statistics there are depends on the versions of PgBouncer and postgres_exporter.
+    with programs.using(pgbouncer="oldest", exporter="oldest"), unpacked(release), contextlib.closing(UpCluster()) as cluster:
         cluster.start()
         assert missing(release, ("route",), surface.routes(cluster)) == []
         wait_for("that all is well", lambda: cluster.ctl("status"))

@@ -1,0 +1,43 @@
+"""Today's operator and definitions take over what the operator of a release has stored. No pod runs here."""
+import os
+
+import pytest
+
+import nodeless
+import released_operator
+from herdtest import paths
+from nodeless import Namespace, Operator
+from released_operator import NAME, NAMESPACE, objects_in
+
+
+@pytest.fixture
+def kube():
+    """It replaces the fixture of conftest.py, which has nodes."""
+    with nodeless.kubernetes_without_nodes(os.path.join(paths.ROOT, "build", "kube-released")) as cluster:
+        yield cluster
+
+
+def lasting(objects):
+    """What users would miss: each object itself, the passwords and keys, the members' records, the spec and the backup's outcome."""
+    [backup] = objects["postgresbackups"].values()
+    return {"uids": {(kind, name): one["metadata"]["uid"] for kind, each in objects.items() for name, one in each.items()},
+            "secrets": {name: one["data"] for name, one in objects["secrets"].items()},
+            "records": objects["configmaps"][f"{NAME}-config"]["metadata"]["annotations"],
+            "spec": objects["postgresclusters"][NAME]["spec"],
+            "members": objects["statefulsets"][NAME]["spec"]["replicas"],
+            "backup": (backup["status"]["phase"], backup["status"]["label"])}
+
+
+@pytest.mark.parametrize("file", released_operator.files(), ids=lambda file: file.parent.name)
+def test_the_objects_of_a_release_are_accepted_and_kept(kube, file):
+    place = Namespace(kube, NAMESPACE)
+    released_operator.restore(place, file)
+    before = lasting(objects_in(place))
+    assert {f"{NAME}-passwords", f"{NAME}-shop", f"{NAME}-reporting"} <= set(before["secrets"])
+    assert before["backup"][0] == "Completed"
+    with Operator(kube):
+        place.wait_until_applied(NAME)
+        assert lasting(objects_in(place)) == before
+        place.merge("postgresclusters", NAME, spec={"members": 3})
+        place.wait_until_applied(NAME)
+        assert place.get("statefulsets", NAME)["spec"]["replicas"] == 3
