@@ -77,17 +77,28 @@ class Pg:
 
     # --- the members' own word ---------------------------------------------------------------------------------------------
 
-    def _ask(self, address):
-        def ask():
+    def _get(self, address, path, timeout=20):
+        def get():
             try:
-                with urllib.request.urlopen(f"http://{address}:8008/patroni", timeout=2) as answer:
-                    return json.load(answer)
+                with urllib.request.urlopen(f"http://{address}:8008{path}", timeout=timeout) as answer:
+                    return answer.read().decode()
             except urllib.error.HTTPError as answer:  # a member that is not well still says who it is
-                return json.load(answer)
+                return answer.read().decode()
+        return self.kube.call(get)
+
+    def _ask(self, address):
         try:
-            return self.kube.call(ask)
+            return json.loads(self._get(address, "/patroni", timeout=2))
         except (OSError, ValueError):
             return None
+
+    def times_decided(self, name, rule):
+        found = re.search(rf'^pgherd_decisions_total{{.*rule="{rule}".*}} (\d+)$', self._get(self.addresses[name], "/metrics"), re.M)
+        return int(found[1]) if found else 0
+
+    def last_change(self):
+        """Of the primary, as `ctl why` tells it."""
+        return json.loads(self._get(self.addresses[self.wait_leader()], "/why"))["changes"][-1]
 
     def statuses(self):
         """Each member's /patroni, None for those that do not answer."""

@@ -18,6 +18,9 @@ from testbed.waiting import wait_for
 
 # Failover by quorum leaves a new leader alone for the length of a lease, and the test before may just have made one.
 TTL = 8
+# A lease is renewed every quarter of its time, so it cannot end sooner than this after its holder's last sign of life.
+REST_OF_A_LEASE = TTL * 3 / 4
+QUORUM_FAILOVER = "take-over-from-a-silent-leader"  # the rule
 # Kubernetes waits this many seconds for a silent node, and longer for a pod that stops. A failover must not wait for either.
 NODE_GRACE = 40
 # An outage outlasts several leases, and one of Patroni's.
@@ -46,10 +49,15 @@ class Harm:
     def __enter__(self):
         self.leader = self.pg.wait_whole()
         self.timeline = self.pg.timeline()
+        self.takeovers = self._takeovers()
         self.writer = self.pg.writer()
         time.sleep(self.after)  # some writes before the fault
         self.begun = self.since = time.monotonic()
         return self
+
+    def _takeovers(self):
+        standbys = [name for name in self.pg.addresses if name != self.leader] if agents.is_judged() else []
+        return {name: self.pg.times_decided(name, QUORUM_FAILOVER) for name in standbys}
 
     def wait_other_leader(self):
         self.pg.wait_other_leader(self.leader)
@@ -87,6 +95,26 @@ class Harm:
         """Nobody else leads. A busy leader may not answer in time."""
         assert not agents.is_judged() or self.pg.leader() in (self.leader, None), self.pg.story()
 
+    def expect_quorum_failover(self):
+        """The new leader has taken the lock while the lease lasted, and clients did not wait for Kubernetes."""
+        self.expect(gap=NODE_GRACE)
+        if agents.is_judged():
+            new = self.pg.wait_leader()
+            assert self._takeovers()[new] > self.takeovers[new], self.pg.last_change()
+
+    def expect_handover(self, terms=None):
+        """The former leader has shut down cleanly and released the lock, so nobody waited for its lease."""
+        self.expect(gap=NODE_GRACE, terms=terms)
+        if agents.is_judged():
+            change = self.pg.last_change()
+            assert change["from"] == self.leader and change["cause"] in ("switchover", "agent-stopped", "stopped-in-order"), change
+            self.expect_no_wait_for_the_lease()
+
+    def expect_no_wait_for_the_lease(self):
+        if agents.is_judged():
+            change = self.pg.last_change()
+            assert sum(phase["seconds"] for phase in change["phases"] if phase["name"] == "notice") < REST_OF_A_LEASE, change
+
     def expect(self, gap, terms=None):
         """No write waited for `gap` seconds, and there were at most `terms` promotions. `./dev bench kube` measures the speed."""
         if agents.is_judged():
@@ -117,13 +145,14 @@ def test_the_primarys_pod_is_deleted(pg, harm):
         old = uid(pg, fault.leader)
         pg.kubectl("delete", "pod", fault.leader, "--wait=false")
         wait_for("another pod", lambda: uid(pg, fault.leader) != old, 200)
-    fault.expect(gap=NODE_GRACE)
+    fault.expect_handover()
 
 
 def test_the_primarys_container_is_killed(pg, harm):
-    with harm("pod killed") as fault:
+    with harm("pod killed", after=TTL) as fault:
         kill_container(pg, fault.leader)
     fault.expect(gap=NODE_GRACE)
+    fault.expect_no_wait_for_the_lease()
 
 
 def test_a_replicas_container_is_killed(pg, harm):
@@ -137,27 +166,36 @@ HOG = "set work_mem = '4GB'; select array_length(array_agg(repeat(md5(i::text), 
 
 def test_a_backend_of_the_primary_runs_out_of_memory(pg, harm):
     with harm("out of memory") as fault:
-        node, container = pg.container(fault.leader)
-        group = memory_group_of(node, container)
-        used = dict(line.split() for line in node.run("cat", f"{group}/memory.stat").splitlines())
-        limit = int(used["total_rss"]) + int(used["total_shmem"]) + (150 << 20)
-        node.run("sh", "-c", f"echo {limit} > {group}/memory.limit_in_bytes")
-        try:
-            with pytest.raises(subprocess.CalledProcessError):
-                pg.psql(HOG)
-        finally:
-            node.run("sh", "-c", f"echo -1 > {group}/memory.limit_in_bytes", check=False)  # the container may be gone
+        kills = oom_kills()
+        with memory_limited(*pg.container(fault.leader), spare=150 << 20), pytest.raises(subprocess.CalledProcessError) as failure:
+            pg.psql(HOG)
+        assert failure.value.returncode == 2, f"the connection was not lost: {failure.value.stderr}"
+        assert oom_kills() > kills
         fault.over()
 
 
-def memory_group_of(node, container):
-    """The folder of the container's memory control group (of version 1)."""
-    found = node.run("find", f"/sys/fs/cgroup/memory/{node.cgroup}", "-type", "d", "-name", f"*{container}").split()
-    if not found:
-        pytest.skip("this machine has no memory control groups of version 1")
-    return found[0]
+def oom_kills():
+    with open("/proc/vmstat") as counters:
+        return next(int(line.split()[1]) for line in counters if line.startswith("oom_kill "))
 
 
+@contextlib.contextmanager
+def memory_limited(node, container, spare):
+    """Meanwhile the container may take only `spare` bytes more."""
+    if os.path.isdir("/sys/fs/cgroup/memory"):  # version 1
+        top, limit, unlimited, kinds = "/sys/fs/cgroup/memory", "memory.limit_in_bytes", "-1", ("total_rss", "total_shmem")
+    else:
+        top, limit, unlimited, kinds = "/sys/fs/cgroup", "memory.max", "max", ("anon", "shmem")
+    [group] = node.run("find", f"{top}/{node.cgroup}", "-type", "d", "-name", f"*{container}").split()
+    used = dict(line.split() for line in node.run("cat", f"{group}/memory.stat").splitlines())
+    node.run("sh", "-c", f"echo {sum(int(used[kind]) for kind in kinds) + spare} > {group}/{limit}")
+    try:
+        yield
+    finally:
+        node.run("sh", "-c", f"echo {unlimited} > {group}/{limit}", check=False)  # the container may be gone
+
+
+@pytest.mark.journey
 def test_the_primarys_node_loses_power(pg, kube, harm, record_table):
     with harm("node killed", after=TTL) as fault, contextlib.ExitStack() as ends:
         node = pg.node_of(fault.leader)
@@ -182,7 +220,7 @@ def test_the_primarys_node_loses_power(pg, kube, harm, record_table):
         fault.wait_for_a_write()
         node.start()
         fault.over()
-    fault.expect(gap=NODE_GRACE)
+    fault.expect_quorum_failover()
 
 
 @pytest.mark.parametrize("how", ["cut", "cut_in", "cut_out"])
@@ -194,7 +232,7 @@ def test_the_primarys_node_is_cut_off(pg, kube, harm, how):
         fault.wait_for_a_write()
         node.heal()
         fault.over()
-    fault.expect(gap=NODE_GRACE)
+    fault.expect_quorum_failover()
 
 
 def test_the_primarys_node_is_drained(pg, kube, harm):
@@ -206,7 +244,7 @@ def test_the_primarys_node_is_drained(pg, kube, harm):
         kube.kubectl("uncordon", node.name)
         fault.over()
         wait_for("the pod on its node again", lambda: uid(pg, fault.leader) != old, 60)
-    fault.expect(gap=NODE_GRACE)
+    fault.expect_handover()
 
 
 def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
@@ -306,4 +344,4 @@ def test_a_rolling_change_takes_one_switchover_at_most(pg, harm):
         pg.kubectl("patch", "statefulset", pg.name, f"--patch={json.dumps(patch)}")
         wait_for("three new pods", lambda: all(uid(pg, name) != old for name, old in before.items()), 280, hint=pg.story)
         fault.over()
-    fault.expect(gap=NODE_GRACE, terms=1)
+    fault.expect_handover(terms=1)

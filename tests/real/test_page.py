@@ -4,7 +4,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 from datetime import datetime
 
 import pytest
@@ -49,11 +48,13 @@ def test_a_failover_is_seen_as_it_happens(cluster, browser):
     assert browser.text("#headline") == f"{old.name} takes writes."
     assert browser.bytes < 60_000, "all that was transferred"
     browser.run("window.notReloaded = true")
+    # While its requests are held, only the stream of events can tell the page.
+    browser.run("{ const send = fetch, held = new Promise(go => window.release = go);"
+                "  window.fetch = (...request) => held.then(() => send(...request)); }")
     old.kill_all()
     new = cluster.wait_leader(other_than=old)
-    begin = time.monotonic()
     wait_for("the page to tell who took over", lambda: browser.text("#headline") == f"{new.name} takes writes.", 10)
-    assert time.monotonic() - begin < 1.5
+    browser.run("release()")
     wait_for("the page to tell why", lambda: f"{new.name} took over from {old.name}" in browser.text("#changes"), 10)
     assert browser.run("window.notReloaded") is True
     old.start()
