@@ -13,6 +13,7 @@ if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration
 
 
 def pytest_configure(config):
+    config.addinivalue_line("markers", "journey: part of ./dev test, or in tests/kube of the lane pods; see docs/internals/testing.md")
     config.addinivalue_line("markers", "long: runs only with PGHERD_LONG=1")
     config.addinivalue_line("markers", "programs(NAME=VERSIONS, ...): runs once with each of these versions, as in pgbouncer=programs.ENDS")
     config.addinivalue_line("filterwarnings", "error::pytest.PytestUnhandledThreadExceptionWarning")

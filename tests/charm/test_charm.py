@@ -24,6 +24,7 @@ def charm():
         charm.close()
 
 
+@pytest.mark.journey
 def test_an_application_gets_a_login_that_works(charm):
     charm.juju.relate("database:4", "shop", {"database": "shop", "extra-user-roles": "pg_monitor"})
     charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:4")
@@ -80,6 +81,7 @@ def test_an_application_does_not_get_a_role_that_somebody_has_made_by_hand(charm
     assert charm.psql("postgresql://dba:own@x:5432/postgres", "select 1").stdout.strip() == "1"
 
 
+@pytest.mark.journey
 def test_jujus_pebble_runs_the_exporter(charm):
     container, since = charm.containers["pgherd/0"], as_operator(charm, "select pg_postmaster_start_time()")
 
@@ -97,6 +99,7 @@ def test_jujus_pebble_runs_the_exporter(charm):
     assert as_operator(charm, "select pg_postmaster_start_time()") == since
 
 
+@pytest.mark.journey
 def test_an_option_reaches_the_server(charm):
     charm.juju.change(config={**charm.juju.state["config"], "memory-work-mem": 8192})
     charm.hook("pgherd/0", "config-changed")
@@ -111,6 +114,7 @@ def switch_pooler(charm, on):
     return charm.juju.secret(charm.juju.data("database:4")["secret-user"])["content"]["uris"]
 
 
+@pytest.mark.journey
 def test_applications_can_be_sent_through_the_pooler(charm):
     pooled = switch_pooler(charm, True)
     assert "@pgherd-pooler.m.svc.cluster.local:6432/" in pooled
@@ -165,6 +169,7 @@ def test_actions_answer_as_people_know_them(charm):
     assert charm.juju.action("pgherd/0", "pre-refresh-check") == ({"result": "Charm is ready for refresh"}, None)
 
 
+@pytest.mark.journey
 def test_the_passwords_that_actions_give_out_work(charm):
     def rights(user, password):
         return charm.psql(f"postgresql://{user}:{password}@x/postgres", "select current_setting('is_superuser'), pg_has_role('pg_monitor', 'usage')").stdout.strip()
@@ -217,6 +222,7 @@ def test_a_refresh_that_waits_is_shown_until_somebody_resumes_it(charm):
     assert note(revision=None) == {"pause_after": "first", "resumed_after": 1}
 
 
+@pytest.mark.journey
 def test_clients_can_verify_the_server_once_an_authority_has_signed(charm, tmp_path):
     uri = charm.juju.secret(charm.juju.data("database:4")["secret-user"])["content"]["uris"]
     tls = charm.juju.data("database:4")["secret-tls"]

@@ -8,6 +8,7 @@ import pytest
 
 from herdtest import paths
 
+pytestmark = pytest.mark.journey
 PAGE = Path(paths.ROOT, "docs", "reference", "cli.md")
 INTERNAL = ["brain", "apply-rendered", "first-data", "confine-wal", "installed-files"]
 INTRODUCTION = f"""\

@@ -39,6 +39,7 @@ def value(herd, sql):
         return session.value(sql)
 
 
+@pytest.mark.journey
 def test_nothing_is_archived_before_somebody_wants_a_backup(herd):
     assert value(herd, "show archive_command") == "/bin/true"
     assert not os.path.exists(os.path.join(herd.directory, "backups"))
@@ -90,6 +91,7 @@ def test_a_standby_that_lacks_removed_wal_is_copied_anew(herd):
     assert made(herd, standby) != before
 
 
+@pytest.mark.journey
 def test_the_first_backup_needs_no_configuration(herd):
     assert "is complete" in herd.ctl("backup", "--type", "full")
     assert "is complete" in herd.ctl("backup")
@@ -100,6 +102,7 @@ def test_the_first_backup_needs_no_configuration(herd):
 @pytest.mark.parametrize("moment, why", [
     ("2001-01-01T00:00:00Z", "the earliest that can be restored is"), ("2100-01-01T00:00:00Z", "in the future"),
     ("2026-01-01 10:00:00", "needs a zone"), ("no_such_point", 'there is no "no_such_point" in the archived WAL')])
+@pytest.mark.journey
 def test_a_moment_that_is_not_there_is_refused_while_the_cluster_serves_on(herd, moment, why):
     started = value(herd, "select pg_postmaster_start_time()")
     with pytest.raises(AssertionError, match=why):
@@ -115,6 +118,7 @@ def test_a_standby_gets_removed_wal_from_the_repository(herd):
     assert made(herd, standby) == before
 
 
+@pytest.mark.journey
 def test_the_newest_backup_is_proved_beside_a_standby(herd):
     herd.wait_healthy()
     assert "is good; restoring it took" in herd.ctl("verify")
@@ -136,6 +140,7 @@ def test_a_new_member_is_made_from_the_newest_backup(herd):
         assert "pgBackRest" in label.read()
 
 
+@pytest.mark.journey
 def test_every_write_before_the_moment_is_there_and_none_after_it(herd):
     restore_to_random_moments(herd, 3)
 

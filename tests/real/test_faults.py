@@ -63,6 +63,7 @@ class Run:
     allowed_loss = 0
 
 
+@pytest.mark.journey
 def test_postmaster_killed(cluster):
     with Run(cluster) as run:
         processes.send(run.leader.postmaster, signal.SIGKILL)
@@ -78,6 +79,7 @@ def test_brain_killed_leaves_postgres_alone(cluster):
         assert run.cluster.leader() is run.leader
 
 
+@pytest.mark.journey
 def test_guard_killed_stops_the_primary(cluster):
     with Run(cluster) as run:
         run.allowed_loss = ASYNC_WINDOW
@@ -194,6 +196,7 @@ def test_the_cluster_goes_on_when_the_store_comes_back_empty_after_the_lease_has
         run.cluster.etcd.lose_data(away=2 * TTL)
 
 
+@pytest.mark.journey
 def test_switchover(cluster):
     with Run(cluster) as run:
         candidate = next(name for name, status in run.cluster.statuses().items()

@@ -90,6 +90,7 @@ def wait_until_it_keeps_its_commit(member):
     wait_for("its row", lambda: rows(member) == 1)
 
 
+@pytest.mark.journey
 @pytest.mark.parametrize("crash", [faults.postmaster_killed, faults.backend_killed])
 def test_a_crashed_primary_restarts_in_place_only_if_it_has_all_its_wal(cluster, crash):
     old = cluster.leader()
@@ -110,6 +111,7 @@ def test_a_crashed_primary_restarts_in_place_only_if_it_has_all_its_wal(cluster,
     assert '"wal-lost"' in ctl(cluster, "why", "--format", "json").stdout
 
 
+@pytest.mark.journey
 def test_a_primary_that_returns_alone_from_a_snapshot_waits_because_the_store_knows_better(cluster):
     old, standbys = cluster.leader(), cluster.standbys()
     snapshot = f"{old.directory}/snapshot"

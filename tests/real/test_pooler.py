@@ -33,6 +33,7 @@ def through_pooler(herd, leader, sql="select 1"):
     return herd.psql(herd.dsn("pooler_port", [leader]), sql)
 
 
+@pytest.mark.journey
 def test_every_member_leads_to_the_primary(herd):
     for name in herd.ports:
         wait_for(f"writes through {name}", lambda name=name: through_pooler(herd, name, "select pg_is_in_recovery()") == "f", 20)
@@ -43,6 +44,7 @@ def for_readers(herd, name, more=""):
     return f"host=127.0.0.1 port={port} user=postgres dbname=postgres passfile={herd.directory}/pgpass {more}"
 
 
+@pytest.mark.journey
 def test_readers_are_led_to_a_standby(herd):
     for name in herd.ports:
         wait_for(f"a standby behind {name}", lambda name=name: herd.psql(for_readers(herd, name), "select pg_is_in_recovery()") == "t", 30)
@@ -60,7 +62,7 @@ def test_the_role_of_the_pooler_may_only_look_up_passwords(herd):
 @pytest.fixture
 def herd_that_looks_up_passwords(monkeypatch):
     """The newest PgBouncer is found on the PATH, so that the module's cluster keeps its own."""
-    monkeypatch.setenv("PATH", f"{programs.newer_debian()}/usr/sbin", prepend=os.pathsep)
+    monkeypatch.setenv("PATH", f"{programs.helpers('newest')}/usr/sbin", prepend=os.pathsep)
     with contextlib.closing(LocalHerd()) as herd:
         herd.start()
         for name in herd.ports:
@@ -81,6 +83,7 @@ def test_a_client_may_have_a_certificate_of_the_cluster(herd):
     assert herd.psql(herd.dsn("pooler_port", ["member-1"], f"sslmode=require {options}"), "select 1") == "1"
 
 
+@pytest.mark.journey
 def test_clients_notice_nothing_of_switchovers(herd):
     writers = [herd.writes(herd.dsn("pooler_port", [name])) for name in herd.ports]
     for _ in range(5):
@@ -114,6 +117,7 @@ def test_stewards_that_die_again_and_again_cost_clients_nothing(herd):
         assert report["errors"] == {} and report["lost"] == 0, json.dumps(report, indent=1)
 
 
+@pytest.mark.journey
 def test_a_dead_primary_costs_only_the_transaction_that_was_under_way(herd):
     for victims in (lambda leader: [herd.postmaster(leader)], herd.agent_processes):
         leader = herd.wait_healthy()

@@ -89,6 +89,7 @@ def try_the_example(checkout):
     assert not checkout.shop.exists()
 
 
+@pytest.mark.journey
 def test_the_commands_of_the_readme_and_its_example_work_in_order(checkout):
     up, *commands, down = readme_commands()
     checkout.start(up)

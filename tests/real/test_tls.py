@@ -180,6 +180,7 @@ def herd():
             herd.down()
 
 
+@pytest.mark.journey
 def test_the_printed_connection_verifies_the_server(herd):
     assert "sslmode=verify-full" in herd.dsn
     with Connection(herd.dsn) as session:
@@ -188,11 +189,13 @@ def test_the_printed_connection_verifies_the_server(herd):
         Connection(herd.dsn.replace(herd.file("tls", "ca.crt"), "/etc/ssl/certs/ca-certificates.crt"))
 
 
+@pytest.mark.journey
 def test_clients_may_insist_on_channel_binding(herd):
     with Connection(herd.dsn + " channel_binding=require") as session:
         assert session.value("select 1") == "1"
 
 
+@pytest.mark.journey
 def test_standbys_follow_over_tls(herd):
     wait_for("streaming standbys", herd.streaming, 60)
     with Connection(herd.dsn) as session:
@@ -210,6 +213,7 @@ def test_a_cluster_leaves_tls_and_comes_back_while_it_runs(herd):
         assert session.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
 
 
+@pytest.mark.journey
 def test_nobody_notices_that_certificates_and_authorities_are_renewed(herd):
     # A certificate is renewed after two thirds of its life. What is left must be enough for a busy machine.
     clients = rotate(herd, certificate=15, authority=60, duration=soaks.length(30, 600))

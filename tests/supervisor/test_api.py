@@ -14,6 +14,8 @@ from ops import pebble
 from herdtest import unix_http
 from herdtest.cluster import free_ports
 
+pytestmark = pytest.mark.journey
+
 
 def test_system_info_names_version_and_boot(daemon, client):
     info = daemon.get("/v1/system-info").result

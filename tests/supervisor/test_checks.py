@@ -9,6 +9,7 @@ from ops import pebble
 
 from herdtest.waiting import wait_for
 
+pytestmark = pytest.mark.journey
 FAST = {"period": "600ms", "timeout": "590ms"}
 
 

@@ -12,6 +12,8 @@ import websockets
 from herdtest import processes
 from herdtest.waiting import wait_for
 
+pytestmark = pytest.mark.journey
+
 
 def test_output_and_exit_code_zero(client):
     assert client.exec(["echo", "hello"]).wait_output() == ("hello\n", "")

@@ -8,6 +8,8 @@ import stat
 import pytest
 from ops import pebble
 
+pytestmark = pytest.mark.journey
+
 
 @pytest.fixture
 def place(daemon):

@@ -11,6 +11,8 @@ import pytest
 
 from herdtest.waiting import wait_for
 
+pytestmark = pytest.mark.journey
+
 
 def saying(*lines, then="exec sleep 600"):
     return {"command": "sh -c '" + "; ".join(f'echo "{line}"' for line in lines) + f"; {then}'"}

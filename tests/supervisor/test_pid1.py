@@ -11,6 +11,8 @@ from herdtest import paths, processes
 from herdtest.supervisor import Supervisor
 from herdtest.waiting import wait_for
 
+pytestmark = pytest.mark.journey
+
 
 def zombies(daemon):
     found = []

@@ -7,6 +7,8 @@ from ops import pebble
 
 from herdtest import unix_http
 
+pytestmark = pytest.mark.journey
+
 
 def plan(daemon):
     return daemon.get("/v1/plan?format=yaml").result

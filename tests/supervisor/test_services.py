@@ -8,6 +8,7 @@ from ops import pebble
 from herdtest import processes
 from herdtest.waiting import wait_for
 
+pytestmark = pytest.mark.journey
 SLEEP = {"command": "sleep 600"}
 # Writes a line at each start; SIGTERM ends it at once.
 NOTING = "sh -c 'echo $$ >> {0}.pids; exec sleep 600'"

@@ -1,20 +1,24 @@
 """The runner of `./dev test` hides no failure."""
 import os
+import pathlib
 import subprocess
 
 import pytest
 
 from herdtest import paths
-from testrun import report
-from testrun.jobs import Job, Scheduler, Verdict
+from testrun import lanes, report
+from testrun.jobs import Job, Pool, Scheduler, Verdict, with_all_they_need
+
+pytestmark = pytest.mark.journey
+POOL = Pool(2)
 
 
-def job(name, script, **more):
-    return Job("lane", name, ["sh", "-c", script], "pool", **more)
+def job(name, script, pool=POOL, **more):
+    return Job("lane", name, ["sh", "-c", script], pool, **more)
 
 
-def run(folder, jobs, room=2):
-    return Scheduler({"pool": room}, folder, lambda outcome: None).run(jobs)
+def run(folder, jobs):
+    return Scheduler(folder, lambda outcome: None).run(jobs)
 
 
 def verdicts(outcomes):
@@ -43,6 +47,30 @@ def test_jobs_run_side_by_side_as_far_as_their_pool_has_room(tmp_path):
     *both, third = run(tmp_path, [*pair, job("third", "true")])
     assert {outcome.verdict for outcome in both} == {Verdict.PASSED}
     assert third.began >= min(outcome.ended for outcome in both)
+
+
+def test_a_heavy_job_waits_for_room_and_one_that_is_too_heavy_runs_alone(tmp_path):
+    light, heavy, too_heavy = run(tmp_path, [job(str(weight), "true", weight=weight) for weight in (0.5, 2, 3)])
+    assert light.ended <= heavy.began <= heavy.ended <= too_heavy.began
+
+
+def test_a_job_of_an_exclusive_pool_waits_for_the_others_and_runs_beside_none(tmp_path):
+    exclusive = Pool(2, exclusive=True)
+    short = job("short", "true", exclusive)
+    jobs = [short, job("long", "sleep 0.2", exclusive), job("before", "true"), job("after", "true", needs=[short])]
+    short, long, before, after = run(tmp_path, jobs)
+    assert before.ended <= min(short.began, long.began)
+    assert long.ended <= after.began
+
+
+def jobs_of(size):
+    return with_all_they_need([job for name in lanes.SIZES[size] for job in lanes.LANES[name].jobs])
+
+
+def test_the_full_size_runs_every_file_of_tests_once():
+    named = [word for job in jobs_of("full") for word in job.command if word.endswith(".py")]
+    files = [str(path.relative_to(paths.ROOT)) for path in pathlib.Path(paths.ROOT, "tests").rglob("test_*.py")]
+    assert sorted(named) == sorted(files)
 
 
 def test_an_isolated_command_has_loopback_alone_and_keeps_its_exit_code():

@@ -1,7 +1,8 @@
 """usage: tools/check clang-tidy [--all | FILE…]
 
 Without arguments: the new files, and the modules where a mistake costs most. Files are read as the release build compiles them, a
-module as one file, and only findings in the chosen files count. What has passed with the same input before is not read again."""
+module as one file, and only findings in the chosen files count. What has passed with the same input before, in any checkout, is not
+read again."""
 import collections
 import concurrent.futures
 import hashlib
@@ -17,6 +18,7 @@ from collections.abc import Mapping, Sequence
 from . import files
 
 BUILD = pathlib.Path("build/release")
+PASSED = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "pgherd/clang-tidy")
 # Their command has the macros that the helpers of tests use.
 SOME_TESTS = str(BUILD / "unity/src/lib/base/tests.cc")
 # What decides, and what starts and ends processes.
@@ -60,15 +62,17 @@ def _tail(path: str) -> str:
 
 def findings(source: str, command: Sequence[str], chosen: Sequence[str]) -> str:
     only = json.dumps([{"name": _tail(path)} for path in chosen])
-    text = subprocess.run([*command, "-E", source], capture_output=True, check=False).stdout
-    passed = BUILD / "tidy" / hashlib.sha256(pathlib.Path(".clang-tidy").read_bytes() + only.encode() + text).hexdigest()
+    program = os.path.basename(command[0]).replace("clang++", "clang-tidy")
+    text = subprocess.run([*command, "-E", "-C", "-dD", source], capture_output=True, check=False).stdout
+    everything = pathlib.Path(".clang-tidy").read_bytes() + shlex.join([*command, only]).encode() + text
+    passed = PASSED / hashlib.sha256(everything.replace(os.getcwdb(), b"")).hexdigest()
     if passed.exists():
         return ""
-    done = subprocess.run(["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", f"--line-filter={only}", source, "--", *command[1:]],
+    done = subprocess.run([program, "--quiet", "--config-file=.clang-tidy", f"--line-filter={only}", source, "--", *command[1:]],
                           capture_output=True, text=True, check=False)
     if done.returncode:
         return f"{source}:\n{done.stdout}{done.stderr}"
-    passed.parent.mkdir(exist_ok=True)
+    PASSED.mkdir(parents=True, exist_ok=True)
     passed.touch()
     return ""
 

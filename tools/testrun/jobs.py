@@ -1,4 +1,4 @@
-"""Runs commands side by side, each as soon as those that it needs have passed and its pool has room."""
+"""Runs commands side by side, each as soon as those that it needs have passed and its pool has room. No job gets a second try."""
 import dataclasses
 import enum
 import os
@@ -19,11 +19,18 @@ class Verdict(enum.Enum):
 
 
 @dataclasses.dataclass(frozen=True, eq=False)
+class Pool:
+    room: float  # for the weights of the jobs that run at a time
+    exclusive: bool = False  # its jobs never run beside those of another pool
+
+
+@dataclasses.dataclass(frozen=True, eq=False)
 class Job:
     lane: str
     name: str
     command: Sequence[str]
-    pool: str
+    pool: Pool
+    weight: float = 1
     needs: Sequence["Job"] = ()
     after: Sequence["Job"] = ()  # like `needs`, but this job also runs if one of those was skipped
     environment: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -52,16 +59,16 @@ def with_all_they_need(jobs: Sequence[Job]) -> list[Job]:
 
 
 class Scheduler:
-    """`pools` says how many jobs of each may run at a time. Among those that can begin, the first one does."""
+    """Among the jobs that can begin, the first one does. Those of an exclusive pool come last, so that they can run together."""
 
-    def __init__(self, pools: Mapping[str, int], logs: pathlib.Path, on_end: Callable[[Outcome], None]) -> None:
-        self._pools, self._logs, self._on_end = pools, logs, on_end
+    def __init__(self, logs: pathlib.Path, on_end: Callable[[Outcome], None]) -> None:
+        self._logs, self._on_end = logs, on_end
         self._running: dict[int, tuple[Job, float, subprocess.Popen[bytes]]] = {}
         self._outcomes: dict[Job, Outcome] = {}
 
     def run(self, jobs: Sequence[Job]) -> list[Outcome]:
         everything = with_all_they_need(jobs)
-        waiting = everything
+        waiting = sorted(everything, key=lambda job: job.pool.exclusive)
         while waiting or self._running:
             waiting = [job for job in waiting if not self._take(job)]
             if self._running:
@@ -76,7 +83,7 @@ class Scheduler:
             self._end(Outcome(job, Verdict.NOT_RUN))
         elif any(self._outcomes[other].verdict is Verdict.SKIPPED for other in job.needs):
             self._end(Outcome(job, Verdict.SKIPPED))
-        elif sum(other.pool == job.pool for other, _, _ in self._running.values()) < self._pools[job.pool]:
+        elif self._has_room(job):
             with self._log(job).open("wb") as log:
                 process = subprocess.Popen(job.command, env={**os.environ, **job.environment}, stdin=subprocess.DEVNULL, stdout=log,
                                            stderr=log)
@@ -84,6 +91,14 @@ class Scheduler:
         else:
             return False
         return True
+
+    def _has_room(self, job: Job) -> bool:
+        """A job that is heavier than its pool's room runs alone in it."""
+        running = [other for other, _, _ in self._running.values()]
+        if any(other.pool is not job.pool and (other.pool.exclusive or job.pool.exclusive) for other in running):
+            return False
+        taken = sum(other.weight for other in running if other.pool is job.pool)
+        return not taken or taken + job.weight <= job.pool.room
 
     def _await_one(self) -> None:
         pid, status, usage = os.wait4(-1, 0)

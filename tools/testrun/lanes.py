@@ -1,35 +1,59 @@
-"""The lanes of `./dev test`, and the jobs of each. docs/internals/testing.md says what they test.
+"""The sizes and lanes of `./dev test`, and the jobs of each. docs/internals/testing.md says what they test.
 
-Most tests wait, and compilers compute. So as soon as the program is built, several files of tests run side by side, and everything
-else is compiled with the processor time that they leave."""
+Compilers take all the processor time that they can get, and a cluster whose agent waits for a processor loses its lease. So tests run
+side by side with each other, but never beside a compiler, the simulator or a download."""
 import dataclasses
 import os
 import pathlib
 from collections.abc import Mapping, Sequence
 
-from .jobs import Job
+from .jobs import Job, Pool
 
 CORES = int(os.environ.get("DEV_JOBS") or len(os.sched_getaffinity(0)))
-POOLS = {"static": CORES + 1, "fetch": 1, "compute": 1, "wait": int(os.environ.get("DEV_TEST_FILES") or CORES + 2)}
+CHECKS, DOWNLOADS, COMPUTING = Pool(CORES + 1), Pool(1), Pool(1)
+TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
+# The cores that a file of tests takes, by its folder. Most of the time it waits.
+WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
+USUAL_WEIGHT = 0.5
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
-PROGRAM = {"PGHERD": os.path.abspath("build/release/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
-IDLE = ("chrt", "--idle", "0")
+PROGRAM = {"PGHERD": os.path.abspath("build/package/unpacked/usr/bin/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
 # These take longest, so they begin first.
 SLOW_FILES = ("real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
               "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
+# Groups of tools/apt-packages.txt.
+COMPILERS = ("build", "libraries")
+CLUSTERS = (*COMPILERS, "run", "test", "package")
+EVERYTHING = (*CLUSTERS, "image", "monitoring")
+
+
+@dataclasses.dataclass(frozen=True)
+class Lane:
+    jobs: Sequence[Job]
+    packages: Sequence[str] = COMPILERS
 
 
 def _build(lane: str, preset: str, *targets: str) -> Job:
-    return Job(lane, f"build {targets[0].removeprefix('pgherd_')}", (*IDLE, "./dev", "build", preset, *targets), "compute")
+    return Job(lane, f"build {targets[0].removeprefix('pgherd_')}", ("./dev", "build", preset, *targets), COMPUTING)
 
 
 def _compute(lane: str, name: str, *command: str, needs: Job) -> Job:
-    return Job(lane, name, command, "compute", needs=[needs])
+    return Job(lane, name, command, COMPUTING, needs=[needs])
 
 
 def _fetch(group: str, *needs: Job) -> Job:
-    return Job("fetch", group, ("python3", "-m", "herdtest.fetch", group), "fetch", needs=needs, environment=PROGRAM)
+    return Job("fetch", group, ("python3", "-m", "herdtest.fetch", group), DOWNLOADS, needs=needs, environment=PROGRAM)
+
+
+BUILD = _build("build", "release", "pgherd", "dispatch", "pgherd_installed")
+PACKAGE = Job("build", "package", ("deploy/debian/build",), DOWNLOADS, needs=[BUILD])
+CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), DOWNLOADS, needs=[BUILD])
+OLDEST, PYPI, S3, NEWEST = map(_fetch, ("oldest", "pypi", "s3", "newest"))
+IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), DOWNLOADS)
+KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
+IMAGE = Job("build", "image", ("deploy/image/build",), DOWNLOADS, needs=[BUILD, IMAGE_BASE])
+SIMULATOR = _build("sim", "release", "pgherd-sim")
+FUZZERS = _build("fuzz", "fuzz", "pgherd_fuzz_targets")
 
 
 def _with_results(job: Job, **environment: str) -> Job:
@@ -43,35 +67,33 @@ def _ctest(preset: str, label: str) -> tuple[str, ...]:
     return "ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(CORES), "-L", label
 
 
-def _pytest(lane: str, name: str, files: Sequence[pathlib.Path], *needs: Job, **environment: str) -> Job:
-    """A job that hangs is interrupted, and shows where."""
+def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: Job, **environment: str) -> Job:
+    """`words` begins with a file of tests. A job that hangs is interrupted, and shows where."""
     limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "30m")
-    pytest = ("python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", *map(str, files))
-    return _with_results(Job(lane, name, ("tools/isolated", *limit, *pytest), "wait",
-                             needs=[BUILD, *needs, PYPI, CHROMIUM, CHARM, IMAGE], after=[S3, NEWEST]), **environment)
+    pytest = ("/usr/bin/python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", *map(str, words))
+    weight = WEIGHTS.get(pathlib.Path(words[0]).parts[1], USUAL_WEIGHT)
+    return _with_results(Job(lane, name, ("tools/isolated", *limit, *pytest), TESTS, weight, needs=[PACKAGE, *needs]), **environment)
 
 
-def _test_files() -> list[pathlib.Path]:
-    """All but those of Kubernetes and of the package: the slow ones, and then the largest."""
+def _any_test(job: Job) -> Job:
+    """With all that a test may use if it is not a journey. Without micromamba it runs as far as it can."""
+    return dataclasses.replace(job, needs=[*job.needs, OLDEST, PYPI, CHARM, IMAGE], after=[S3, NEWEST])
+
+
+def _test_files(*folders: str) -> list[pathlib.Path]:
+    """Those in these folders of tests/: the slow ones, and then the largest."""
     slow = [pathlib.Path("tests", name) for name in SLOW_FILES]
-    others = [path for path in pathlib.Path("tests").rglob("test_*.py") if path.parts[1] not in ("kube", "package") and path not in slow]
-    return slow + sorted(others, key=lambda path: (-path.stat().st_size, path))
+    files = [path for folder in folders for path in pathlib.Path("tests", folder).glob("test_*.py")]
+    return sorted(files, key=lambda path: (slow.index(path) if path in slow else len(slow), -path.stat().st_size, path))
 
 
 def _each_file(lane: str, files: Sequence[pathlib.Path], *needs: Job, **environment: str) -> list[Job]:
-    return [_pytest(lane, str(path.relative_to("tests")), [path], *needs, **environment) for path in files]
+    return [_any_test(_pytest(lane, str(path.relative_to("tests")), [path], *needs, **environment)) for path in files]
 
 
-BUILD = Job("build", "pgherd", ("./dev", "build", "release", "pgherd", "dispatch", "pgherd_installed"), "compute")
-PACKAGE = Job("build", "package", ("deploy/debian/build",), "fetch", needs=[BUILD])
-CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), "fetch", needs=[BUILD])
-CHROMIUM = Job("fetch", "chromium", ("./dev", "install", "chromium"), "fetch")
-PYPI, S3, NEWEST = map(_fetch, ("pypi", "s3", "newest"))
-IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), "fetch")
-KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
-IMAGE = Job("build", "image", ("deploy/image/build",), "fetch", needs=[BUILD, IMAGE_BASE])
-SIMULATOR = _build("sim", "release", "pgherd-sim")
-FUZZERS = _build("fuzz", "fuzz", "pgherd_fuzz_targets")
+def _journeys(lane: str, files: Sequence[pathlib.Path], *needs: Job) -> list[Job]:
+    return [_pytest(lane, str(path.relative_to("tests")), [path, "-m", "journey"], *needs)
+            for path in files if "mark.journey" in path.read_text()]
 
 
 def _sweep(lane: str, seeds: int, *options: str) -> Job:
@@ -81,68 +103,74 @@ def _sweep(lane: str, seeds: int, *options: str) -> Job:
 
 def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
     built = _build(lane, preset, "pgherd_unit_tests")
-    return [_with_results(Job(lane, "tests", _ctest(preset, "unit"), "wait", needs=[built]), **environment)]
+    return [_with_results(Job(lane, "tests", _ctest(preset, "unit"), TESTS, CORES / 2, needs=[built]), **environment)]
 
 
 def _kube() -> list[Job]:
-    """Two of the tests' clusters run at a time. The store is tested against an API server without nodes."""
-    operator = [pathlib.Path("tests/kube", name) for name in ("test_rendered.py", "test_operator.py")]
-    api = [pathlib.Path("tests/kube", name) for name in ("test_operator_api.py", "test_operator_chart.py")]
-    others = sorted(set(pathlib.Path("tests/kube").glob("test_*.py")) - {SURVIVAL, *operator, *api})
+    """The files of a job share a Kubernetes. The store is tested against an API server without nodes."""
+    named = {"survival": ("test_survival.py",), "operator": ("test_rendered.py", "test_operator.py"),
+             "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py")}
+    groups = {name: [pathlib.Path("tests/kube", file) for file in files] for name, files in named.items()}
+    groups["the other files"] = sorted(set(_test_files("kube")).difference(*groups.values()))
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
-    first = [_pytest("kube", "survival", [SURVIVAL], KUBERNETES), _pytest("kube", "the other files", others, KUBERNETES)]
-    then = [_pytest("kube", "operator without nodes", api, KUBERNETES), _pytest("kube", "operator", operator, KUBERNETES)]
-    return [*first, *(dataclasses.replace(job, after=[*job.after, former]) for former, job in zip(first, then, strict=True)),
-            _with_results(Job("kube", "store", store, "wait", needs=[_build("kube", "release", "pgherd_kube_tests"), KUBERNETES, PYPI]))]
+    return [*(_any_test(_pytest("kube", name, files, KUBERNETES)) for name, files in groups.items()),
+            _with_results(Job("kube", "store", store, TESTS, WEIGHTS["kube"],
+                              needs=[_build("kube", "release", "pgherd_kube_tests"), PACKAGE, KUBERNETES, PYPI]))]
 
 
 def _soaks() -> list[Job]:
-    files = [path for path in _test_files() if "mark.long" in path.read_text() or "soaks." in path.read_text()]
-    release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), "compute", environment=PROGRAM)
+    files = [path for path in (*REAL, FAULTS) if "mark.long" in path.read_text() or "soaks." in path.read_text()]
+    release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), COMPUTING, environment=PROGRAM)
     of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py", "test_operator_long.py")]
+    of_kube = [pathlib.Path("tests/kube", name) for name in ("test_survival.py", "test_operator_api.py")]
     return [*_each_file("soak", of_images, KUBERNETES, _fetch("images", BUILD, IMAGE), PGHERD_LONG="1"),
-            *_each_file("soak", [SURVIVAL, pathlib.Path("tests/kube/test_operator_api.py"), *files], KUBERNETES, _fetch("postgres"),
-                        _fetch("drivers"), release, PGHERD_LONG="1")]
+            *_each_file("soak", [*of_kube, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), release, PGHERD_LONG="1")]
 
 
 def _fresh_debian() -> list[Job]:
-    root = Job("fetch", "debian", ("python3", "-m", "herdtest.fresh_debian"), "fetch", needs=[PACKAGE], environment=PROGRAM)
-    lintian = Job("fetch", "lintian", ("./dev", "install", "lintian"), "fetch")
-    return _each_file("install", [pathlib.Path("tests/package/test_fresh_debian.py")], root, lintian, PGHERD_LONG="1")
+    root = Job("fetch", "debian", ("python3", "-m", "herdtest.fresh_debian"), DOWNLOADS, needs=[PACKAGE], environment=PROGRAM)
+    tests = _pytest("install", "package/test_fresh_debian.py", ["tests/package/test_fresh_debian.py"], root, PGHERD_LONG="1")
+    return [dataclasses.replace(tests, weight=CORES)]  # it compiles
 
 
-STATIC = [Job("static", name, ("tools/check", name), "static") for name in ("format", "python", "rules", "paths", "image")]
-SURVIVAL = pathlib.Path("tests/kube/test_survival.py")
+def _histories(name: str, count: int, program: str) -> Job:
+    return _compute("sweep", name, "env", f"HISTORIES={count}", f"build/release/src/{program}", needs=_build("sweep", "release", program))
+
+
 FAULTS = pathlib.Path("tests/real/test_random_faults.py")
-REAL = [path for path in _test_files() if path != FAULTS]
+REAL = [path for path in _test_files("real", "charm", "releases", "supervisor", "monitoring", "docs", "tools") if path != FAULTS]
 
 # Jobs begin in this order, as far as they can.
-SHORT: Mapping[str, Sequence[Job]] = {
-    "static": STATIC,
-    "kube": _kube(),
+LANES: Mapping[str, Lane] = {
+    "static": Lane([Job("static", name, ("tools/check", name), CHECKS) for name in ("format", "python", "rules", "paths", "image")]),
+    "kube": Lane(_kube(), EVERYTHING),
+    "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
-    "unit": _unit("unit", "release", MALLOC_PERTURB_="165"),
-    "faults": _each_file("faults", [FAULTS]),
-    "real": _each_file("real", REAL),
-    "package": _each_file("package", [pathlib.Path("tests/package/test_contents.py")], PACKAGE),
-    "sim": [_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500),
-            _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks")],
-    "lint": [_build("lint", "release", "pgherd_link_tests"),
-             _compute("lint", "clang-tidy", *IDLE, "tools/check", "clang-tidy", needs=BUILD)],
-    "fuzz": [_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)],
+    "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
+    "journeys": Lane(_journeys("journeys", REAL, CHARM, OLDEST), CLUSTERS),
+    "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
+    "real": Lane(_each_file("real", REAL), EVERYTHING),
+    "package": Lane([_pytest("package", "contents", _test_files("package"))], CLUSTERS),
+    "sim": Lane([_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500),
+                 _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks")]),
+    "lint": Lane([_build("lint", "release", "pgherd_link_tests"), _compute("lint", "clang-tidy", "tools/check", "clang-tidy", needs=BUILD)],
+                 (*COMPILERS, "lint")),
+    "fuzz": Lane([_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)]),
+
+    "soak": Lane(_soaks(), EVERYTHING),
+    "install": Lane(_fresh_debian(), (*CLUSTERS, "image", "lintian")),
+    "newest": Lane(_each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"), EVERYTHING),
+    "asan": Lane(_unit("asan", "asan"), CLUSTERS),
+    "sweep": Lane([_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
+                   _sweep("sweep", 20000, "--lossy-disks"), _histories("orders of hooks", 10000, "platform_charm_test"),
+                   _histories("the operator's histories", 1000, "platform_operator_test")]),
+    "strict": Lane([_build("strict", "release", "pgherd_header_checks"),
+                    _compute("strict", "clang-tidy", "tools/check", "clang-tidy", "--all", needs=BUILD)], (*COMPILERS, "lint")),
+    "hunt": Lane([_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)]),
 }
-LONG: Mapping[str, Sequence[Job]] = {
-    "soak": _soaks(),
-    "install": _fresh_debian(),
-    "newest": _each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"),
-    "asan": _unit("asan", "asan"),
-    "sweep": [_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
-              _sweep("sweep", 20000, "--lossy-disks"),
-              _compute("sweep", "orders of hooks", "env", "HISTORIES=10000", "build/release/src/platform_charm_test",
-                       needs=_build("sweep", "release", "platform_charm_test")),
-              _compute("sweep", "the operator's histories", "env", "HISTORIES=1000", "build/release/src/platform_operator_test",
-                       needs=_build("sweep", "release", "platform_operator_test"))],
-    "strict": [_build("strict", "release", "pgherd_header_checks"),
-               _compute("strict", "clang-tidy", *IDLE, "tools/check", "clang-tidy", "--all", needs=BUILD)],
-    "hunt": [_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)],
+# `real` includes the lane `journeys`, and `kube` the lane `pods`.
+SIZES: Mapping[str, Sequence[str]] = {
+    "quick": ("static", "unit", "sim", "package", "journeys"),
+    "full": ("static", "unit", "sim", "package", "real", "faults", "kube", "lint", "fuzz"),
+    "long": ("soak", "install", "newest", "asan", "sweep", "strict", "hunt"),
 }
