@@ -2,10 +2,10 @@
 
 usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
-  oldest    Debian 12's PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, unless they are installed
+  journeys  ops, and Debian 12's PostgreSQL, PgBouncer, pgBackRest, exporter and etcd unless they are installed
   s3        the S3 server
   kube      Kubernetes, Helm, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
-  pypi      Patroni, ops, the libraries of the charm's partners, and the drivers for Python
+  pypi      Patroni, the libraries of the charm's partners, and the drivers for Python
   newest    the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that upgrades begin with
   postgres  every major version of PostgreSQL, and the newest of the other programs
   images    the workload image for each of them, and two more; pgherd must be built
@@ -32,10 +32,10 @@ def _kube():
 
 
 GROUPS = {
-    "oldest": [functools.partial(programs.postgres_bin, "oldest"), functools.partial(programs.helpers, "oldest")],
+    "journeys": [ops.environment, functools.partial(programs.postgres_bin, "oldest"), functools.partial(programs.helpers, "oldest")],
     "s3": [s3.program],
     "kube": [_kube, helm.program],
-    "pypi": [patroni.environment, ops.environment, charm_libraries.environment, drivers.python],
+    "pypi": [patroni.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
     "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE)],
@@ -50,7 +50,7 @@ def main(groups):
         print(__doc__, file=sys.stderr)
         return 1
     status = 0
-    for group in groups or ["oldest", "s3", "kube", "pypi", "newest"]:
+    for group in groups or ["journeys", "s3", "kube", "pypi", "newest"]:
         for fetch in GROUPS[group]:
             try:
                 fetch()

@@ -48,7 +48,7 @@ def _fetch(group: str, *needs: Job) -> Job:
 BUILD = _build("build", "release", "pgherd", "dispatch", "pgherd_installed")
 PACKAGE = Job("build", "package", ("deploy/debian/build",), DOWNLOADS, needs=[BUILD])
 CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), DOWNLOADS, needs=[BUILD])
-OLDEST, PYPI, S3, NEWEST = map(_fetch, ("oldest", "pypi", "s3", "newest"))
+FOR_JOURNEYS, PYPI, S3, NEWEST = map(_fetch, ("journeys", "pypi", "s3", "newest"))
 IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), DOWNLOADS)
 KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
 IMAGE = Job("build", "image", ("deploy/image/build",), DOWNLOADS, needs=[BUILD, IMAGE_BASE])
@@ -77,7 +77,7 @@ def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: J
 
 def _any_test(job: Job) -> Job:
     """With all that a test may use if it is not a journey. Without micromamba it runs as far as it can."""
-    return dataclasses.replace(job, needs=[*job.needs, OLDEST, PYPI, CHARM, IMAGE], after=[S3, NEWEST])
+    return dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, NEWEST])
 
 
 def _test_files(*folders: str) -> list[pathlib.Path]:
@@ -147,7 +147,7 @@ LANES: Mapping[str, Lane] = {
     "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
     "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
-    "journeys": Lane(_journeys("journeys", REAL, CHARM, OLDEST), CLUSTERS),
+    "journeys": Lane(_journeys("journeys", REAL, CHARM, FOR_JOURNEYS), CLUSTERS),
     "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
     "real": Lane(_each_file("real", REAL), EVERYTHING),
     "package": Lane([_pytest("package", "contents", _test_files("package"))], CLUSTERS),

@@ -20,6 +20,8 @@
 namespace pgherd {
 namespace {
 
+constexpr std::string_view kUnknownAnchor = "the referenced anchor is not defined";
+
 constexpr std::size_t kMostFlaws = 20;
 
 struct PastLimit : YAML::Exception {
@@ -234,12 +236,13 @@ YamlError with_cause(YamlError error, std::string_view text) {
         return {.line = invisible->line,
                 .what = fmt::format("this line has {}; replace it with a space", invisible->what)};
     if (auto control = control_character_in(text)) return std::move(*control);
+    // From 0.8 on yaml-cpp appends the name, which may be the rest of a password.
+    if (error.what.starts_with(UNKNOWN_ANCHOR)) error.what = kUnknownAnchor;
     if (text.starts_with("```") || text.ends_with("\n```\n"))
         error.what += "; remove the lines with ```, which belong to Markdown";
     else if (error.what == UNKNOWN_TOKEN)
         error.what += "; if a value begins with @, % or `, put it in quotes";
-    else if (error.what.starts_with(UNKNOWN_ANCHOR) || error.what == ALIAS_NOT_FOUND ||
-             error.what == CHAR_IN_ALIAS)
+    else if (error.what == kUnknownAnchor || error.what == ALIAS_NOT_FOUND || error.what == CHAR_IN_ALIAS)
         error.what += "; if a value begins with *, put it in quotes";
     return error;
 }

@@ -117,7 +117,7 @@ class Server {
     std::string data() const { return (directory_ / "data").string(); }
 
     pid_t spawn(std::vector<std::string> arguments) const {
-        std::string path = program(arguments[0]);
+        arguments[0] = program(arguments[0]);  // by which initdb finds postgres
         std::string log = (directory_ / "log").string();
         passwd* user = ::geteuid() == 0 ? account() : nullptr;
         std::vector<char*> argv;
@@ -133,7 +133,7 @@ class Server {
         int output = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
         ::dup2(output, STDOUT_FILENO);
         ::dup2(output, STDERR_FILENO);
-        ::execvp(path.c_str(), argv.data());
+        ::execvp(argv[0], argv.data());
         ::_exit(127);
     }
     static int wait_for(pid_t child) {

@@ -68,7 +68,6 @@ TEST_F(OwnAccountsTest, UndoesEachChangeAndSaysSoUntilAReload) {
              "alter database postgres connection limit 0",
              "drop database postgres with (force)",
              "alter role postgres rename to former",
-             "alter role postgres nosuperuser",
          }) {
         SCOPED_TRACE(change);
         ASSERT_EQ(as_dba(change).find("ERROR"), std::string::npos);
@@ -81,6 +80,25 @@ TEST_F(OwnAccountsTest, UndoesEachChangeAndSaysSoUntilAReload) {
         EXPECT_EQ(trouble(one_), "");
     }
     EXPECT_EQ(one_.sql("create database copied"), "") << "the agent has left template1";
+}
+
+TEST_F(OwnAccountsTest, RegainsTheRightsOfASuperuserUpToPostgres16AndTellsHowAfterThat) {
+    // The role that initdb has made cannot lose them from 16 on, so the agent has to make another.
+    ASSERT_EQ(as_dba("alter role postgres rename to former").find("ERROR"), std::string::npos);
+    ASSERT_TRUE(put_right(one_)) << trouble(one_);
+    one_.restart_brain();  // its session was still that of the former role
+    ASSERT_TRUE(put_right(one_)) << trouble(one_);
+    ASSERT_EQ(as_dba("alter role postgres nosuperuser"), "");
+    ASSERT_FALSE(accounts_work(one_));
+    if (std::stoi(as_dba("show server_version_num")) >= 170000) {
+        ASSERT_TRUE(one_.becomes([&](const PostgresState&) {
+            return trouble(one_).contains("run ALTER ROLE \"postgres\" SUPERUSER");
+        })) << trouble(one_);
+        ASSERT_EQ(as_dba("alter role postgres superuser"), "");
+    }
+    ASSERT_TRUE(put_right(one_)) << trouble(one_);
+    reload(one_);
+    EXPECT_EQ(trouble(one_), "");
 }
 
 TEST_F(OwnAccountsTest, LeavesAloneWhatDoesNoHarm) {
