@@ -48,4 +48,5 @@ def test_only_those_whose_transaction_was_under_way_get_an_error():
             leader.host.heal()
         wait_for("the user's limits",
                  lambda: setting(pooler, "query_timeout") == "90" and setting(pooler, "default_pool_size") == str(POOL))
+        assert setting(pooler, "idle_transaction_timeout") == "0"
         assert idle.value("select 'served' from pg_sleep(1)") == "served"

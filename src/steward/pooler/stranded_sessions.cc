@@ -21,6 +21,8 @@ using namespace std::chrono_literals;
 constexpr Duration kConsoleAnswer = 2s;
 constexpr Duration kAdjustEvery = 10ms;
 constexpr Duration kLongestAbandon = 3s;  // who is left then waits for tcp_user_timeout
+// From 1.26 on, the first one spares a session that is idle in its transaction.
+constexpr std::array kTimeouts{"query_timeout", "idle_transaction_timeout"};
 constexpr std::array kPoolLimits{"default_pool_size", "max_db_connections"};
 
 // The steward may be late with the next adjustment, so there is time to spare. A client that has waited since
@@ -91,14 +93,15 @@ Async<void> PgBouncer::time_sessions_out(sql::Connection& console) {
         PGHERD_CO_TRY(const Duration waited, co_await longest_wait(console));
         const Duration served = resumed_since_ ? boottime_now() - *resumed_since_ : Duration{};
         const std::chrono::duration<double> limit = query_limit(waited, served);
-        PGHERD_CO_CHECK(co_await set_limit(console, "query_timeout", fmt::format("{:.3f}", limit.count())));
+        for (const char* timeout : kTimeouts)
+            PGHERD_CO_CHECK(co_await set_limit(console, timeout, fmt::format("{:.3f}", limit.count())));
     }
     co_return Status{};
 }
 
 Async<void> PgBouncer::restore_limits(sql::Connection& console) const {
-    PGHERD_CO_CHECK(
-        co_await set_limit(console, "query_timeout", pgbouncer_setting(configuration_, "query_timeout")));
+    for (const char* timeout : kTimeouts)
+        PGHERD_CO_CHECK(co_await set_limit(console, timeout, pgbouncer_setting(configuration_, timeout)));
     for (const char* limit : kPoolLimits)
         PGHERD_CO_CHECK(co_await set_limit(console, limit, pgbouncer_setting(configuration_, limit)));
     co_return Status{};
