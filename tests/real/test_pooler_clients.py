@@ -35,9 +35,24 @@ def tool(name, *words):
 
 def test_options_that_it_cannot_keep_are_refused(herd):
     with pytest.raises(ValueError, match="unsupported startup parameter"):
-        herd.psql(herd.pooled("shop", "shop", "options=-csearch_path=staging"), "select 1")
+        herd.psql(herd.pooled("shop", "shop", "options=-cwork_mem=9MB"), "select 1")
     with pytest.raises(ValueError, match=r"unsupported startup parameter|read-only transaction"):
         herd.psql(herd.pooled("shop", "shop", "options=-cdefault_transaction_read_only=on"), "delete from orders")
+
+
+def test_a_search_path_at_login_is_refused_or_kept_or_else_always_ignored_and_the_status_says_so(herd, pgbouncer):
+    def paths_of(wanted):
+        with libpq.Connection(herd.pooled("shop", "shop", f"options=-csearch_path={wanted}")) as client:
+            return {client.value("show search_path") for _ in range(3)}
+
+    if pgbouncer == "oldest":
+        with pytest.raises(libpq.Refused, match="unsupported startup parameter"):
+            paths_of("first")
+        return
+    kept = int(programs.in_use("postgres")) >= 18
+    for wanted in ("first", "second"):
+        assert paths_of(wanted) == {wanted if kept else '"$user", public'}
+    assert ("search_path" in herd.duty("pooler")["text"]) != kept
 
 
 def test_nothing_of_a_session_reaches_the_next_client(herd):

@@ -20,7 +20,14 @@ struct PgbouncerVersion {
     bool waits_at_sigterm = false;     // It stops only when all clients have left.
     bool zero_is_unlimited = false;    // A pool of size 0 has no limit; before, it had no room.
     bool verifies_host_lists = false;  // verify-full works with more than one host.
+    bool tracks_search_path = false;   // It accepts one at login, whatever the server's version.
     bool operator==(const PgbouncerVersion&) const = default;
+
+    // Before 18, PostgreSQL does not report the search_path. PgBouncer then misses each reset of it, and
+    // runs transactions with the default or with another client's. It cannot be told to refuse one.
+    bool must_ignore_search_path(int postgres_major) const {
+        return tracks_search_path && postgres_major < 18;
+    }
 };
 
 // `printed` is the output of `pgbouncer --version`.

@@ -29,6 +29,7 @@ struct PoolerLogin {
 struct PgbouncerSpec {
     PoolerWish wish;  // with only those `settings` that this version accepts
     care::PgbouncerVersion version;
+    int postgres_major = 0;         // 0 = not known
     std::vector<Endpoint> servers;  // all with one port, in turn; at least one
     Endpoint listen;
     std::string directory;  // of its socket; the console is there, too

@@ -88,6 +88,7 @@ Async<void> PoolerFiles::update(SituationPtr now, bool refused) {
         PGHERD_CO_CHECK(postgres::make_directory({}, tools_.settings.directory));
         read_users();
     }
+    if (const int major = tools_.data_major(); major != 0) postgres_major_ = major;
     PGHERD_CO_CHECK(co_await program_.examine(now->care.pooler.settings, certificates(*now)));
     PGHERD_CO_CHECK(co_await find_login(refused));
     const std::optional<Endpoint> leader = leader_of(*now);
@@ -238,6 +239,7 @@ PgBouncer::Setup PoolerFiles::setup(const Situation& now, const Endpoint& listen
     std::string ini = render_pgbouncer_ini(
         {.wish = std::move(wish),
          .version = version(),
+         .postgres_major = postgres_major_,
          .servers = std::move(servers),
          .listen = listen,
          .directory = tools_.settings.directory,

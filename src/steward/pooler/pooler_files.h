@@ -33,6 +33,7 @@ class PoolerFiles {
     // A PgBouncer that started without this would refuse the right passwords.
     bool knows_users() const { return version().looks_up_centrally || !hashes_.empty(); }
     bool keeps_prepared_statements(const Situation& now) const;
+    bool ignores_search_path() const { return version().must_ignore_search_path(postgres_major_); }
     // What an administrator has to put right.
     std::vector<std::string> troubles() const;
 
@@ -72,6 +73,7 @@ class PoolerFiles {
     WatchedFiles certificate_files_;
     std::vector<PoolerLogin> logins_;  // the one in use, and the one before
     std::vector<PoolerLogin> hashes_;  // of all other roles, if PgBouncer does not look them up
+    int postgres_major_ = 0;           // it stays while the member is cloned again
     bool login_is_former_ = false;
     bool preparing_ = false;
     Notifier prepared_;

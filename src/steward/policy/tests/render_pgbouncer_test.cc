@@ -56,6 +56,17 @@ TEST(RenderPgbouncer, ReadsTheLoginsThatItHasWritten) {
     EXPECT_TRUE(read_pgbouncer_users("half a \"line").empty());
 }
 
+TEST(RenderPgbouncer, IgnoresASearchPathThatItWouldAcceptButCannotKeep) {
+    const auto ignored = [](std::string_view version, int postgres_major) {
+        PgbouncerSpec chosen = spec(version);
+        chosen.postgres_major = postgres_major;
+        return pgbouncer_setting(render_pgbouncer_ini(chosen), "ignore_startup_parameters");
+    };
+    EXPECT_EQ(ignored("1.26.1", 17), "extra_float_digits,search_path");
+    EXPECT_EQ(ignored("1.26.1", 18), "extra_float_digits");
+    EXPECT_EQ(ignored("1.25.2", 17), "extra_float_digits") << "it refuses one";
+}
+
 TEST(RenderPgbouncer, NamesOnlySettingsThatTheVersionHas) {
     const std::string oldest = render_pgbouncer_ini(spec("PgBouncer 1.18.0\nlibevent 2.1.12-stable\n"));
     for (const char* later :
