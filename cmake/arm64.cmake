@@ -7,4 +7,5 @@ set(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../build/libraries-arm64)
 foreach(kind LIBRARY INCLUDE PACKAGE)
   set(CMAKE_FIND_ROOT_PATH_MODE_${kind} ONLY)
 endforeach()
+set(CMAKE_EXE_LINKER_FLAGS_INIT -fuse-ld=lld)  # also for CMake's test of the compiler
 set(CMAKE_EXE_LINKER_FLAGS_RELEASE_INIT -s)  # strip knows this machine's programs only
