@@ -140,13 +140,13 @@ def _histories(name: str, count: int, program: str) -> Job:
 FAULTS = pathlib.Path("tests/real/test_random_faults.py")
 REAL = [path for path in _test_files("real", "charm", "releases", "supervisor", "monitoring", "docs", "tools") if path != FAULTS]
 
-# Jobs begin in this order, as far as they can.
+# Jobs begin in this order, as far as they can. Heavy ones come first, since lighter ones would keep taking the room that they need.
 LANES: Mapping[str, Lane] = {
     "static": Lane([Job("static", name, ("tools/check", name), CHECKS) for name in ("format", "python", "rules", "paths", "image")]),
-    "kube": Lane(_kube(), EVERYTHING),
-    "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
     "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
+    "kube": Lane(_kube(), EVERYTHING),
+    "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     "journeys": Lane(_journeys("journeys", REAL, CHARM, FOR_JOURNEYS), CLUSTERS),
     "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
     "real": Lane(_each_file("real", REAL), EVERYTHING),
