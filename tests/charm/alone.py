@@ -1,4 +1,5 @@
 """Units of the charm on this machine, without Kubernetes: a container is a network and a few folders of its own."""
+import contextlib
 import json
 import os
 import shutil
@@ -7,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from herdtest import paths, s3, unix_http
+from herdtest import paths, processes, s3, unix_http
 from herdtest.etcd import Etcd
 from herdtest.net import Net
 
@@ -75,6 +76,15 @@ class Container:
     def services(self):
         """Those that Juju's Pebble runs now."""
         return {service["name"] for service in unix_http.request(self.socket, "GET", "/v1/services").result if service["current"] == "active"}
+
+    @contextlib.contextmanager
+    def steward_frozen(self):
+        [pid] = [pid for pid in processes.descendants(self.pebble.pid) if processes.command_line(pid)[1:2] == ["steward"]]
+        processes.send(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            processes.send(pid, signal.SIGCONT)
 
     def look(self):
         if not os.path.exists(self.socket):

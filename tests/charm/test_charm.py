@@ -91,10 +91,11 @@ def test_jujus_pebble_runs_the_exporter(charm):
     assert container.services() == {"postgresql", "metrics_server"}
     container.ask_pebble("stop", "metrics_server")
     assert metrics() == ""
-    as_operator(charm, "alter role pgherd_monitor nologin")
-    container.ask_pebble("restart", "metrics_server")
-    charm.until("its complaint", lambda: metrics() and "not permitted to log in" in container.ask_pebble("logs", "metrics_server"))
-    as_operator(charm, "alter role pgherd_monitor login")
+    with container.steward_frozen():  # it would give the role its login back at its next look
+        as_operator(charm, "alter role pgherd_monitor nologin")
+        container.ask_pebble("restart", "metrics_server")
+        charm.until("its complaint", lambda: metrics() and "not permitted to log in" in container.ask_pebble("logs", "metrics_server"))
+        as_operator(charm, "alter role pgherd_monitor login")
     charm.until("metrics again", lambda: "\npg_up 1" in metrics())
     assert as_operator(charm, "select pg_postmaster_start_time()") == since
 
