@@ -83,20 +83,25 @@ TEST_F(OwnAccountsTest, UndoesEachChangeAndSaysSoUntilAReload) {
 }
 
 TEST_F(OwnAccountsTest, RegainsTheRightsOfASuperuserUpToPostgres16AndTellsHowAfterThat) {
-    // The role that initdb has made cannot lose them from 16 on, so the agent has to make another.
+    // From PostgreSQL 16 on, the role that initdb has created stays a superuser. Renaming it makes the
+    // agent create another one.
     ASSERT_EQ(as_dba("alter role postgres rename to former").find("ERROR"), std::string::npos);
     ASSERT_TRUE(put_right(one_)) << trouble(one_);
     one_.restart_brain();  // its session was still that of the former role
     ASSERT_TRUE(put_right(one_)) << trouble(one_);
     ASSERT_EQ(as_dba("alter role postgres nosuperuser"), "");
     ASSERT_FALSE(accounts_work(one_));
-    if (std::stoi(as_dba("show server_version_num")) >= 170000) {
+    const bool by_itself = std::stoi(as_dba("show server_version_num")) < 170000;
+    if (!by_itself) {
         ASSERT_TRUE(one_.becomes([&](const PostgresState&) {
             return trouble(one_).contains("run ALTER ROLE \"postgres\" SUPERUSER");
         })) << trouble(one_);
         ASSERT_EQ(as_dba("alter role postgres superuser"), "");
     }
     ASSERT_TRUE(put_right(one_)) << trouble(one_);
+    const std::string told = trouble(one_);
+    if (by_itself) EXPECT_NE(told, "");
+    EXPECT_FALSE(told.contains("SCRAM") || told.contains("s3cret")) << told;
     reload(one_);
     EXPECT_EQ(trouble(one_), "");
 }
