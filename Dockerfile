@@ -2,7 +2,7 @@
 #   docker build -t pgherd:dev .
 #   docker build --build-arg POSTGRES=17 -t pgherd:dev-17 .
 # OLDEST is what --from is to ./dev image. For 14, 16 and 18, copy the program micromamba for Linux into build/ first.
-# JOBS is the number of compilers at a time, each of which needs about 1 GB.
+# JOBS is the number of compilers at a time.
 FROM debian:trixie-slim AS compiler
 WORKDIR /source
 COPY tools/install tools/apt-packages.txt tools/

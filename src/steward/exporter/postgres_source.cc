@@ -120,7 +120,7 @@ void PostgresSource::add_own_figures(Exposition& out, bool up, bool troubled, Du
     out.sample(int(troubled));
     out.unlisted_family("pg_exporter_scrapes_total", "counter", "How often the figures were read.");
     out.sample(++scrapes_);
-    // Alerts that were written for postgres_exporter ask for it. The statements here are compiled in.
+    // Existing alerts use this metric. It is always 0, because the queries are compiled in.
     out.unlisted_family("pg_exporter_user_queries_load_error", "gauge",
                         "1 if the additional queries could not be loaded.");
     out.sample(0, {{"filename", "built-in"}, {"hashsum", ""}});

@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 constexpr Duration kConsoleAnswer = 2s;
 constexpr Duration kAdjustEvery = 10ms;
 constexpr Duration kLongestAbandon = 3s;  // who is left then waits for tcp_user_timeout
-// From 1.26 on, the first one spares a session that is idle in its transaction.
+// From PgBouncer 1.26 on, query_timeout spares a session that is idle in its transaction.
 constexpr std::array kTimeouts{"query_timeout", "idle_transaction_timeout"};
 constexpr std::array kPoolLimits{"default_pool_size", "max_db_connections"};
 
