@@ -6,6 +6,8 @@ import tempfile
 
 from . import cache, paths, programs
 
+# Not paths.PGHERD, which may be the Debian package's program and need libraries that no image has.
+_PROGRAM = os.path.join(paths.ROOT, "build", "release", "pgherd")
 _OF_DEBIAN_12 = "fe997f3"  # release 0.1.0; the image of 0.2 is made of the same packages
 _OPTIONS = {
     **{major: ["--postgres", major] for major in programs.POSTGRES_MAJORS},
@@ -24,7 +26,7 @@ def name(kind):
 
 
 def _build(kind, options, root=paths.ROOT, **variables):
-    subprocess.run([os.path.join(root, "deploy", "image", "build"), "--program", paths.PGHERD, "--output", file(kind), *options],
+    subprocess.run([os.path.join(root, "deploy", "image", "build"), "--program", _PROGRAM, "--output", file(kind), *options],
                    env={**os.environ, **variables}, check=True)
 
 
