@@ -16,6 +16,10 @@ from .waiting import wait_for
 PASSWORDS = {"postgres": "super-secret", "replicator": "repl-secret", "rewind": "rewind-secret", "rest": "rest-secret"}
 
 
+def decisions_in(metrics, rule):
+    return sum(int(line.split()[-1]) for line in metrics.splitlines() if line.startswith("pgherd_decisions_total{") and f'rule="{rule}"' in line)
+
+
 def configuration(name, scope, host, directory, data_dir, port, rest_port, store, dcs, tags=None):
     """A configuration that both Patroni and pgherd understand."""
     return {
@@ -187,8 +191,7 @@ class Member:
 
     def times_decided(self, rule):
         """Since its brain began."""
-        lines = self.request("GET", "/metrics")[1].splitlines()
-        return sum(int(line.split()[-1]) for line in lines if line.startswith("pgherd_decisions_total{") and f'rule="{rule}"' in line)
+        return decisions_in(self.request("GET", "/metrics")[1], rule)
 
     def has_decided(self, rule):
         return self.times_decided(rule) > 0

@@ -10,6 +10,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
+from herdtest.member import decisions_in
 from herdtest.writer import Writer
 from testbed.waiting import wait_for
 
@@ -93,8 +94,7 @@ class Pg:
             return None
 
     def times_decided(self, name, rule):
-        found = re.search(rf'^pgherd_decisions_total{{.*rule="{rule}".*}} (\d+)$', self._get(self.addresses[name], "/metrics"), re.M)
-        return int(found[1]) if found else 0
+        return decisions_in(self._get(self.addresses[name], "/metrics"), rule)
 
     def last_change(self):
         """Of the primary, as `ctl why` tells it."""
