@@ -65,3 +65,9 @@ def test_without_apt_all_that_is_missing_is_named_and_what_is_optional_is_not(pr
     assert (done.returncode, [line.split()[0] for line in done.stderr.splitlines()[1:]]) == (1, ["ninja", "<yaml-cpp/yaml.h>"])
     add(programs, "ninja", "")
     assert install(programs, "build").returncode == 0
+
+
+def test_an_option_is_not_taken_for_a_package(programs):
+    add_apt(programs, NOBLE, OFFERED, "")
+    assert install(programs, "--help").stdout.startswith("usage: tools/install")
+    assert "there is no option --dry-run" in install(programs, "--dry-run").stderr
