@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from herdtest import libpq, paths, programs
-from herdtest.tenants import cluster
+from herdtest.tenants import TenantHerd, cluster
 from herdtest.waiting import wait_for
 
 USERS = {"shop": {}, "report": {"reads": ["shop"]}, "near": {"from": ["127.0.0.3/30"]}, "named": {"from": ["localhost"]}}
@@ -53,6 +53,17 @@ def test_a_search_path_at_login_is_refused_or_kept_or_else_always_ignored_and_th
     for wanted in ("first", "second"):
         assert paths_of(wanted) == {wanted if kept else '"$user", public'}
     assert ("search_path" in herd.duty("pooler")["text"]) != kept
+
+
+def test_the_status_fails_with_the_one_pgbouncer_that_cannot_ignore_a_search_path(monkeypatch):
+    with programs.using(postgres="oldest", pgbouncer="newest"), contextlib.closing(TenantHerd()) as herd:
+        disguised = pathlib.Path(herd.parent, "pgbouncer")
+        disguised.write_text('#!/bin/sh\n[ "$1" = --version ] && exec echo PgBouncer 1.26.0\nexec /usr/sbin/pgbouncer "$@"\n')
+        disguised.chmod(0o755)
+        monkeypatch.setenv("PATH", herd.parent, prepend=":")
+        herd.begin()
+        wait_for("the warning", lambda: "another client's search_path" in herd.duty("pooler")["text"])
+        assert herd.try_ctl("status").returncode != 0
 
 
 def test_nothing_of_a_session_reaches_the_next_client(herd):

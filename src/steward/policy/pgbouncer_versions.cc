@@ -8,6 +8,15 @@
 
 namespace pgherd::care {
 
+// Before 18, PostgreSQL does not report the search_path. PgBouncer then misses each reset of it, and runs
+// transactions with the default or with another client's. It cannot be told to refuse one, and 1.26.0 cannot
+// be told to ignore it either.
+SearchPath PgbouncerVersion::search_path(int postgres_major) const {
+    if (!tracks_search_path) return SearchPath::refused;
+    if (postgres_major >= 18) return SearchPath::kept;
+    return number == "1.26.0" ? SearchPath::unreliable : SearchPath::ignored;
+}
+
 Result<PgbouncerVersion> pgbouncer_version(std::string_view printed) {
     const std::string line = split(trim(printed), '\n').front();
     const std::string number = split(line, ' ').back();

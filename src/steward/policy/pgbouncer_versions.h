@@ -1,6 +1,7 @@
 // The versions of PgBouncer, and what differs between them. The source is its release notes.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -9,6 +10,9 @@
 namespace pgherd::care {
 
 inline constexpr std::string_view kFirstWithPreparedStatements = "1.21";
+
+// What becomes of a search_path in a connection string.
+enum class SearchPath : std::uint8_t { refused, kept, ignored, unreliable };
 
 struct PgbouncerVersion {
     std::string number;               // "1.18.0"
@@ -23,11 +27,7 @@ struct PgbouncerVersion {
     bool tracks_search_path = false;   // It accepts one at login, whatever the server's version.
     bool operator==(const PgbouncerVersion&) const = default;
 
-    // Before 18, PostgreSQL does not report the search_path. PgBouncer then misses each reset of it, and
-    // runs transactions with the default or with another client's. It cannot be told to refuse one.
-    bool must_ignore_search_path(int postgres_major) const {
-        return tracks_search_path && postgres_major < 18;
-    }
+    SearchPath search_path(int postgres_major) const;
 };
 
 // `printed` is the output of `pgbouncer --version`.

@@ -53,7 +53,7 @@ void put_tls(Parameters& parameters, const PgbouncerSpec& spec) {
 void put_session_state(Parameters& parameters, const PgbouncerSpec& spec) {
     // Some drivers send it. Since PostgreSQL 12 all values that they use give the default's result.
     parameters["ignore_startup_parameters"] = "extra_float_digits";
-    if (spec.version.must_ignore_search_path(spec.postgres_major))
+    if (spec.version.search_path(spec.postgres_major) == care::SearchPath::ignored)
         parameters["ignore_startup_parameters"] += ",search_path";
     // Only what PostgreSQL reports can be tracked. PgBouncer would accept others, and drop them.
     if (spec.version.tracks_parameters)

@@ -177,7 +177,7 @@ class PoolerDuty : public Duty {
             parts.push_back(fmt::format(
                 "drivers that prepare statements must connect directly (PgBouncer {} is older than {})",
                 files_->version().number, care::kFirstWithPreparedStatements));
-        if (files_->ignores_search_path())
+        if (files_->search_path() == care::SearchPath::ignored)
             parts.push_back(
                 fmt::format("a search_path in a connection string is ignored (PgBouncer {} can keep it only "
                             "with PostgreSQL 18 or later)",

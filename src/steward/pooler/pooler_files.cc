@@ -115,6 +115,11 @@ std::vector<std::string> PoolerFiles::troubles() const {
     std::vector<std::string> troubles = program_.refusals();
     if (!passwords_.trouble().empty())
         troubles.push_back("cannot read the users' passwords: " + passwords_.trouble());
+    if (search_path() == care::SearchPath::unreliable)
+        troubles.push_back(
+            fmt::format("PgBouncer {} can run a transaction with another client's search_path "
+                        "before PostgreSQL 18; upgrade PgBouncer",
+                        version().number));
     for (const char* own : {"auth_type", "auth_hba_file"})
         if (hba_.restricts_somebody() && program_.accepted().contains(own))
             troubles.push_back(fmt::format(

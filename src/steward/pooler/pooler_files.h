@@ -33,7 +33,7 @@ class PoolerFiles {
     // A PgBouncer that started without this would refuse the right passwords.
     bool knows_users() const { return version().looks_up_centrally || !hashes_.empty(); }
     bool keeps_prepared_statements(const Situation& now) const;
-    bool ignores_search_path() const { return version().must_ignore_search_path(postgres_major_); }
+    care::SearchPath search_path() const { return version().search_path(postgres_major_); }
     // What an administrator has to put right.
     std::vector<std::string> troubles() const;
 
