@@ -79,7 +79,7 @@ def ports_taken(status):
 
 
 def logins_refused(herd, _):
-    herd.sql("alter role pgherd_monitor nologin")  # its sessions go on
+    herd.sql("alter database postgres connection limit 0")  # Open sessions go on. The steward would undo a NOLOGIN.
     next(pathlib.Path(herd.directory, "member-1", "steward").glob(f".s.PGSQL.{herd.ports['member-1']['pooler_port']}")).chmod(0)
 
 
@@ -105,7 +105,7 @@ WAYS = {
     "both hang": (both_hang, both("does not answer"), "oldest"),
     "ports taken": (ports_taken(200), both("another program has the port"), "oldest"),
     "ports answer 500": (ports_taken(500), both("HTTP status 500"), None),
-    "logins refused": (logins_refused, "pg_up is 0.*not permitted to log in.*pgbouncer_up is 0", "newest"),
+    "logins refused": (logins_refused, "pg_up is 0.*too many connections.*pgbouncer_up is 0", "newest"),
     "pg_up is 0": (server_out_of_reach, "pg_up is 0.*too many connections", None),
     "postgres_exporter crashes": (restarted_with("--no-such-option"), "exporter fails: it has ended with exit code", "newest"),
     "postgres_exporter hangs": (lambda herd, ends: freeze(postgres_exporter(herd), ends), "exporter fails: no answer", "oldest"),
