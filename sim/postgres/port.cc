@@ -55,10 +55,11 @@ void PostgresPort::sync_slots(std::map<std::string, Lsn> wanted, Done<void> done
     server_.sync_slots(std::move(names), gate_->through(std::move(done)));
 }
 
-void PostgresPort::read_wal(Done<WalPosition> done) {
+// Nobody starts a simulated server by hand, so its WAL is never rewritten.
+void PostgresPort::read_wal(WalPosition /*acknowledged*/, Done<WalOnDisk> done) {
     world_.clock.after(milliseconds(5),
                        [&server = server_, answer = gate_->through(std::move(done))]() mutable {
-                           answer(server.end_of_wal());
+                           answer(WalOnDisk{.end = server.end_of_wal()});
                        });
 }
 

@@ -53,7 +53,7 @@ class PostgresPort final : public Postgres {
     void upgrade_piece(std::size_t number, Done<std::string> done) override;
     void set_synchronous_standby_names(std::string names, Done<Lsn> done) override;
     void sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) override;
-    void read_wal(Done<WalPosition> done) override;
+    void read_wal(WalPosition acknowledged, Done<WalOnDisk> done) override;
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override;
     void check_parameters(std::map<std::string, std::string>,
                           Done<std::map<std::string, std::string>> done) override {

@@ -41,7 +41,7 @@ class SilentPostgres final : public Postgres {
     void checkpoint(bool, Done<void>) override {}
     void set_synchronous_standby_names(std::string, Done<Lsn>) override {}
     void sync_slots(std::map<std::string, Lsn>, Done<void>) override {}
-    void read_wal(Done<WalPosition>) override {}
+    void read_wal(WalPosition, Done<WalOnDisk>) override {}
     void upstream_history(const Upstream&, Instant, Done<UpstreamHistory>) override {}
     void check_parameters(std::map<std::string, std::string>,
                           Done<std::map<std::string, std::string>>) override {}

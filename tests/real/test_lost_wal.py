@@ -132,6 +132,57 @@ def test_a_primary_that_returns_alone_from_a_snapshot_waits_because_the_store_kn
     all_have(cluster, 1)
 
 
+def run_by_hand(member, program, *words):
+    command = ["runuser", "-u", "postgres", "--", f"{paths.postgres_bin()}/{program}", "-D", member.data_dir, *words]
+    subprocess.run(member.host.command(command), cwd="/", stdout=subprocess.DEVNULL, check=True)
+
+
+def start_by_hand(member):
+    run_by_hand(member, "pg_ctl", "start", "--log", f"{member.data_dir}/by-hand.log")
+
+
+def wait_until_it_refuses_its_wal(cluster):
+    wait_for("the refusal to lead", lambda: "Acknowledged commits are missing here" in " ".join(ctl(cluster, "status").stdout.split()))
+
+
+def test_a_primary_that_was_started_by_hand_after_its_loss_does_not_lead_although_its_position_is_higher(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    lose = commit_one_row(old)
+    committed = position(old)
+    wait_for("the store to know of it", lambda: acknowledged(cluster) >= committed)
+    power_fails(cluster)
+    lose(old)
+    start_by_hand(old)
+    old.sql("select pg_logical_emit_message(false, '', repeat('x', 9000)), pg_switch_wal()")
+    run_by_hand(old, "pg_ctl", "stop")
+
+    old.start()
+    wait_until_it_refuses_its_wal(cluster)
+    for member in standbys:
+        member.start()
+    assert rows(cluster.wait_leader()) == 1
+
+
+def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(cluster):
+    old = cluster.leader()
+    old.sql("checkpoint")
+    wait_for("a position in the store", lambda: acknowledged(cluster))
+    power_fails(cluster)
+    os.unlink(f"{old.data_dir}/postmaster.pid")
+    run_by_hand(old, "pg_resetwal", "--force")
+    start_by_hand(old)
+    run_by_hand(old, "pg_ctl", "stop")
+
+    old.start()
+    wait_until_it_refuses_its_wal(cluster)
+    assert ctl(cluster, "pause").returncode == 0
+    wait_for("the pause", lambda: old.status().get("pause"))
+    start_by_hand(old)
+    assert cluster.wait_leader() is old
+    assert ctl(cluster, "resume", "--wait").returncode == 0
+    wait_for("writes", lambda: old.sql("insert into t values (2) returning n") == "2")
+
+
 def test_standbys_that_have_lost_a_commit_get_it_from_a_primary_that_may_no_longer_lead(cluster):
     old, standbys = cluster.leader(), cluster.standbys()
     lose = outage_after_an_unpublished_commit(cluster)

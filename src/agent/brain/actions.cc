@@ -63,7 +63,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
             [&](const ha::AskUpstream& ask) {
                 ask_upstream(ask.member, ask.briefly ? kBriefly : 2 * question_limit());
             },
-            [&](const ha::ReadWal&) { instance_.read_wal(); },
+            [&](const ha::ReadWal& read) { instance_.read_wal(read.acknowledged); },
             [&](const ha::Bootstrap&) { bootstrap(rule); },
             [&](const ha::Clone& clone) { this->clone(clone.source, rule); },
             [&](const ha::StartPrimary&) { start_postgres({.standby = false, .upstream = {}}, rule); },
@@ -132,9 +132,15 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
 
 // --- records of the store
 
+// A shutdown that this agent has not seen may be that of a server which was started by hand after a loss of
+// WAL. The standbys would lag behind its position for ever.
+void Agent::publish_final_position() {
+    if (memory_.was_primary) publisher_.publish_final_position(state_.seen.pg.control);
+}
+
 void Agent::release_lock() {
     if (!slots_.hand_on()) return;
-    publisher_.publish_final_position(state_.seen.pg.control);
+    publish_final_position();
     lease_.release();
 }
 
@@ -284,7 +290,7 @@ void Agent::reload_postgres(std::string_view rule) {
 void Agent::give_up_lease() {
     if (lease_.holds()) {
         if (!slots_.hand_on()) return;
-        publisher_.publish_final_position(state_.seen.pg.control);
+        publish_final_position();
         publisher_.leave_failsafe_list();
     }
     lease_.give_up();

@@ -101,6 +101,7 @@ class Agent {
     void schedule(std::optional<Instant> wake);
     // --- actions
     void perform(const ha::Action& action, const ha::Decision& decision);
+    void publish_final_position();
     void release_lock();
     void take_initialize();
     void write_sync_record(const SyncRecord& record);

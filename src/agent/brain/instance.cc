@@ -167,13 +167,14 @@ void Instance::hurry_replay() {
     }));
 }
 
-void Instance::read_wal() {
+void Instance::read_wal(WalPosition acknowledged) {
     if (reading_wal_ != Reading::no) return;
     reading_wal_ = Reading::under_way;
-    postgres_.read_wal(scope_.bind([this](const Result<WalPosition>& end) {
-        if (!end) log_.warning("wal-unreadable", with_context(end.error(), "cannot check the WAL").message);
+    postgres_.read_wal(acknowledged, scope_.bind([this](const Result<WalOnDisk>& read) {
+        if (!read) log_.warning("wal-unreadable", with_context(read.error(), "cannot check the WAL").message);
+        const WalOnDisk wal = read.value_or(WalOnDisk{});
         if (std::exchange(reading_wal_, Reading::no) == Reading::under_way)
-            stored_wal_ = {end.value_or(WalPosition{}), clock_.now()};
+            stored_wal_ = {.end = wal.end, .read_at = clock_.now(), .rewritten = wal.rewritten};
         changed_();
     }));
 }

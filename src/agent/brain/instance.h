@@ -54,7 +54,7 @@ class Instance {
     void set_sync_names(std::string names);
     void hurry_replay();
     // Finds stored_wal(), which holds until the next operation or start.
-    void read_wal();
+    void read_wal(WalPosition acknowledged);
     Postgres::Progress progress_sink();
     Postgres& port() { return postgres_; }
 

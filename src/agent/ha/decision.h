@@ -69,7 +69,10 @@ struct AskUpstream {
     MemberName member;
     bool briefly = false;
 };
-struct ReadWal {};  // how far that of the stopped instance goes
+// How far that of the stopped instance goes, and whether it has what was acknowledged.
+struct ReadWal {
+    WalPosition acknowledged;
+};
 // --- PostgreSQL
 struct Bootstrap {};
 struct Clone {

@@ -111,7 +111,8 @@ struct SuccessionFacts {
 // A disk may have lost WAL that its member has acknowledged (facts_wal.cc).
 struct WalFacts {
     // PostgreSQL is stopped.
-    bool incomplete = false;        // its WAL ends before the point at which its data is consistent
+    bool incomplete = false;        // its WAL ends before the point at which its data is consistent, …
+    bool rewritten = false;         // … or has replaced acknowledged WAL (see WalOnDisk)
     bool ends_before_fork = false;  // this crashed primary lacks WAL that the leader has received from it
     // Enough voters with verified WAL have no more than this standby, or no proof is needed.
     bool vouched = true;
@@ -124,7 +125,8 @@ struct WalFacts {
     std::optional<MemberName> ahead;    // has the most WAL, and more than this member
     bool awaits = false;                // a member that may yet tell its position
     WalPosition position;               // of this member
-    bool behind_store = false;          // commits were acknowledged beyond that
+    WalPosition acknowledged;           // according to the store; timeline 0: it does not say
+    bool behind_store = false;          // that is beyond `position`
 };
 
 // The standby here hangs, or its replay does, and only a restart can end that.

@@ -22,7 +22,7 @@ bool is_incomplete(const Observation& seen) {
     const auto& control = seen.pg.control;
     if (!control || !seen.stored_wal || !seen.stored_wal->end.timeline.known()) return false;
     const Lsn end = seen.stored_wal->end.lsn;
-    return end <= control->checkpoint || end < control->min_recovery_end;
+    return seen.stored_wal->rewritten || end <= control->checkpoint || end < control->min_recovery_end;
 }
 
 void find_position(Facts& f) {
@@ -50,8 +50,9 @@ void note_catching_up(Facts& f) {
 
 void compare_with_store(Facts& f) {
     const auto& known = f.view.status.acknowledged;
-    f.wal.behind_store = f.synchronous && known && known->system_id == f.system_id &&
-                         f.wal.position.lsn.valid() && is_ahead(known->position, f.wal.position);
+    if (!f.synchronous || !known || known->system_id != f.system_id) return;
+    f.wal.acknowledged = known->position;
+    f.wal.behind_store = f.wal.position.lsn.valid() && is_ahead(known->position, f.wal.position);
 }
 
 bool was_asked_since(const Facts& f, Instant since) {
@@ -144,6 +145,7 @@ void compare_with_members(Facts& f, Instant since) {
 void judge_stopped_instance(Facts& f) {
     WalFacts& wal = f.wal;
     wal.incomplete = is_incomplete(f.seen);
+    wal.rewritten = f.seen.stored_wal->rewritten;
     if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
     if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
     if (!f.rejoin.upstream_known) return;

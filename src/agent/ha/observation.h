@@ -144,6 +144,7 @@ struct UpstreamAnswer {
 struct StoredWal {
     WalPosition end;
     Instant read_at;
+    bool rewritten = false;
 };
 
 // The configuration of this member.

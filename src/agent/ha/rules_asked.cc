@@ -116,7 +116,8 @@ constexpr Rule kUser[] = {
      }},
 
     {"reinitialize",
-     "A user wants a new copy of the data here. Another member leads, and no commit depends on this one. "
+     "A user or the steward wants a new copy of the data here. Another member leads, and no commit depends "
+     "on this one. "
      "PostgreSQL is stopped and the data moved aside.",
      "Patroni: reinitialize", false,
      [](const Facts& f) {

@@ -142,7 +142,7 @@ constexpr Rule kRecovery[] = {
      [](const Facts& f) { return !f.seen.stored_wal && !f.standby_cluster; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
-         act(d, ReadWal{});
+         act(d, ReadWal{f.wal.acknowledged});
      }},
 
     {"failover-after-a-loss-of-wal",
@@ -155,9 +155,10 @@ constexpr Rule kRecovery[] = {
      [](const Facts& f, Decision& d) {
          say(d, "The disk of this member has lost WAL: it ends at {}, but {}. The lock is released.",
              to_string(f.wal.position.lsn),
-             f.wal.incomplete ? "the data needs more"
-             : f.wal.ahead    ? f.wal.ahead->text() + " has more"
-                              : "later commits were acknowledged");
+             f.wal.rewritten    ? "it is not the WAL that was acknowledged"
+             : f.wal.incomplete ? "the data needs more"
+             : f.wal.ahead      ? f.wal.ahead->text() + " has more"
+                                : "later commits were acknowledged");
          stand_back_for({}, d);
          release_lock(f, d);
      }},

@@ -7,27 +7,55 @@ namespace pgherd::ha {
 
 namespace {
 
+void explain_unusable_wal(const Facts& f, Decision& d) {
+    if (f.wal.rewritten)
+        say(d,
+            "Acknowledged commits are missing here: the WAL was reset, or an older copy of the data was "
+            "started "
+            "without pgherd. This member waits for another one to lead. If there is none, accept the loss: "
+            "run pgherd ctl pause, start PostgreSQL as a primary with pg_ctl, and run pgherd ctl resume.");
+    else
+        say(d,
+            "PostgreSQL cannot reach a consistent state: its WAL is missing or damaged from {} on. This "
+            "member "
+            "waits for another one to lead. If there is none, put the WAL back or restore a backup.",
+            to_string(f.wal.position.lsn));
+}
+
+void explain_kept_commits(const Facts& f, Decision& d) {
+    const std::string name = join_command({f.self().text()});
+    if (f.standby)
+        say(d,
+            "This member has commits that the leader {0} lacks, and they may have been acknowledged. Its "
+            "data "
+            "is kept read-only. Copy what you need, and then discard them with pgherd ctl reinit {1} "
+            "--force. "
+            "To discard the leader's newer commits instead, run pgherd ctl failover --candidate {1}.",
+            f.leader.text(), name);
+    else
+        say(d,
+            "This member may have acknowledged commits that the leader {} lacks. Its data is kept, but "
+            "PostgreSQL is not running. To discard the data, run pgherd ctl reinit {} --force.",
+            f.leader.text(), name);
+}
+
 constexpr Rule kStoredWal[] = {
     {"read-the-wal", "PostgreSQL is down. Its WAL is checked before it is started or rewound.",
      "A disk that has lost WAL", false, [](const Facts& f) { return !f.seen.stored_wal; },
-     [](const Facts&, Decision& d) { act(d, ReadWal{}); }},
+     [](const Facts& f, Decision& d) { act(d, ReadWal{f.wal.acknowledged}); }},
 
     {"incomplete-wal-waits-for-a-leader",
-     "WAL is missing that PostgreSQL needs to reach a consistent state, and there is no leader to get it "
-     "from. "
-     "It is not started.",
+     "WAL is missing that PostgreSQL needs to reach a consistent state, or other WAL has replaced it. There "
+     "is "
+     "no leader to get it from, so PostgreSQL is not started.",
      "A disk that has lost WAL", true,
      [](const Facts& f) {
          const Member* leader = f.view.leader_member();
          return f.wal.incomplete && !(f.seen.store_ok && !f.seen.doubt && leader && leader->takes_writes());
      },
      [](const Facts& f, Decision& d) {
-         say(d,
-             "PostgreSQL cannot reach a consistent state: its WAL is missing or damaged from {} on. This "
-             "member "
-             "waits for another one to lead. If there is none, put the WAL back or restore a backup.",
-             to_string(f.wal.position.lsn));
-         if (f.now - f.seen.stored_wal->read_at >= kCompareAgain) act(d, ReadWal{});
+         explain_unusable_wal(f, d);
+         if (f.now - f.seen.stored_wal->read_at >= kCompareAgain) act(d, ReadWal{f.wal.acknowledged});
          d.needs_operator = true;
      }},
 };
@@ -40,13 +68,7 @@ constexpr Rule kLostWal[] = {
      "A disk that has lost WAL", true,
      [](const Facts& f) { return f.memory.rewind == Memory::Rewind::refused; },
      [](const Facts& f, Decision& d) {
-         say(d,
-             "This member has commits that the leader {0} lacks, and they may have been acknowledged. Its "
-             "data "
-             "is kept read-only. Copy what you need, and then discard them with pgherd ctl reinit {1} "
-             "--force. "
-             "To discard the leader's newer commits instead, run pgherd ctl failover --candidate {1}.",
-             f.leader.text(), join_command({f.self().text()}));
+         explain_kept_commits(f, d);
          d.needs_operator = true;
          if (f.backed_off) return wake_at(d, *f.memory.retry_after);
          if (f.down && !f.wal.incomplete) act(d, StartStandby{});

@@ -55,6 +55,16 @@ struct UpstreamHistory {
     Timeline own_commits_on;
 };
 
+// What a stopped instance has in pg_wal.
+struct WalOnDisk {
+    // The newest timeline of which it has WAL, and how far that WAL is intact from the latest checkpoint on.
+    // A standby's is read only up to its minimum recovery point. Timeline 0: unknown.
+    WalPosition end;
+    // It has other WAL in place of the acknowledged one: it has lost that, and has since been reset or run as
+    // a primary on the same timeline.
+    bool rewritten = false;
+};
+
 // The configuration that the agent wants. The adapter turns it into PostgreSQL's files.
 struct InstanceConfig {
     DynamicConfig dynamic;
@@ -181,9 +191,8 @@ class Postgres {
     virtual void keep_logical_slots(std::map<std::string, LogicalSlot>, Done<void> done) { done(Status{}); }
     // Consumers of logical slots get only what the standbys with these physical slots have (version 17 on).
     virtual void await_standbys(std::vector<std::string>, Done<void> done) { done(Status{}); }
-    // The newest timeline of which the stopped instance has WAL, and how far that WAL is intact from the
-    // latest checkpoint on. A standby's is read only up to its minimum recovery point. Timeline 0: unknown.
-    virtual void read_wal(Done<WalPosition> done) = 0;
+    // `acknowledged` is the end of a record that the instance should have; timeline 0 if none is known.
+    virtual void read_wal(WalPosition acknowledged, Done<WalOnDisk> done) = 0;
     virtual void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) = 0;
     // The parameters that the installed version of PostgreSQL refuses, each with the reason. No server need
     // run.

@@ -28,9 +28,9 @@ struct PiecedRecord {
         read += piece.size();
         return piece.size();
     }
+    Lsn link() const { return Lsn{number_at<std::uint64_t>(header, wal_record::kPrevious)}; }
     bool may_follow(Lsn previous) const {
-        return read < header.size() || !previous.valid() ||
-               number_at<std::uint64_t>(header, wal_record::kPrevious) == previous.value;
+        return read < header.size() || !previous.valid() || link() == previous;
     }
     bool goes_on_in(std::span<const char> page) const {
         return (number_at<std::uint16_t>(page, wal_page::kFlags) & wal_page::kContinues) != 0 &&
@@ -92,7 +92,7 @@ std::optional<WalReader::Record> WalReader::next() {
     previous_ = record.begin;
     end_ =
         Lsn{record.ends_segment() ? (at + segment_size_ - 1) / segment_size_ * segment_size_ : aligned(at)};
-    return Record{.commits = record.commits()};
+    return Record{.commits = record.commits(), .previous = record.link()};
 }
 
 }  // namespace pgherd::postgres

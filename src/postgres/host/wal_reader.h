@@ -20,6 +20,7 @@ class WalReader {
 
     struct Record {
         bool commits;  // or prepares a transaction
+        Lsn previous;  // where the record before it begins
     };
 
     // `from` is the beginning of a record, or the end of the one before.

@@ -108,7 +108,9 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void await_standbys(std::vector<std::string> slots, Done<void> done) override;
     void copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
                     Done<bool> done) override;
-    void read_wal(Done<WalPosition> done) override { run(read_wal(), done); }
+    void read_wal(WalPosition acknowledged, Done<WalOnDisk> done) override {
+        run(read_wal(acknowledged), done);
+    }
     void upstream_history(const Upstream& upstream, Instant deadline, Done<UpstreamHistory> done) override {
         run(upstream_history(upstream, deadline), done);
     }
@@ -174,7 +176,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     Async<void> rewind(Upstream source, Progress progress);
     // upstream_history.cc
     Async<UpstreamHistory> upstream_history(Upstream upstream, Instant deadline);
-    Async<WalPosition> read_wal();
+    Async<WalOnDisk> read_wal(WalPosition acknowledged);
     // hooks.cc
     asio::awaitable<void> run_callback(std::string event, ChildSpec command, std::shared_ptr<void> running);
     Async<void> pre_promote();

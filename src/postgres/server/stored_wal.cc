@@ -52,6 +52,7 @@ class StoredPages {
         if (bytes_.size() < WalReader::kPageSize) return {};
         return std::span(bytes_).subspan(page.value - begin_.value, WalReader::kPageSize);
     }
+    bool has_file_with(Lsn position) const { return !file_with(position).empty(); }
     // A file that could not be read says nothing about the end of the WAL.
     Status status() const { return status_; }
 
@@ -94,6 +95,22 @@ bool has_other_page_size(StoredPages& pages, Lsn file_begin) {
            number_at<std::uint32_t>(page, wal_page::kPageSize) != WalReader::kPageSize;
 }
 
+// pg_resetwal removes all files, and begins a later one with a record that has no predecessor.
+bool was_reset_after(const WalDirectory& wal, StoredPages& pages, Lsn position) {
+    return std::ranges::any_of(wal.names, [&](const std::string& file) {
+        const auto begin = wal.beginning_of(file);
+        if (!begin || begin->lsn <= position) return false;
+        const auto first = WalReader(std::ref(pages), wal.file_size, begin->lsn).next();
+        return first && !first->previous.valid();
+    });
+}
+
+// A record of the cluster's WAL begins at `boundary`. Other WAL has one there only by chance.
+bool is_rewritten(const WalDirectory& wal, StoredPages& pages, Lsn boundary) {
+    if (!pages.has_file_with(boundary)) return was_reset_after(wal, pages, boundary);
+    return !WalReader(std::ref(pages), wal.file_size, boundary).next();
+}
+
 // Where two histories part; nothing if the other one is still on the last timeline of this one.
 std::optional<Lsn> fork_of(const std::vector<WalPosition>& own, Switchpoints other,
                            Timeline others_timeline) {
@@ -113,23 +130,30 @@ std::optional<Lsn> fork_of(const std::vector<WalPosition>& own, Switchpoints oth
 
 }  // namespace
 
-Result<WalPosition> end_of_stored_wal(const std::string& data_dir, const ControlData& control) {
+Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
+                                  WalPosition acknowledged) {
     // The recovery from a backup begins elsewhere, and may get all of its WAL from outside.
     PGHERD_TRY(const bool is_backup, is_there(data_dir + "/backup_label"));
-    if (is_backup) return WalPosition{};
+    if (is_backup) return WalOnDisk{};
     PGHERD_CHECK(complete_first_wal_files(data_dir));
     PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
-    if (wal.file_size == 0) return WalPosition{control.timeline, control.redo};
+    if (wal.file_size == 0) return WalOnDisk{.end = {control.timeline, control.redo}};
     StoredPages pages(wal);
     if (has_other_page_size(pages, Lsn{control.redo.value / wal.file_size * wal.file_size}))
-        return WalPosition{};
+        return WalOnDisk{};
     WalReader reader(std::ref(pages), wal.file_size, control.redo);
     const bool standby = control.state == ControlState::in_archive_recovery ||
                          control.state == ControlState::shut_down_in_recovery;
-    while (reader.next())
+    Lsn end_of_records = control.redo;
+    while (reader.next()) {
+        end_of_records = reader.end();
         if (standby && reader.end() > std::max(control.checkpoint, control.min_recovery_end)) break;
+    }
+    const Timeline timeline = wal.beginnings.back().timeline;
+    const bool rewritten = !standby && acknowledged.timeline == timeline &&
+                           acknowledged.lsn < end_of_records && is_rewritten(wal, pages, acknowledged.lsn);
     PGHERD_CHECK(pages.status());
-    return WalPosition{wal.beginnings.back().timeline, reader.end()};
+    return WalOnDisk{.end = {timeline, reader.end()}, .rewritten = rewritten};
 }
 
 Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Switchpoints& other,

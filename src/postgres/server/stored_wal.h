@@ -6,12 +6,14 @@
 
 #include <string>
 
+#include "cluster/ports/postgres.h"
 #include "postgres/server/wal_files.h"
 
 namespace pgherd::postgres {
 
 // See Postgres::read_wal.
-Result<WalPosition> end_of_stored_wal(const std::string& data_dir, const ControlData& control);
+Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
+                                  WalPosition acknowledged);
 
 // See UpstreamHistory::own_commits_on. WAL that is no longer here is assumed to have had commits.
 Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Switchpoints& other,

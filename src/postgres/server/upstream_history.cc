@@ -80,12 +80,13 @@ Async<UpstreamHistory> Instance::upstream_history(Upstream upstream, Instant dea
     }
 }
 
-Async<WalPosition> Instance::read_wal() {
+Async<WalOnDisk> Instance::read_wal(WalPosition acknowledged) {
     // A volume that is not mounted has lost nothing.
     PGHERD_CO_CHECK(check_linked_wal(data_dir(), wal_dir_of(config_)));
     PGHERD_CO_TRY(const ControlData control, co_await read_control());
-    co_return co_await on_wal_thread<WalPosition>(
-        loop_, [dir = data_dir(), control] { return end_of_stored_wal(dir, control); });
+    co_return co_await on_wal_thread<WalOnDisk>(loop_, [dir = data_dir(), control, acknowledged] {
+        return read_stored_wal(dir, control, acknowledged);
+    });
 }
 
 }  // namespace pgherd::postgres

@@ -86,7 +86,10 @@ struct ShowAction {
     std::string operator()(const AskUpstream& a) const {
         return fmt::format("AskUpstream({})", a.member.text());
     }
-    std::string operator()(const ReadWal&) const { return "ReadWal"; }
+    std::string operator()(const ReadWal& read) const {
+        return read.acknowledged.timeline.known() ? "ReadWal(" + to_string(read.acknowledged.lsn) + ")"
+                                                  : "ReadWal";
+    }
     std::string operator()(const Bootstrap&) const { return "Bootstrap"; }
     std::string operator()(const Clone& a) const { return fmt::format("Clone({})", a.source.text()); }
     std::string operator()(const StartPrimary&) const { return "StartPrimary"; }

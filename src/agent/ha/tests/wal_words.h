@@ -12,6 +12,7 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
     WalMemory& memory = w.memory.wal;
     Words({{"unread", [&](auto&) { w.wal_unread = true; }},
            {"ends", [&](auto& v) { w.seen.stored_wal = {wal(v), at(99)}; }},
+           {"rewritten", [&](auto&) { w.seen.stored_wal->rewritten = true; }},
            {"needs", [&](auto& v) { w.seen.pg.control->min_recovery_end = lsn(v); }},
            {"restarted",
             [&](auto& v) {

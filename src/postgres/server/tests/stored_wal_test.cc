@@ -22,11 +22,14 @@ class StoredWalTest : public testing::MembersTest {
                                   std::to_string(bytes) + "))"))
             .value();
     }
-    static WalPosition end_of(Member& member) {
+    static WalOnDisk read(Member& member, WalPosition acknowledged = {}) {
         return member
-            .get<WalPosition>([&](Done<WalPosition> done) { member.postgres().read_wal(std::move(done)); })
+            .get<WalOnDisk>(
+                [&](Done<WalOnDisk> done) { member.postgres().read_wal(acknowledged, std::move(done)); })
             .value();
     }
+    static WalPosition end_of(Member& member) { return read(member).end; }
+    bool has_replaced(Lsn acknowledged) { return read(one_, {{1}, acknowledged}).rewritten; }
     // PostgreSQL's own opinion.
     Lsn recovered() {
         EXPECT_TRUE(one_.start_standby({}));
@@ -95,6 +98,31 @@ TEST_F(StoredWalTest, GoesOnBehindARecordThatACrashHasLeftUnfinished) {
     EXPECT_FALSE(own_commits().known());
     write(1);
     EXPECT_EQ(own_commits(), Timeline{1});
+}
+
+TEST_F(StoredWalTest, IsNotRewrittenByRestartsOrByTheRemovalOfOldFiles) {
+    const Lsn removed = write(100);
+    one_.sql("SELECT pg_switch_wal()");
+    const Lsn first_of_a_file{(removed.value / kSegment + 1) * kSegment}, kept = write(20000);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    ASSERT_DONE(one_.start_primary());
+    ASSERT_DONE(one_.stop(StopMode::fast));
+    std::filesystem::remove(file_with(removed));
+    for (const Lsn acknowledged : {removed, first_of_a_file, kept, end_of(one_).lsn})
+        EXPECT_FALSE(has_replaced(acknowledged)) << to_string(acknowledged);
+}
+
+TEST_F(StoredWalTest, IsRewrittenByAPrimaryThatGoesOnAfterALoss) {
+    const Lsn lost = write(100), acknowledged = write(50000);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    std::fstream(file_with(lost))
+        .seekp(static_cast<std::streamoff>((lost.value / 8192 * 8192 + 3 * 8192 + 100) % kSegment))
+        .put('y');
+    EXPECT_FALSE(has_replaced(acknowledged)) << "it only ends early";
+    ASSERT_DONE(one_.start_primary());
+    write(200000);
+    ASSERT_DONE(one_.stop(StopMode::fast));
+    EXPECT_TRUE(has_replaced(acknowledged));
 }
 
 TEST_F(StoredWalTest, FollowsAPromotionFromTheCheckpointBeforeIt) {
