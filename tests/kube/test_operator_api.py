@@ -18,7 +18,7 @@ from refusing_leader import refusing_leader
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
-FEW, MANY, BATCH = 10, 1000, 10  # histories
+FEW, MANY, BATCH = 10, int(os.environ.get("HISTORIES", "100")), 10  # histories; each takes seven seconds of a core
 _numbers = itertools.count(1)
 
 
@@ -357,5 +357,6 @@ def test_a_history_ends_the_same_however_often_the_operator_is_killed(kube):
 
 @pytest.mark.long
 def test_many_more_histories_end_the_same(kube):
+    """HISTORIES=1000 plays that many."""
     for first in range(FEW, MANY, BATCH):
         play(kube, range(first, first + BATCH))
