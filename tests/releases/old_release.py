@@ -1,6 +1,6 @@
-"""The program of the newest release, built once from the history of git into the cache. PGHERD_RELEASE=PATH names a finished one instead.
+"""The program of a release, built once from the history of git into the cache. PGHERD_RELEASE=PATH names a finished one instead.
 
-Run as a script, this builds it ahead of the test."""
+Run as a script, this builds those that the tests need."""
 import os
 import shutil
 import subprocess
@@ -25,12 +25,12 @@ def compile_release(commit, into):
         shutil.copy(os.path.join(tree, "build", "release", "pgherd"), into)
 
 
-def program():
+def program(release):
     if "PGHERD_RELEASE" in os.environ:
         return os.path.abspath(os.environ["PGHERD_RELEASE"])
-    commit = releases()[-1].commit
+    commit = release.commit
     return os.path.join(cache.folder("releases", commit, lambda folder: compile_release(commit, folder), public=True), "pgherd")
 
 
 if __name__ == "__main__":
-    print(program())
+    print(program(releases()[0]), program(releases()[-1]))

@@ -1,4 +1,6 @@
-"""The stewards of the newest release are replaced one by one, and after each step users log in through every pooler."""
+"""The stewards of 0.1.0, whose poolers need a function in each database, are replaced one by one.
+
+After each step users log in through every pooler."""
 import contextlib
 import json
 import pathlib
@@ -9,6 +11,7 @@ import old_release
 from herdtest import paths, programs
 from herdtest.tenants import TenantHerd
 from herdtest.waiting import wait_for
+from stored import releases
 
 pytestmark = pytest.mark.long
 
@@ -27,7 +30,7 @@ def replace_steward(herd, member):
 def test_each_pooler_serves_beside_stewards_of_both_builds(monkeypatch):
     with contextlib.closing(TenantHerd()) as herd:
         with monkeypatch.context() as released:
-            released.setattr(paths, "PGHERD", old_release.program())
+            released.setattr(paths, "PGHERD", old_release.program(releases()[0]))
             herd.begin(members=3, databases={"shop": {"owner": "shop"}}, users={"shop": {}}).wait_served("shop", "shop")
         monkeypatch.setenv("PEBBLE_SOCKET", f"{herd.directory}/supervisor.socket")
         leader = herd.leader()

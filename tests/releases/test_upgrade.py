@@ -9,6 +9,7 @@ from herdtest import paths
 from herdtest.cluster import Cluster
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
+from stored import releases
 
 pytestmark = pytest.mark.long
 
@@ -20,7 +21,7 @@ def build_of(program):
 
 
 def test_an_upgrade_member_by_member_loses_no_write():
-    released = old_release.program()
+    released = old_release.program(releases()[-1])
     old, new = build_of(released), build_of(paths.PGHERD)
     assert old != new
     with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"}, agent=[released, "agent"])) as cluster:
