@@ -15,7 +15,7 @@ import unittest.mock
 
 import pytest
 
-from herdtest import backed_up, processes, programs, soaks
+from herdtest import backed_up, libpq, processes, programs, soaks
 from herdtest.waiting import meanwhile, wait_for
 
 EXPORTER = programs.TABLE["exporter"].path
@@ -78,8 +78,10 @@ def ports_taken(status):
     return take
 
 
-def logins_refused(herd, _):
-    herd.sql("alter database postgres connection limit 0")  # Open sessions go on. The steward would undo a NOLOGIN.
+def logins_refused(herd, ends):
+    herd.sql("alter role pgherd_monitor nologin")  # its sessions go on
+    # The lock on the role keeps the steward from giving the login back.
+    ends.enter_context(libpq.Connection(herd.dsn())).value("begin; alter role pgherd_monitor nologin; select 1")
     next(pathlib.Path(herd.directory, "member-1", "steward").glob(f".s.PGSQL.{herd.ports['member-1']['pooler_port']}")).chmod(0)
 
 
@@ -105,7 +107,7 @@ WAYS = {
     "both hang": (both_hang, both("does not answer"), "oldest"),
     "ports taken": (ports_taken(200), both("another program has the port"), "oldest"),
     "ports answer 500": (ports_taken(500), both("HTTP status 500"), None),
-    "logins refused": (logins_refused, "pg_up is 0.*too many connections.*pgbouncer_up is 0", "newest"),
+    "logins refused": (logins_refused, "pg_up is 0.*not permitted to log in.*pgbouncer_up is 0", "newest"),
     "pg_up is 0": (server_out_of_reach, "pg_up is 0.*too many connections", None),
     "postgres_exporter crashes": (restarted_with("--no-such-option"), "exporter fails: it has ended with exit code", "newest"),
     "postgres_exporter hangs": (lambda herd, ends: freeze(postgres_exporter(herd), ends), "exporter fails: no answer", "oldest"),
