@@ -1,13 +1,15 @@
 """What the stewards do after a major upgrade: the repositories follow, older backups stay restorable, and the databases get their
 planner statistics and the new versions of their extensions."""
+import concurrent.futures
 import contextlib
 import json
 import re
 import subprocess
+import time
 
 import pytest
 
-from herdtest import backed_up, programs
+from herdtest import backed_up, libpq, programs
 from herdtest.backed_up import BackedUpHerd, cluster, heir, into
 from herdtest.local import kill, pgherd
 from herdtest.waiting import wait_for
@@ -234,6 +236,26 @@ def test_a_membership_that_the_spec_gave_before_the_upgrade_can_be_taken_back():
         assert monitors() == "other,watcher"
         herd.configure(pgherd__users__watcher__roles=[])
         wait_for("only the membership that was given by hand", lambda: monitors() == "other")
+
+
+@pytest.mark.long
+def test_an_index_that_is_built_concurrently_does_not_deadlock_with_the_stewards_analyze():
+    with cluster() as herd:
+        # ANALYZE fails at this expression, so the steward keeps coming back.
+        herd.sql(TABLES, "create function same(n int) returns int immutable return n", "create index on plain (same(n))",
+                 "create or replace function same(n int) returns int immutable return 1 / (n - n)")
+        upgrade(herd)
+        trouble(herd, "upgrade", "division by zero")
+        with libpq.Connection(herd.dsn()) as writer, concurrent.futures.ThreadPoolExecutor() as pool:
+            writer.value("begin; lock plain in row exclusive mode; select 1")
+            built = pool.submit(herd.sql, "create index concurrently on plain (n)")
+            try:
+                wait_for("the steward to wait for the table", lambda: herd.sql(
+                    "select 1 from pg_stat_activity where query like 'ANALYZE%' and wait_event_type = 'Lock'"), every=0.05)
+                time.sleep(1.2)  # past the default deadlock_timeout, so that the next session to wait would be the victim
+            finally:
+                writer.close()
+            built.result()
 
 
 @pytest.mark.long

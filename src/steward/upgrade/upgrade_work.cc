@@ -151,13 +151,15 @@ Async<void> read_upgrade_facts(const Tools& tools, care::UpgradeFacts& facts) {
     co_return Status{};
 }
 
-// Nobody's statements shall queue for long behind one of ours that waits for a lock. Autovacuum gives way
-// after a second.
+// Nobody's statements shall queue for long behind one of ours that waits for a lock. CREATE INDEX
+// CONCURRENTLY waits for our snapshot while we wait for its lock, so we give up before its deadlock check,
+// which comes after a second. Autovacuum gives way after our own deadlock_timeout.
 Async<std::vector<std::string>> take_upgrade_step(const Tools& tools, care::UpgradeStep step,
                                                   care::UpgradeFacts facts, care::AccountWishes wishes) {
     PGHERD_CO_TRY(const auto session, co_await tools.connect(step.database, after(kLogin)));
-    PGHERD_CO_CHECK(
-        co_await session->query("SET client_min_messages = error; SET lock_timeout = '3s'", after(kQuery)));
+    PGHERD_CO_CHECK(co_await session->query(
+        "SET client_min_messages = error; SET deadlock_timeout = '100ms'; SET lock_timeout = '700ms'",
+        after(kQuery)));
     PGHERD_CO_TRY(const Chores chores, co_await prepare(*session, step.work, facts, wishes));
     std::vector<std::string> problems;
     for (const Chore& chore : chores) {
