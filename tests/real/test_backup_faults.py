@@ -16,7 +16,7 @@ if __name__ == "__main__":
 
 import pytest
 
-from herdtest import paths
+from herdtest import backed_up, paths, programs
 from herdtest.local import kill
 from herdtest.moments import Moments, RestoredHerd, iso
 from herdtest.s3 import S3Server
@@ -160,6 +160,24 @@ def test_a_restore_ends_although_pgbackrest_cannot_fetch_wal_ahead(place):
     herd.wait_healthy(60)
     with herd.session() as session:
         assert session.value("select count(*) from fetched") == "0"
+
+
+@pytest.mark.programs(pgbackrest=programs.ENDS)
+def test_a_repository_that_is_away_keeps_neither_wal_nor_backups_from_the_other(repository):
+    def wal_in(folder):
+        return {path.name for path in folder.glob("archive/shop/*/*/*.zst")}
+
+    with (backed_up.folder() as away,
+          backed_up.cluster(backup={"repositories": {"a": {"path": str(away)}, "b": {"path": str(repository)}}}) as herd):
+        herd.wait_backed_up()
+        away.chmod(0)
+        herd.sql("create table t (n int)", *["insert into t values (1); select pg_switch_wal()"] * 3)
+        wait_for("the trouble", lambda: "WAL wait for the repository" in herd.duty()["text"])
+        assert "is complete; repository 1 cannot be used" in herd.ctl("backup")
+        missed = wal_in(repository) - wal_in(away)
+        assert len(missed) > 3
+        away.chmod(0o755)
+        wait_for("the WAL that it has missed", lambda: missed <= wal_in(away), 120)
 
 
 def main(seconds):

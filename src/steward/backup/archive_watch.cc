@@ -215,6 +215,21 @@ Async<bool> ArchiveWatch::complete(const care::Repository& repository, std::int6
     co_return changed;
 }
 
+// From version 2.59 on, pgBackRest stops at the first file that one repository refuses. The others would get
+// no more WAL and no backups, and lose what is discarded from the queue. What fails here shows in the
+// backlog.
+asio::awaitable<void> ArchiveWatch::push_ahead() {
+    if (refusal_.empty() && care::trouble_of(repositories_.all()).empty()) co_return;
+    if (repositories_.all().size() < 2 || server_.command != postgres::push_command(tools_.settings.agent))
+        co_return;
+    for (const care::Repository& repository : repositories_.all()) {
+        const auto has = [&](const care::WalFile& file) { return repository.segments.contains(file); };
+        if (!repository.trouble.empty() || std::ranges::all_of(state_.ready, has)) continue;
+        if (const Status pushed = co_await repositories_.push_ahead(repository.number); !pushed)
+            tools_.log.warning("backup", pushed.error().message);
+    }
+}
+
 // The newest sample for which no WAL is on its way any more. What the repository lacks of it is lost.
 std::optional<care::Checkmark> ArchiveWatch::archived_in(const care::Repository& repository) const {
     const std::uint64_t size = server_.segment_size;
@@ -285,6 +300,7 @@ Async<bool> ArchiveWatch::look_once(const BackupWish& wish, bool at_once) {
         if (!completed) repository.trouble = completed.error().message;
         changed = changed || completed.value_or(false);
     }
+    co_await push_ahead();
     co_return changed || wants_switch(at_once);
 }
 

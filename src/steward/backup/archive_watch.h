@@ -63,6 +63,7 @@ class ArchiveWatch {
     Async<void> switch_wal();
     Status read_queue();
     Async<bool> complete(const care::Repository& repository, std::int64_t room);
+    asio::awaitable<void> push_ahead();
     std::vector<care::WalFile> lacking(const care::Repository& repository) const;
     std::optional<care::Checkmark> archived_in(const care::Repository& repository) const;
     Async<void> seal(care::Repository& repository);

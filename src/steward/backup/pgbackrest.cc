@@ -201,6 +201,19 @@ Async<void> PgBackRest::push_former(std::string file) const {
     co_return Status{};
 }
 
+// This is the process that the archive command starts beside itself. It takes the same lock, so the two never
+// write one file at the same time. Its spool is inside of the other, so that both are cleared together.
+Async<void> PgBackRest::push_ahead(std::string name) const {
+    const PostgresConfig& server = tools_.settings.agent.postgres;
+    const std::string own_spool = std::filesystem::path(spool()).replace_filename(name);
+    PGHERD_CO_TRY(const postgres::Identity identity, postgres::find_identity(server.run_as));
+    PGHERD_CO_CHECK(postgres::make_directory(identity, fmt::format("{}/archive/{}/out", own_spool, stanza_)));
+    PGHERD_CO_CHECK(co_await run({"archive-push:async", "--spool-path=" + own_spool, "--job-retry=0",
+                                  "--reset-archive-push-queue-max", server.data_dir + "/pg_wal"},
+                                 1min));
+    co_return Status{};
+}
+
 void PgBackRest::clear_spool() const {
     std::error_code ignored;
     std::filesystem::remove_all(std::filesystem::path(spool()).parent_path(), ignored);

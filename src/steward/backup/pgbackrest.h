@@ -45,6 +45,9 @@ class PgBackRest {
     // The same for any file from before a major upgrade, which pgBackRest must not compare with the data
     // directory. It still compares a WAL segment with the archive.
     Async<void> push_former(std::string file) const;
+    // Pushes all WAL that waits, without telling PostgreSQL. The notes of what is done are kept apart from
+    // those of the archive command, under this name.
+    Async<void> push_ahead(std::string name) const;
     // Removes its notes about archived files, and the files that it has fetched ahead.
     void clear_spool() const;
     // Why the last attempt to archive WAL has failed; empty = it has not, or there was none.

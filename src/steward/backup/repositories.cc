@@ -59,6 +59,11 @@ Async<void> Repositories::push(int number, std::string file) const {
     co_return co_await pgbackrest.push(std::move(file));
 }
 
+Async<void> Repositories::push_ahead(int number) const {
+    PGHERD_CO_TRY(const PgBackRest pgbackrest, single(number));
+    co_return co_await pgbackrest.push_ahead(fmt::format("ahead-{}", number));
+}
+
 Async<void> Repositories::identify() {
     const Instant deadline = after(10s);
     PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));

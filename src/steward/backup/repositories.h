@@ -32,6 +32,8 @@ class Repositories {
     void forget();
     // Puts a file that is no WAL segment into the archive of one repository.
     Async<void> push(int number, std::string file) const;
+    // Gives one repository the WAL that waits for another one.
+    Async<void> push_ahead(int number) const;
 
     const std::vector<care::Repository>& all() const { return all_; }
     std::vector<care::Repository>& all() { return all_; }
