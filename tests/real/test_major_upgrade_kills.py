@@ -224,6 +224,11 @@ def machine(held, name):
     cluster.wait_healthy(180, others)
     held.writer.wait_for_a_write(180)
     cluster[name].start()
+    # No standby has streamed since its start, so none can prove that a commit of this leader was never acknowledged.
+    if (held.step, name) == (6, held.leader):
+        wait_for("its return", lambda: (told := cluster[name].status()).get("replication_state") or told.get("ailment") == "diverged", 180)
+        if cluster[name].status().get("ailment") == "diverged":
+            subprocess.run(held.site.ctl("reinit", name, "--force"), check=True)
 
 
 def postgres(held, name):
