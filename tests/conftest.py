@@ -46,6 +46,8 @@ def program():
 def chosen_programs(request):
     """What the marker `programs` has chosen for this test. It holds for the test's own fixtures, but not for those of its module."""
     choice = getattr(request, "param", {})
+    if choice.get("pgbackrest") == "oldest":  # it does not know the newest PostgreSQL
+        choice = {"postgres": "oldest", **choice}
     with programs.using(**choice):
         yield choice
 

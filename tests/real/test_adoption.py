@@ -19,7 +19,8 @@ runuser -u postgres -- psql -c "create user shop password 'secret'" -c "create u
     -c 'create database shop owner shop' -c '\\c shop' -c 'set role shop' -c 'create table orders as select 42 as id'
 """
 
-pytestmark = pytest.mark.skipif(not os.path.exists(BIN), reason="the guide is for Debian's PostgreSQL 15")
+pytestmark = [pytest.mark.skipif(not os.path.exists(BIN), reason="the guide is for Debian's PostgreSQL 15"),
+              pytest.mark.programs(postgres="oldest")]
 
 
 @pytest.fixture

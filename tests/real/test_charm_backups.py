@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from herdtest import programs
 from herdtest.by_hand import ByHand
 from herdtest.local import LocalHerd
 from herdtest.s3 import S3Server
@@ -63,7 +64,8 @@ pg1-user=backup
 
     def note(self, name, text):
         """The charm keeps notes of its own between the objects of pgBackRest."""
-        subprocess.run([PGBACKREST, f"--config={self.configuration}", "repo-put", name], input=text, text=True, check=True)
+        with programs.using(pgbackrest="oldest"):  # the newest has no repo-put
+            subprocess.run([PGBACKREST, f"--config={self.configuration}", "repo-put", name], input=text, text=True, check=True)
 
     def live(self):
         """A backup, and what happens after it."""

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from herdtest import drivers, paths, processes, soaks
+from herdtest import drivers, paths, processes, programs, soaks
 from herdtest.tenants import cluster
 from herdtest.waiting import meanwhile, wait_for
 
@@ -51,9 +51,10 @@ def test_no_client_gets_an_error():
         for application in applications:
             ends.callback(processes.end, application.process)
         dumps = []
+        can_dump = int(programs.in_use("postgres")) < 18  # see docs/operate/pooling.md
 
         def dump_again_and_again(ended):
-            while not ended.wait(0.2):
+            while can_dump and not ended.wait(0.2):
                 dsn = herd.pooled("shop", "shop", readers=len(dumps) % 2)
                 dumps.append(subprocess.run([f"{paths.postgres_bin()}/pg_dump", dsn], capture_output=True, text=True, check=False))
         with meanwhile(dump_again_and_again):
@@ -63,5 +64,5 @@ def test_no_client_gets_an_error():
                 herd.ctl("switchover", "--force")
                 wait_for("another leader", lambda leader=leader: herd.healthy() not in (None, leader))
                 await_more_rounds(applications)
-            wait_for("two dumps through each port", lambda: len(dumps) >= 4)
+            wait_for("two dumps through each port", lambda: not can_dump or len(dumps) >= 4)
         assert [dump.stderr for dump in dumps if dump.returncode or "COPY public.orders" not in dump.stdout] == []

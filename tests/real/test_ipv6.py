@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from herdtest import containers, processes
+from herdtest import containers, paths, processes
 from herdtest.containers import SECRETS, until
 
 
@@ -26,7 +26,8 @@ def test_members_publish_their_addresses_and_stream_over_tls(cluster):
 def test_the_stream_of_a_copy_does_not_pass_for_a_standby(cluster):
     primary, _ = cluster.roles()
     dsn = f"host={primary.host.address} user=replicator"
-    copy = ["pg_basebackup", "--dbname", dsn, "--pgdata", cluster.folder / "copy", "--checkpoint=fast", "--max-rate=32k"]
+    copy = [f"{paths.postgres_bin()}/pg_basebackup", "--dbname", dsn, "--pgdata", cluster.folder / "copy", "--checkpoint=fast",
+            "--max-rate=32k"]
     process = subprocess.Popen(primary.host.command(copy), env={**os.environ, "PGPASSWORD": SECRETS["replication-password"]})
     try:
         until(primary, "its stream", lambda: primary.ask(None, "select count(*) from pg_stat_replication where state = 'streaming'") == "2")

@@ -20,7 +20,8 @@ from herdtest.local import LocalHerd, kill
 from herdtest.waiting import wait_for
 
 # PostgreSQL's exporter has names that everybody's dashboards know, and that promtool would rather have otherwise.
-OLD_NAMES = re.compile(r'pg_\S+ (counter metrics should have "_total" suffix|non-histogram and non-summary metrics should not have "_count" suffix)')
+OLD_NAMES = re.compile(r'pg_\S+ (counter metrics should have "_total" suffix|non-histogram and non-summary metrics should not have "_count" suffix)'
+                       "|pg_settings_wal_summary_keep_time_seconds metric name should not include type 'summary'")
 
 
 MONITORING = os.path.join(paths.ROOT, "deploy", "monitoring")

@@ -214,7 +214,7 @@ def is_paused(herd, name):
     try:
         console(herd, name, "PAUSE")
     except subprocess.CalledProcessError as error:
-        return "already suspended/paused" in error.stderr
+        return any(words in error.stderr for words in ("already suspended/paused", "already paused"))
     return False
 
 

@@ -80,7 +80,10 @@ def test_nothing_of_a_session_reaches_the_next_client(herd):
         assert wait_for("both clients on one server connection", inherited) == "4MB"
 
 
-def test_an_owner_restores_a_dump_that_went_through_the_pooler(herd):
+def test_an_owner_restores_a_dump_that_went_through_the_pooler(herd, pgbouncer, request):
+    if pgbouncer == "newest" and int(programs.in_use("postgres")) >= 18:
+        request.applymarker(pytest.mark.xfail(reason="PgBouncer 1.26 cannot restore an empty search_path", strict=True,
+                                              raises=subprocess.CalledProcessError))
     file = f"{herd.parent}/shop.dump"
     for _ in range(2):
         tool("pg_dump", "-Fc", "-f", file, herd.pooled("shop", "shop"))

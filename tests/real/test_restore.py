@@ -246,6 +246,7 @@ def test_a_restore_does_not_go_on_when_the_cluster_is_started_again(herd, reposi
     assert notes(herd) == "late"
 
 
+@pytest.mark.programs(postgres="oldest")  # the others have no pgaudit
 def test_the_scratch_server_is_like_the_real_one_whatever_owners_have_set(repository):
     parameters = {"shared_preload_libraries": "pgaudit", "track_commit_timestamp": "on"}
     with cluster(backup=into(repository), parameters=parameters) as herd:
