@@ -15,6 +15,7 @@ else()
   add_custom_target(pgherd_installed ALL DEPENDS ${generated}/share/man/man1/pgherd.1)
   install(TARGETS pgherd_shared DESTINATION bin)
   install(DIRECTORY ${generated}/share/man/man1/ DESTINATION share/man/man1)
+  install(FILES ${generated}/share/man/man1/pgherd-ctl.1 DESTINATION share/man/man1 RENAME kubectl-pgherd.1)
   foreach(file lib/systemd/system/pgherd.service share/bash-completion/completions/pgherd share/fish/vendor_completions.d/pgherd.fish
                share/zsh/site-functions/_pgherd)
     get_filename_component(folder ${file} DIRECTORY)
