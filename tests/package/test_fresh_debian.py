@@ -54,16 +54,19 @@ def check_that_a_backup_restores(debian):
 
 
 def processes(debian, role):
-    """The user's processes that have this program or subcommand, each with the file that it runs."""
-    found = {}
+    """The user's processes that have this program or subcommand, each with the file that it runs.
+
+    A backend looks like its postmaster until it has read its client's first message, so children are left out."""
+    found, parents = {}, {}
     for folder in (debian.files / "proc").glob("[0-9]*"):
         try:
             words = (folder / "cmdline").read_text().split("\0")
             if any(word.endswith(role) for word in words[:2]) and any(HERD in word for word in words):
+                parents[int(folder.name)] = int((folder / "stat").read_text().rpartition(")")[2].split()[1])
                 found[int(folder.name)] = (folder / "exe").stat().st_ino
         except (FileNotFoundError, ProcessLookupError):
             continue
-    return found
+    return {pid: file for pid, file in found.items() if parents[pid] not in parents}
 
 
 def test_lintian_finds_neither_an_error_nor_a_warning():
