@@ -117,8 +117,7 @@ constexpr Rule kUser[] = {
 
     {"reinitialize",
      "A user or the steward wants a new copy of the data here. Another member leads, and no commit depends "
-     "on this one. "
-     "PostgreSQL is stopped and the data moved aside.",
+     "on this one. PostgreSQL is stopped and the data moved aside.",
      "Patroni: reinitialize", false,
      [](const Facts& f) {
          bool untouchable = f.seen.pg.data == DataDirectory::foreign || unreadable(f);

@@ -11,14 +11,13 @@ void explain_unusable_wal(const Facts& f, Decision& d) {
     if (f.wal.rewritten)
         say(d,
             "Acknowledged commits are missing here: the WAL was reset, or an older copy of the data was "
-            "started "
-            "without pgherd. This member waits for another one to lead. If there is none, accept the loss: "
-            "run pgherd ctl pause, start PostgreSQL as a primary with pg_ctl, and run pgherd ctl resume.");
+            "started without pgherd. This member waits for another one to lead. If there is none, accept the "
+            "loss: run pgherd ctl pause, start PostgreSQL as a primary with pg_ctl, and run pgherd ctl "
+            "resume.");
     else
         say(d,
             "PostgreSQL cannot reach a consistent state: its WAL is missing or damaged from {} on. This "
-            "member "
-            "waits for another one to lead. If there is none, put the WAL back or restore a backup.",
+            "member waits for another one to lead. If there is none, put the WAL back or restore a backup.",
             to_string(f.wal.position.lsn));
 }
 
@@ -27,10 +26,9 @@ void explain_kept_commits(const Facts& f, Decision& d) {
     if (f.standby)
         say(d,
             "This member has commits that the leader {0} lacks, and they may have been acknowledged. Its "
-            "data "
-            "is kept read-only. Copy what you need, and then discard them with pgherd ctl reinit {1} "
-            "--force. "
-            "To discard the leader's newer commits instead, run pgherd ctl failover --candidate {1}.",
+            "data is kept read-only. Copy what you need, and then discard them with pgherd ctl reinit {1} "
+            "--force. To discard the leader's newer commits instead, run pgherd ctl failover --candidate "
+            "{1}.",
             f.leader.text(), name);
     else
         say(d,
@@ -46,8 +44,7 @@ constexpr Rule kStoredWal[] = {
 
     {"incomplete-wal-waits-for-a-leader",
      "WAL is missing that PostgreSQL needs to reach a consistent state, or other WAL has replaced it. There "
-     "is "
-     "no leader to get it from, so PostgreSQL is not started.",
+     "is no leader to get it from, so PostgreSQL is not started.",
      "A disk that has lost WAL", true,
      [](const Facts& f) {
          const Member* leader = f.view.leader_member();
@@ -63,8 +60,8 @@ constexpr Rule kStoredWal[] = {
 constexpr Rule kLostWal[] = {
     {"keep-commits-that-the-leader-lacks",
      "This member has commits that the leader lacks, and the leader was promoted without proof that it had "
-     "all "
-     "acknowledged ones. The data is not rewound. PostgreSQL runs read-only until an administrator decides.",
+     "all acknowledged ones. The data is not rewound. PostgreSQL runs read-only until an administrator "
+     "decides.",
      "A disk that has lost WAL", true,
      [](const Facts& f) { return f.memory.rewind == Memory::Rewind::refused; },
      [](const Facts& f, Decision& d) {
