@@ -1,5 +1,4 @@
 """Units of the charm on this machine, without Kubernetes: a container is a network and a few folders of its own."""
-import contextlib
 import json
 import os
 import shutil
@@ -8,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-from herdtest import paths, processes, s3, unix_http
+from herdtest import faults, paths, processes, s3, unix_http
 from herdtest.etcd import Etcd
 from herdtest.net import Net
 
@@ -77,14 +76,9 @@ class Container:
         """Those that Juju's Pebble runs now."""
         return {service["name"] for service in unix_http.request(self.socket, "GET", "/v1/services").result if service["current"] == "active"}
 
-    @contextlib.contextmanager
     def steward_frozen(self):
         [pid] = [pid for pid in processes.descendants(self.pebble.pid) if processes.command_line(pid)[1:2] == ["steward"]]
-        processes.send(pid, signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            processes.send(pid, signal.SIGCONT)
+        return faults.stopped([pid])
 
     def look(self):
         if not os.path.exists(self.socket):
