@@ -69,7 +69,7 @@ struct AskUpstream {
     MemberName member;
     bool briefly = false;
 };
-// How far that of the stopped instance goes, and whether it has what was acknowledged.
+// Finds where the WAL of the stopped instance ends, and whether it has replaced acknowledged WAL.
 struct ReadWal {
     WalPosition acknowledged;
 };

@@ -60,8 +60,8 @@ struct WalOnDisk {
     // The newest timeline of which it has WAL, and how far that WAL is intact from the latest checkpoint on.
     // A standby's is read only up to its minimum recovery point. Timeline 0: unknown.
     WalPosition end;
-    // It has other WAL in place of the acknowledged one: it has lost that, and has since been reset or run as
-    // a primary on the same timeline.
+    // The instance has lost acknowledged WAL, and has since written other WAL at or beyond that position: it
+    // was started as a primary on the same timeline, or pg_resetwal was run.
     bool rewritten = false;
 };
 

@@ -105,7 +105,7 @@ bool was_reset_after(const WalDirectory& wal, StoredPages& pages, Lsn position) 
     });
 }
 
-// A record of the cluster's WAL begins at `boundary`. Other WAL has one there only by chance.
+// In the cluster's WAL a record begins at `boundary`. In rewritten WAL, one begins there only by chance.
 bool is_rewritten(const WalDirectory& wal, StoredPages& pages, Lsn boundary) {
     if (!pages.has_file_with(boundary)) return was_reset_after(wal, pages, boundary);
     return !WalReader(std::ref(pages), wal.file_size, boundary).next();

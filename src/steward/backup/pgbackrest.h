@@ -45,8 +45,8 @@ class PgBackRest {
     // The same for any file from before a major upgrade, which pgBackRest must not compare with the data
     // directory. It still compares a WAL segment with the archive.
     Async<void> push_former(std::string file) const;
-    // Pushes all WAL that waits, without telling PostgreSQL. The notes of what is done are kept apart from
-    // those of the archive command, under this name.
+    // Pushes all WAL files that are ready, but does not mark them as archived. Its status files go to a
+    // separate spool directory called `name`.
     Async<void> push_ahead(std::string name) const;
     // Removes its notes about archived files, and the files that it has fetched ahead.
     void clear_spool() const;
