@@ -54,6 +54,14 @@ Recollection StoreTrust::best() const {
     return heard_.system_id == system_id() ? newest_of(own(), heard_) : own();
 }
 
+// A major upgrade changes the system identifier, but its members stay the same.
+bool StoreTrust::is_newcomer() const {
+    const auto& upgrade = stored_->upgrade;
+    const bool upgraded = upgrade && kept_.value().scope == config_.scope &&
+                          std::ranges::count(upgrade->former_system_ids, kept_.value().system_id) > 0;
+    return own().empty() && !upgraded;
+}
+
 bool StoreTrust::marked() const {
     return stored_->era.lost && stored_->era.system_id == system_id();
 }
@@ -146,7 +154,7 @@ void StoreTrust::step(std::optional<SystemId> data) {
     if (doubted_since_) return sweep();
     if (marked()) end_doubt();
     const bool ours = stored_->initialize && stored_->config && (!data_ || data_ == stored_->initialize);
-    if (!ours || marked() || (own().empty() && stored_->unlocked())) return;
+    if (!ours || marked() || (stored_->unlocked() && is_newcomer())) return;
     if (std::exchange(recalled_, stored_) != stored_) kept_.set(recall(own(), *stored_, config_.scope));
 }
 

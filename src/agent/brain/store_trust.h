@@ -49,6 +49,7 @@ class StoreTrust {
     void judge(std::int64_t era_before, bool new_history);
     View without_old_records() const;
     SystemId system_id() const;
+    bool is_newcomer() const;
     bool marked() const;
     bool is_old(Revision modified) const;
     bool led_by_another_program() const;
