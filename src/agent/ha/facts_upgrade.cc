@@ -141,8 +141,10 @@ void judge_data(Facts& f) {
     u.outdated = !f.view.initialize && f.view.era.lost && f.seen.knows_store &&
                  f.system_id->value() < f.view.era.system_id.value();
     if (!f.wrong_system || !f.view.upgrade) return;
-    const SystemId descends_from = upgraded && u.switched ? upgraded->former_system_id : *f.system_id;
-    u.missed = std::ranges::count(f.view.upgrade->former_system_ids, descends_from) > 0;
+    const auto is_former = [&](SystemId id) {
+        return std::ranges::count(f.view.upgrade->former_system_ids, id) > 0;
+    };
+    u.missed = is_former(*f.system_id) || (upgraded && u.switched && is_former(upgraded->former_system_id));
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ inline void set_upgrade(World& w, const std::vector<std::string>& words) {
     Words({{"leader", [&](auto& v) { upgrade.leader = MemberName(v); }},
            {"standbys", [&](auto& v) { upgrade.standbys = names(v); }},
            {"check", [&](auto&) { upgrade.check_only = true; }},
+           {"former_id", [&](auto& v) { upgrade.former_system_ids = {SystemId(std::stoull(v))}; }},
            {"since", [&](auto& v) { w.memory.upgrade.phase_since = instant(v); }},
            {"failure", [&](auto&) { w.memory.upgrade.failure = "It has failed."; }},
            {"unrehearsed", [&](auto&) { w.seen.rehearsal.reset(); }},
