@@ -103,7 +103,9 @@ void Judge::seen(const Snapshot& snapshot) {
     // former.
     const bool anew = registered && upgrade_ && SystemId{*registered} == upgrade_->system_id &&
                       (era.lost ? era.system_id : cluster_id_) != upgrade_->system_id;
-    if (era.lost) store_lost();
+    // That mark stays in the store, also through later upgrades.
+    const bool of_former_data = registered && *registered > era.system_id.value();
+    if (era.lost && !of_former_data) store_lost();
     if (anew || (!era.lost && era.number > era_)) store_lost_ = false;
     if (!store_lost_) era_ = era.number;
     const auto* config = value("config");
@@ -191,6 +193,13 @@ bool Judge::forgotten(const Server& server) const {
     if (!upgrade_ || disk.directory != DataDirectory::valid || disk.major >= major_) return false;
     if (server.workspace().instance && server.workspace().system_id == cluster_id_) return false;
     return store_lost_ || std::ranges::count(upgrade_->former_system_ids, disk.system_id) == 0;
+}
+
+bool Judge::stranded(const Server& server) const {
+    const auto leader = upgrade_ ? member_number(upgrade_->leader.text()) : std::nullopt;
+    if (!store_lost_ || !leader || server.process() != Server::Process::running) return false;
+    return server.disk().major > major_ &&
+           servers_[static_cast<std::size_t>(*leader)]->disk().major == major_;
 }
 
 void Judge::deposed(int member) {
