@@ -184,6 +184,7 @@ bool KubeStore::holds_lock(const std::string& member) const {
 asio::awaitable<void> KubeStore::lead_no_clients_to(std::string member) {
     const CachedObjectPtr pod = cache_.latest(Kind::pod, member);
     if (!pod || !layout_.belongs(pod->object.labels)) co_return;
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     auto judge = [this](const CachedObject* base, bool,
                         const std::string& write) -> asio::awaitable<Result<std::optional<Draft>>> {
         if (!base) co_return std::nullopt;

@@ -47,6 +47,7 @@ Async<void> Instance::copy_backup(const Upstream& source, const Progress& progre
         if (boottime_now() > deadline) co_return fail("cannot copy a backup: there is no " + configuration);
         co_await pause_for(std::chrono::milliseconds(200));
     }
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto run = [&](std::vector<std::string> arguments, Duration limit) -> Async<std::string> {
         arguments.insert(arguments.begin(), {"/usr/bin/env", "pgbackrest", "--config=" + configuration,
                                              "--stanza=" + config_.scope});

@@ -230,6 +230,7 @@ Async<std::string> Draft::run(postgres::Parameters settings, Work work) const {
         .end_signal = SIGQUIT,
         .inherited_fd = program.get()};
     bool ended = false, recovered = false;
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto serve = [&]() -> Async<postgres::ChildResult> {
         auto result = co_await postgres::run_child(identity, spec, after(kLongestRecovery));
         ended = true;

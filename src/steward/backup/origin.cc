@@ -98,6 +98,7 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     };
     std::uint32_t next = 0;
     // The agent makes the other users, or changes them.
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto work = [&](sql::Connection& session) -> Async<void> {
         PGHERD_CO_CHECK(co_await check_absent(session, care));
         PGHERD_CO_TRY(next, co_await next_transaction(session));

@@ -126,6 +126,7 @@ Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repo
     // Standbys begin at the last checkpoint before the restored moment, and find that WAL only here.
     settings["wal_keep_size"] = settings["max_wal_size"];
     std::uint32_t next = 0;
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto work = [&](sql::Connection& session) -> Async<void> {
         Care care = news_.latest()->care;
         if (flag_in(order, "remove_absent_users")) care.users.clear();
