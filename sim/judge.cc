@@ -103,7 +103,7 @@ void Judge::seen(const Snapshot& snapshot) {
     // former.
     const bool anew = registered && upgrade_ && SystemId{*registered} == upgrade_->system_id &&
                       (era.lost ? era.system_id : cluster_id_) != upgrade_->system_id;
-    // That mark stays in the store, also through later upgrades.
+    // The record `era` keeps saying that the former cluster was lost. A younger one has a higher identifier.
     const bool of_former_data = registered && *registered > era.system_id.value();
     if (era.lost && !of_former_data) store_lost();
     if (anew || (!era.lost && era.number > era_)) store_lost_ = false;

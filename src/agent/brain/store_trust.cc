@@ -54,7 +54,7 @@ Recollection StoreTrust::best() const {
     return heard_.system_id == system_id() ? newest_of(own(), heard_) : own();
 }
 
-// A major upgrade changes the system identifier, but its members stay the same.
+// Whether this member recalls nothing of the cluster, not even under its identifier from before an upgrade.
 bool StoreTrust::is_newcomer() const {
     const auto& upgrade = stored_->upgrade;
     const bool upgraded = upgrade && kept_.value().scope == config_.scope &&
