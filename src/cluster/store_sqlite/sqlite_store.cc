@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/store_sqlite/as_owner.h"
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/ports/pending.h"
 
@@ -188,7 +189,7 @@ namespace pgherd {
 Result<std::unique_ptr<Store>> open_sqlite_store(EventLoop& loop, const std::string& path) {
     auto database = std::make_unique<sqlite::Database>();
     sqlite::Call call(boottime_now() + sqlite::kOpenLimit);
-    if (auto opened = database->open(path, call); !opened)
+    if (auto opened = sqlite::as_owner_of(path, [&] { return database->open(path, call); }); !opened)
         return std::unexpected(with_context(std::move(opened).error(), "cannot open SQLite file " + path));
     return std::make_unique<sqlite::SqliteStore>(loop, path, std::move(database));
 }

@@ -2,7 +2,7 @@
 //
 // Durable: a confirmed write is on disk (WAL, synchronous=FULL). Leases count on CLOCK_BOOTTIME and end with
 // a reboot. Changes by other processes arrive as file events; nothing polls faster than once a second. All
-// users of one file run as the same user (the file is created with mode 0600) and in one time namespace.
+// users of one file run as its owner (it is created with mode 0600) or as root, and in one time namespace.
 #pragma once
 
 #include <memory>

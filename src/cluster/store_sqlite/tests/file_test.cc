@@ -111,6 +111,28 @@ TEST_F(SqliteFile, AFileOfAnotherUserIsDenied) {
     EXPECT_EQ(status, 0);
 }
 
+TEST_F(SqliteFile, RootLeavesNoFileThatTheOwnerCannotOpen) {
+    if (geteuid() != 0) GTEST_SKIP() << "only root can give files away";
+    write_file("");
+    ASSERT_EQ(chown(path_.c_str(), 65534, 65534), 0);
+    ASSERT_EQ(chown(std::filesystem::path(path_).parent_path().c_str(), 65534, 65534), 0);
+    Client client(path_);
+    EXPECT_TRUE(client.put("config", "x"));
+    for (const auto& entry :
+         std::filesystem::directory_iterator(std::filesystem::path(path_).parent_path())) {
+        struct stat file{};
+        ASSERT_EQ(stat(entry.path().c_str(), &file), 0);
+        EXPECT_EQ(file.st_uid, 65534U) << entry.path();
+    }
+}
+
+TEST_F(SqliteFile, RootOpensACopyThatItsOwnerCannotReach) {
+    if (geteuid() != 0) GTEST_SKIP() << "only root can give files away";
+    write_file("");
+    ASSERT_EQ(chown(path_.c_str(), 65534, 65534), 0);
+    EXPECT_TRUE(Client(path_).put("config", "x"));
+}
+
 TEST_F(SqliteFile, ARebootEndsAllLeases) {
     Revision before;
     LeaseId lease;
