@@ -6,6 +6,7 @@
 // blindly.
 #pragma once
 
+#include <array>
 #include <expected>
 #include <string>
 #include <string_view>
@@ -29,10 +30,23 @@ enum class Certainty {
     maybe_done,  // it may have happened, or may still happen later
 };
 
+// PostgreSQL's five characters for the cause of an error. Its messages may be in any language.
+class SqlState {
+  public:
+    constexpr SqlState() = default;
+    constexpr explicit SqlState(std::string_view code) { code.copy(code_.data(), code_.size()); }
+    bool operator==(const SqlState&) const = default;
+
+  private:
+    std::array<char, 5> code_{};
+};
+
 struct Error {
     ErrorCode code = ErrorCode::failed;
     std::string message;
     Certainty certainty = Certainty::not_done;
+    SqlState sqlstate = {};  // if a PostgreSQL server has reported the error
+    std::string key = {};    // the dotted path of the key, if the error is about one in a document
 
     bool maybe_done() const { return certainty == Certainty::maybe_done; }
 };

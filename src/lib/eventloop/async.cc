@@ -65,6 +65,11 @@ asio::awaitable<void> pause_for(Duration duration) {
     co_await timer.async_wait(kNoThrow);
 }
 
+asio::awaitable<void> pause_for(Clock& clock, Duration duration) {
+    Notifier never;
+    co_await never.wait(clock, clock.now() + duration);
+}
+
 bool is_ready(StreamDescriptor& descriptor, StreamDescriptor::wait_type what) {
     const bool read = what == StreamDescriptor::wait_read;
     pollfd look{.fd = descriptor.native_handle(), .events = short(read ? POLLIN : POLLOUT), .revents = 0};
@@ -80,8 +85,12 @@ asio::awaitable<bool> wait_readable(std::vector<StreamDescriptor*> descriptors, 
     return wait_any(std::move(descriptors), StreamDescriptor::wait_read, deadline);
 }
 
-asio::awaitable<void> Notifier::wait(Instant deadline) {
-    asio::steady_timer timer(co_await asio::this_coro::executor, left_until(deadline));
+asio::awaitable<void> Notifier::wait_by(Clock* clock, Instant deadline) {
+    asio::steady_timer timer(co_await asio::this_coro::executor,
+                             left_until(clock ? Instant::max() : deadline));
+    const Timer alarm = clock && deadline != Instant::max()
+                            ? clock->call_at(deadline, [&timer] { timer.cancel(); })
+                            : nullptr;
     struct Removal {
         std::vector<asio::steady_timer*>& list;
         asio::steady_timer* timer;

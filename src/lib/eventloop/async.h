@@ -20,6 +20,7 @@
 #include "lib/base/result.h"
 #include "lib/base/time.h"
 #include "lib/eventloop/no_throw.h"
+#include "lib/ports/clock.h"
 
 namespace pgherd {
 
@@ -39,6 +40,8 @@ inline Instant after(Duration duration) {
 }
 
 asio::awaitable<void> pause_for(Duration duration);
+// The same by a clock that may be virtual.
+asio::awaitable<void> pause_for(Clock& clock, Duration duration);
 
 using StreamDescriptor = asio::posix::stream_descriptor;
 
@@ -58,9 +61,13 @@ class Notifier {
     void notify() {
         for (asio::steady_timer* timer : waiting_) timer->cancel();
     }
-    asio::awaitable<void> wait(Instant deadline);
+    asio::awaitable<void> wait(Instant deadline) { return wait_by(nullptr, deadline); }
+    // The same by a clock that may be virtual.
+    asio::awaitable<void> wait(Clock& clock, Instant deadline) { return wait_by(&clock, deadline); }
 
   private:
+    asio::awaitable<void> wait_by(Clock* clock, Instant deadline);
+
     std::vector<asio::steady_timer*> waiting_;
 };
 
