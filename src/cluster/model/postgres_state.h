@@ -93,6 +93,8 @@ struct ReplicationRow {  // pg_stat_replication
     Lsn write_lsn;
     Lsn flush_lsn;
     Lsn replay_lsn;
+
+    bool streams() const { return state == "streaming"; }
 };
 
 struct ReceiverState {  // pg_stat_wal_receiver

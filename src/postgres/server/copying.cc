@@ -39,10 +39,8 @@ Async<void> Instance::run_basebackup(const Upstream& source, const std::string& 
             after(kCopyLimit)));
     if (result.succeeded()) co_return co_await sync_copy(std::move(place));
     // The leader makes the slot, but it may not have heard of this member yet. A temporary slot does as well.
-    const bool slot_is_missing =
-        !slot.empty() && (result.output.find("does not exist") != std::string::npos ||
-                          result.output.find("is active for") != std::string::npos);
-    if (slot_is_missing) {
+    // The server's part of the message may be in any language, so this goes by the command that has failed.
+    if (!slot.empty() && result.output.contains("START_REPLICATION")) {
         PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
         co_return co_await run_basebackup(source, "", progress, std::move(place));
     }

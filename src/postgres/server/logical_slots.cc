@@ -147,7 +147,7 @@ Async<void> Instance::Slots::keep_copy(std::string name, LogicalSlot slot) {
     if (*copy->confirmed_flush_lsn >= std::min(slot.confirmed, server_.answer_.replayed)) co_return Status{};
     Status advanced = co_await advance(name, slot, after(kSlotStatementLimit));
     // The copy needs WAL that is gone here. Without it, a new copy can be made.
-    if (!advanced && advanced.error().message.contains("has already been removed"))
+    if (!advanced && advanced.error().sqlstate == sql::kUndefinedFile)
         PGHERD_CO_CHECK(co_await server_.query(drop_statement(name), after(kSlotStatementLimit)));
     co_return advanced;
 }

@@ -42,7 +42,7 @@ bool same_value(const std::string& a, const std::string& b) {
 // replayed it.
 bool is_settled(const PostgresState& server) {
     const bool followed = std::ranges::all_of(server.replication, [&](const ReplicationRow& standby) {
-        return standby.state == "streaming" && standby.flush_lsn >= server.position;
+        return standby.streams() && standby.flush_lsn >= server.position;
     });
     return followed && !server.flush_awaited && server.replayed >= server.received;
 }

@@ -178,7 +178,7 @@ PasswordState Instance::OwnAccounts::password_state(const Account& account, cons
 // The agent's own sessions load none, but pg_rewind and pgBackRest may log in as the superuser, too.
 Async<bool> Instance::OwnAccounts::libraries_are_missing(Instant deadline) {
     const auto session = co_await server_.connect_local(deadline, {{"options", sql::usual_settings()}});
-    co_return !session && session.error().message.contains(" 58P01: ");  // undefined_file
+    co_return !session && session.error().sqlstate == sql::kUndefinedFile;
 }
 
 // Puts right what this member may, and words the rest.

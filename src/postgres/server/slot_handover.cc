@@ -78,7 +78,7 @@ Async<void> Instance::Slots::catch_up(Instant deadline) {
             const Status advanced = co_await advance(name, slot, deadline);
             PGHERD_CO_TRY(const Table left, co_await server_.query(behind, deadline));
             if (left.rows.empty()) break;
-            if (!advanced && !advanced.error().message.contains("is active")) {
+            if (!advanced && advanced.error().sqlstate != sql::kObjectInUse) {
                 result = advanced;
                 break;
             }

@@ -10,25 +10,14 @@
 
 namespace pgherd::postgres {
 
-namespace {
-
-constexpr std::string_view kNoSuchDatabase = "3D000";
-constexpr std::string_view kDatabaseIsClosed = "55000";
-constexpr std::string_view kLacksPrivilege = "42501";
-
-bool refused_with(const Error& refusal, std::string_view sqlstate) {
-    return refusal.message.contains(fmt::format(" {}: ", sqlstate));
-}
-
-}  // namespace
-
 // Each way changes a parameter for good, so the tries come to an end.
 Async<bool> Instance::OwnAccounts::locked_out(Error refusal, ConnectionParameters& parameters,
                                               bool any_database) {
     const Credentials superuser = server_.config_.postgres.superuser;
     const std::string name = quote_identifier(superuser.username);
     std::string advice;
-    if (refused_with(refusal, kNoSuchDatabase) || refused_with(refusal, kDatabaseIsClosed)) {
+    if (refusal.sqlstate == sql::kInvalidCatalogName ||
+        refusal.sqlstate == sql::kObjectNotInPrerequisiteState) {
         if (!any_database) co_return false;
         if (std::exchange(parameters["dbname"], "template1") != "template1") co_return true;
         advice = "create or open the database postgres on the primary";
@@ -45,7 +34,7 @@ Async<bool> Instance::OwnAccounts::locked_out(Error refusal, ConnectionParameter
             "run \\password {} on the primary and give the configured password, or put the present one into "
             "postgresql.authentication.superuser and reload",
             name);
-    } else if (refused_by_hba(refusal) || refused_with(refusal, kLacksPrivilege)) {
+    } else if (refused_by_hba(refusal) || refusal.sqlstate == sql::kInsufficientPrivilege) {
         advice = fmt::format(
             "see that pg_hba.conf lets it in, and run ALTER ROLE {} LOGIN SUPERUSER (or CREATE ROLE) on the "
             "primary, as another superuser or in single-user mode",
@@ -87,7 +76,8 @@ Async<bool> Instance::OwnAccounts::allow_peer(bool allowed) {
 // Up to PostgreSQL 16, a session that began as a superuser's may take any role's name. From 16 on, the role
 // that initdb has made cannot lose its rights.
 Async<bool> Instance::OwnAccounts::regain_rights(Connection& session, Instant deadline) {
-    if (!session.ok() || session.server_error().sqlstate != kLacksPrivilege) co_return false;
+    if (!session.ok() || SqlState(session.server_error().sqlstate) != sql::kInsufficientPrivilege)
+        co_return false;
     const auto taken = co_await session.query(
         "SELECT set_config('session_authorization', rolname, false) FROM pg_roles WHERE rolsuper LIMIT 1",
         deadline);

@@ -27,10 +27,20 @@ constexpr Duration kLastMoment = std::chrono::seconds(1);  // of a server whose 
 
 // libpq tells the SQLSTATE of a refused connection only in the text of a verbose message, in front of words
 // in the server's language.
-constexpr std::string_view kInvalidPassword = " 28P01: ";
-constexpr std::string_view kInvalidAuthorization = " 28000: ";
-constexpr std::string_view kTooManyConnections = " 53300: ";
-constexpr std::string_view kCannotConnectNow = " 57P03: ";
+// It may have tried twice, with TLS and without. A refusal by pg_hba.conf then says least.
+SqlState sqlstate_in(std::string_view message) {
+    constexpr std::string_view kBefore = ":  ";
+    constexpr std::size_t kLength = 5;
+    SqlState found;
+    for (auto at = message.find(kBefore); at != std::string_view::npos; at = message.find(kBefore, at + 1)) {
+        const std::string_view rest = message.substr(at + kBefore.size());
+        const bool is_code =
+            rest.size() > kLength && rest.substr(kLength).starts_with(": ") && is_digit(rest.front());
+        if (is_code && (found == SqlState() || found == kInvalidAuthorizationSpecification))
+            found = SqlState(rest);
+    }
+    return found;
+}
 
 // Lists each host once for each of its addresses. libpq tries them in turn, as a server may listen on one of
 // them only. A name that cannot be looked up is left out if other hosts are there.
@@ -131,15 +141,15 @@ std::string conninfo_text(const ConnectionParameters& parameters) {
 }
 
 bool refused_by_hba(const Error& error) {
-    return error.message.find(kInvalidAuthorization) != std::string::npos;
+    return error.sqlstate == kInvalidAuthorizationSpecification;
 }
 
 bool refused_for_now(const Error& error) {
-    return error.message.find(kCannotConnectNow) != std::string::npos;
+    return error.sqlstate == kCannotConnectNow;
 }
 
 bool refused_as_full(const Error& error) {
-    return error.message.find(kTooManyConnections) != std::string::npos;
+    return error.sqlstate == kTooManyConnections;
 }
 
 bool refused_by_running_server(const Error& error) {
@@ -159,11 +169,13 @@ Error Connection::failure(std::string_view what) const {
         lines, [](const std::string& line) { return trim(line).empty() || line.starts_with("LOCATION:"); });
     const std::string why = join(lines, " ");
     const bool broken = PQstatus(connection_) == CONNECTION_BAD;
-    const bool wrong_password = broken && why.find(kInvalidPassword) != std::string::npos;
+    const SqlState sqlstate = broken ? sqlstate_in(why) : SqlState();
+    const bool wrong_password = sqlstate == kInvalidPassword;
     return Error{wrong_password ? ErrorCode::denied
                  : broken       ? ErrorCode::unavailable
                                 : ErrorCode::failed,
-                 fmt::format("cannot {}: {}", what, why.empty() ? "no connection" : why)};
+                 fmt::format("cannot {}: {}", what, why.empty() ? "no connection" : why), Certainty::not_done,
+                 sqlstate};
 }
 
 Status Connection::watch_socket(asio::any_io_executor executor) {
@@ -380,7 +392,9 @@ Async<Table> Connection::take_results(Instant deadline) {
         }
         last = std::unexpected(failure("ask PostgreSQL"));
         const char* sqlstate = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
-        if (sqlstate) server_error_ = {sqlstate, std::string(trim(PQresultErrorMessage(result.get())))};
+        if (!sqlstate) continue;
+        last.error().sqlstate = SqlState(sqlstate);
+        server_error_ = {sqlstate, std::string(trim(PQresultErrorMessage(result.get())))};
     }
     ok_ = PQstatus(connection_) == CONNECTION_OK;
     co_return last;

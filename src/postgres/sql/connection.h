@@ -15,6 +15,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/eventloop/async.h"
+#include "postgres/sql/sqlstates.h"
 
 typedef struct pg_conn PGconn;
 

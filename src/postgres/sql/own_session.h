@@ -20,13 +20,14 @@ inline std::string usual_settings() {
 
 // The statements of a superuser must also not wait for a standby, and must not use objects of a user's
 // schema. They stay out of the log, because some of them contain the hashes of passwords. Names are bytes
-// that all databases share, so they are not converted.
+// that all databases share, so they are not converted. Errors are in English, as they end up in pgherd's own
+// messages.
 inline std::string superuser_settings() {
     return usual_settings() +
            " -c synchronous_commit=local -c search_path=pg_catalog -c log_statement=none "
            "-c log_min_error_statement=panic -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 "
            "-c log_transaction_sample_rate=0 -c pg_stat_statements.track_utility=off -c pgaudit.log=none "
-           "-c session_preload_libraries= -c client_encoding=SQL_ASCII";
+           "-c session_preload_libraries= -c client_encoding=SQL_ASCII -c lc_messages=C";
 }
 
 // What is added to the two texts for a server of this major version; older ones would refuse the login.

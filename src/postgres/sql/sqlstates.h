@@ -1,0 +1,18 @@
+// The SQLSTATEs that pgherd tells apart, under the names of PostgreSQL's errcodes.txt.
+#pragma once
+
+#include "lib/base/result.h"
+
+namespace pgherd::sql {
+
+inline constexpr SqlState kInvalidAuthorizationSpecification{"28000"};
+inline constexpr SqlState kInvalidPassword{"28P01"};
+inline constexpr SqlState kInvalidCatalogName{"3D000"};
+inline constexpr SqlState kInsufficientPrivilege{"42501"};
+inline constexpr SqlState kTooManyConnections{"53300"};
+inline constexpr SqlState kObjectNotInPrerequisiteState{"55000"};
+inline constexpr SqlState kObjectInUse{"55006"};
+inline constexpr SqlState kCannotConnectNow{"57P03"};
+inline constexpr SqlState kUndefinedFile{"58P01"};
+
+}  // namespace pgherd::sql
