@@ -40,6 +40,10 @@ std::string_view to_string(Role role);
 std::optional<MemberState> parse_member_state(std::string_view text);
 std::optional<Role> parse_role(std::string_view text);  // "master" is read as primary
 
+// Values of Member::replication_state. Patroni also publishes the other states of a WAL receiver.
+inline constexpr std::string_view kStreaming = "streaming";
+inline constexpr std::string_view kInArchiveRecovery = "in archive recovery";
+
 // The tags of a member. `all` keeps every tag as written, also those that pgherd does not know.
 struct Tags {
     bool nofailover = false;
@@ -126,6 +130,7 @@ struct Member {
     JsonObject unknown;                    // keys of a newer or a foreign member
 
     bool running() const { return state == MemberState::running; }
+    bool streams() const { return replication_state == kStreaming; }
     bool takes_writes() const { return running() && role == Role::primary; }
     std::string host() const;    // from conn_url, empty if malformed
     std::uint16_t port() const;  // from conn_url, 5432 by default

@@ -3,6 +3,7 @@
 // docs/internals/ha.md, "A major upgrade", explains the phases and what an interruption of each leads to.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -47,6 +48,7 @@ struct UpgradeRecord {
     std::string why;  // it has failed
     Revision modified;
 
+    bool was_upgraded_from(SystemId id) const { return std::ranges::count(former_system_ids, id) > 0; }
     bool under_way() const { return phase < UpgradePhase::done; }
     // No member follows the ordinary rules, so none takes over.
     bool holds() const { return under_way() && phase != UpgradePhase::rehearse; }
