@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/api/earlier_releases.h"
 #include "cluster/patroni/tags.h"
 #include "lib/json/fields.h"
 #include "sim/pooler.h"
@@ -243,10 +244,23 @@ void Member::power_on() {
     start_brain_soon(world_.dice.between(milliseconds(200), seconds(2)));
 }
 
+// Earlier releases know no reasons, and search the text of a reply.
+static void check_reason(const HttpResponse& response, Witness& witness) {
+    for (const auto& [name, reason] : response.headers)
+        if (name == api::kReasonHeader &&
+            reason != to_string(api::earlier_releases::reason_of(response.status, response.body)))
+            witness.violation("earlier-releases-understand",
+                              fmt::format("the reason {} has the text: {}", reason, response.body));
+}
+
 bool Member::handle(HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
     if (!on_ || !brain_) return false;
+    auto checked = [&witness = world_.witness, inner = std::move(reply)](HttpResponse response) mutable {
+        check_reason(response, witness);
+        inner(std::move(response));
+    };
     brain_->gate->run(
-        [this, gate = brain_->gate, request = std::move(request), reply = std::move(reply)]() mutable {
+        [this, gate = brain_->gate, request = std::move(request), reply = std::move(checked)]() mutable {
             if (gate->alive()) brain_->agent->handle(std::move(request), std::move(reply));
         });
     return true;

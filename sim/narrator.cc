@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "cluster/patroni/peer.h"
+#include "cluster/api/member_status.h"
 
 namespace pgherd::sim {
 
@@ -43,7 +43,7 @@ void Narrator::answered(int member, const HttpRequest& question, const HttpRespo
     if (!trace_.read() || question.path != "/patroni") return;
     // The address of m3 is 10.0.0.3.
     const std::string asker = "m" + question.peer_address.substr(question.peer_address.rfind('.') + 1);
-    const auto status = parse_peer_status(answer.body);
+    const auto status = api::parse_peer_status(answer.body);
     trace_.tell(member, "answers",
                 !status ? asker + ": PostgreSQL does not run here"
                         : fmt::format("{}: a {} at {} on timeline {}", asker,

@@ -1,5 +1,6 @@
 #include "sim/peers.h"
 
+#include "cluster/api/member_status.h"
 #include "cluster/patroni/peer.h"
 #include "lib/json/json.h"
 #include "lib/ports/pending.h"
@@ -50,7 +51,7 @@ void SimPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatus
     send(api_url, std::move(request), deadline,
          [done = std::move(done)](Result<HttpResponse> response) mutable {
              if (!response) return done(std::unexpected(response.error()));
-             done(parse_peer_status(response->body));
+             done(api::parse_peer_status(response->body));
          });
 }
 

@@ -19,7 +19,9 @@ pgherd_module(NAME cluster/patroni SYNCHRONOUS DEPS lib/json cluster/model)
 pgherd_module(NAME cluster/spec PURE DEPS lib/json cluster/model)
 pgherd_module(NAME cluster/history PURE DEPS lib/json)
 pgherd_module(NAME cluster/ports PURE DEPS lib/ports cluster/model)
-pgherd_module(NAME cluster/client DEPS lib/eventloop lib/http cluster/model cluster/patroni cluster/ports)
+pgherd_module(NAME cluster/api PURE DEPS lib/json cluster/model cluster/patroni)
+pgherd_module(NAME cluster/rolling PURE DEPS cluster/model cluster/api)
+pgherd_module(NAME cluster/client DEPS lib/eventloop lib/http cluster/model cluster/patroni cluster/api cluster/ports)
 pgherd_module(NAME cluster/kube_api DEPS lib/json lib/eventloop lib/http cluster/model)
 pgherd_module(NAME cluster/store_sqlite DEPS lib/ports lib/eventloop THIRD_PARTY sqlite)
 pgherd_module(NAME cluster/store_etcd DEPS lib/json lib/ports lib/eventloop lib/http cluster/model)
@@ -51,9 +53,9 @@ pgherd_module(NAME supervisor/cli DEPS lib/version lib/json lib/eventloop superv
 pgherd_wing(agent USES lib cluster postgres)
 pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
 pgherd_module(NAME agent/ha PURE OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
-pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model agent/syncrep agent/ha)
+pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model cluster/api agent/syncrep agent/ha)
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
-  cluster/ports agent/syncrep agent/ha agent/health)
+  cluster/api cluster/ports agent/syncrep agent/ha agent/health)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports)
 pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
   cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
@@ -61,12 +63,12 @@ pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eve
 pgherd_wing(steward USES lib cluster postgres supervisor)
 pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/model cluster/patroni
-  cluster/spec cluster/client postgres/sql postgres/host postgres/server supervisor/plan steward/policy)
+  cluster/spec cluster/api cluster/client postgres/sql postgres/host postgres/server supervisor/plan steward/policy)
 pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql postgres/server
   postgres/host steward/policy steward/core)
 pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
   postgres/host steward/policy steward/core)
-pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 postgres/scram postgres/sql postgres/host postgres/server steward/policy steward/core)
+pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 cluster/rolling postgres/scram postgres/sql postgres/host postgres/server steward/policy steward/core)
 pgherd_module(NAME steward/upgrade DEPS lib/eventloop postgres/sql postgres/host postgres/upgrade
   steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
@@ -78,15 +80,16 @@ pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
 pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
-pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/patroni)
-pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec postgres/scram platform/member platform/rollout)
-pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
+pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/rolling)
+pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec cluster/api postgres/scram agent/health platform/member
   platform/rollout)
+pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
+  cluster/rolling)
 pgherd_module(NAME platform/operator_loop DEPS lib/command_line lib/json lib/eventloop lib/http lib/x509 cluster/client
   cluster/kube_api platform/kubernetes platform/operator)
 pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/store_sqlite postgres/scram supervisor/plan supervisor/logs supervisor/daemon steward/policy platform/member
-  lib/http postgres/host agent/ha agent/health)
+  lib/http postgres/host cluster/rolling agent/ha agent/health)
 pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluster/patroni postgres/host postgres/server platform/local)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout
@@ -96,8 +99,8 @@ pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
-  cluster/history cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
-  steward/policy lib/process postgres/host supervisor/client platform/local platform/adopt)
+  cluster/history cluster/rolling cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
+  steward/policy lib/process postgres/host supervisor/client platform/rollout platform/local platform/adopt)
 pgherd_module(NAME cli/kubectl DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/model cluster/spec cluster/client
   cluster/kube_api cli/ctl
   platform/kubernetes)

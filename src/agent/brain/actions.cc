@@ -253,7 +253,8 @@ void Agent::restart(bool as_primary, std::string_view rule) {
                       if (result && restored.known())
                           return requests_.answer_restored(restored, std::move(answer));
                       answer(result ? CommandAnswer{200, "restarted successfully"}
-                                    : CommandAnswer{503, "restart failed: " + result.error().message});
+                                    : CommandAnswer{503, "restart failed: " + result.error().message,
+                                                    api::Reason::attempt_failed});
                   });
 }
 

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "cluster/api/request.h"
+#include "cluster/api/steward_report.h"
 #include "cluster/model/cluster.h"
 #include "cluster/model/peer.h"
 #include "lib/base/time.h"
@@ -23,10 +25,11 @@ struct RestartRequest {
     Timeline restored_timeline;
 };
 
-// The answer to a command: an HTTP status and a line for people.
+// The answer to a command: an HTTP status, a line for people, and a reason for programs.
 struct CommandAnswer {
     int status = 200;
     std::string text;
+    api::Reason reason = api::Reason::none;
 };
 
 // How long the store may take to write what somebody has asked for.
@@ -55,7 +58,7 @@ class Commands {
     // A leader that cannot reach the store asks this member to confirm it. An error says why it does not.
     virtual Result<FailsafeAnswer> failsafe(const FailsafeMessage& message) = 0;
     // The steward beside this agent tells how its duties do, and its metrics.
-    virtual void take_steward_report(JsonObject duties, std::string metrics) = 0;
+    virtual void take_steward_report(api::StewardUpdate update) = 0;
     // Claims the number of a timeline that nobody has, for an instance that is being restored. The answer has
     // it as its text.
     virtual void claim_timeline(Answer answer) = 0;

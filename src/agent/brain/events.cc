@@ -8,6 +8,7 @@
 #include "agent/brain/event_types.h"
 #include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
+#include "cluster/api/events.h"
 #include "lib/base/assert.h"
 #include "lib/json/json.h"
 
@@ -42,12 +43,12 @@ Json value_of(const JsonObject& object, std::string_view key) {
     return value ? *value : Json(nullptr);
 }
 
-boost::json::array problem_list(const AgentState& state) {
-    boost::json::array list;
-    for (const auto& [kind, member, sentence] : cluster_problems(state))
-        list.push_back(JsonObject{{"kind", Json(to_string(kind))},
-                                  {"member", member.empty() ? Json(nullptr) : Json(member.text())},
-                                  {"text", sentence}});
+std::vector<api::ClusterProblem> problem_list(const AgentState& state) {
+    std::vector<api::ClusterProblem> list;
+    for (const health::Problem& problem : cluster_problems(state))
+        list.push_back({std::string(to_string(problem.kind)),
+                        problem.member.empty() ? std::nullopt : std::optional(problem.member.text()),
+                        problem.with_hint()});
     return list;
 }
 
@@ -60,16 +61,17 @@ void Events::show(const AgentState& state) {
     shown_ = state.seen.cluster;
     stale_ = !state.seen.store_ok;
     time_ = to_iso(state.seen.wall);
-    JsonObject now = cluster_body(state);
-    now["leader"] = shown_ && !shown_->unlocked() ? Json(shown_->leader->name.text()) : Json(nullptr);
-    now["primary"] = primary();
-    now["handing_over"] = handing_over();
-    now["upgrading"] = state.upgrade_holds();
-    now["config"] = config_body(state).value_or(JsonObject());
-    now["stale"] = stale_;
-    now["problems"] = problem_list(state);
-    now["troubles"] = object_of(troubles_);
-    now["decision"] = value_of(snapshot_, "decision");
+    api::ClusterSnapshot cluster{cluster_status(state)};
+    if (shown_ && !shown_->unlocked()) cluster.lock_holder = shown_->leader->name.text();
+    cluster.primary = primary();
+    cluster.handing_over = handing_over();
+    cluster.upgrading = state.upgrade_holds();
+    cluster.config = config_body(state).value_or(JsonObject());
+    cluster.stale = stale_;
+    cluster.problems = problem_list(state);
+    cluster.troubles = troubles_;
+    cluster.decision = value_of(snapshot_, "decision");
+    JsonObject now = to_object(cluster);
     const std::string before = ring_.last_id();
     compare(now);
     snapshot_ = std::move(now);
@@ -77,16 +79,17 @@ void Events::show(const AgentState& state) {
 }
 
 // Who takes writes: the leader, once its PostgreSQL runs as a primary.
-Json Events::primary() const {
+std::optional<std::string> Events::primary() const {
     const Member* leader = shown_ ? shown_->leader_member() : nullptr;
-    return leader && leader->takes_writes() ? Json(leader->name.text()) : Json(nullptr);
+    return leader && leader->takes_writes() ? std::optional(leader->name.text()) : std::nullopt;
 }
 
 // The leader, when it is about to stop. While nobody leads, it still is whoever was told before.
-Json Events::handing_over() const {
-    if (!shown_ || shown_->unlocked()) return value_of(snapshot_, "handing_over");
+std::optional<std::string> Events::handing_over() const {
+    if (!shown_ || shown_->unlocked())
+        return from_json_as<std::optional<std::string>>(value_of(snapshot_, "handing_over"));
     const Member* leader = shown_->leader_member();
-    return leader && leader->handing_over ? Json(leader->name.text()) : Json(nullptr);
+    return leader && leader->handing_over ? std::optional(leader->name.text()) : std::nullopt;
 }
 
 void Events::compare(const JsonObject& now) {

@@ -34,8 +34,8 @@ class Events {
   private:
     void add(std::string_view type, Json data, EventRing::Keep keep = EventRing::Keep::every);
     void compare(const JsonObject& now);
-    Json primary() const;
-    Json handing_over() const;
+    std::optional<std::string> primary() const;
+    std::optional<std::string> handing_over() const;
 
     EventRing ring_;
     std::shared_ptr<const ClusterView> shown_;

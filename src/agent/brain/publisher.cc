@@ -171,8 +171,8 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
         if (*pg.in_recovery) {
             member.receive_lsn = pg.received;
             member.replay_lsn = pg.replayed;
-            member.replication_state = pg.streaming()           ? "streaming"
-                                       : pg.in_archive_recovery ? "in archive recovery"
+            member.replication_state = pg.streaming()           ? kStreaming
+                                       : pg.in_archive_recovery ? kInArchiveRecovery
                                                                 : "";
         }
     }

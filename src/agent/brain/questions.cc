@@ -149,6 +149,7 @@ void Questions::confirmed(const PeerIdentity& asked, Instant until, const Result
     confirming_.erase(member);
     if (result) {
         vetoes_.erase(member);
+        failsafe_positions_[member] = result->position;
         const bool named = !result->from.name.empty();
         confirmations_[member] = {.until = until, .counts = named && !result->voted};
     } else {
@@ -165,6 +166,7 @@ void Questions::forget_failsafe() {
     confirming_.clear();
     confirmations_.clear();
     vetoes_.clear();
+    failsafe_positions_.clear();
     failsafe_round_until_ = Instant{};
 }
 

@@ -50,6 +50,8 @@ class Questions {
     Instant failsafe_round_until() const { return failsafe_round_until_; }
     // A member has refused to confirm this leader, and has not confirmed it since.
     bool failsafe_vetoed() const { return !vetoes_.empty(); }
+    // The WAL positions that the members have reported in their confirmations.
+    const std::map<MemberName, Lsn>& failsafe_positions() const { return failsafe_positions_; }
     void forget_failsafe();
 
     // Asks the server of `member` for its history.
@@ -77,6 +79,7 @@ class Questions {
     std::set<MemberName> confirming_;
     std::map<MemberName, ha::Confirmation> confirmations_;
     std::set<MemberName> vetoes_;
+    std::map<MemberName, Lsn> failsafe_positions_;
     Instant failsafe_round_until_;
     std::optional<ha::UpstreamAnswer> upstream_;
     bool asking_upstream_ = false;

@@ -18,6 +18,7 @@
 namespace pgherd::agent {
 
 using namespace std::chrono_literals;
+using api::Reason;
 
 namespace {
 constexpr std::string_view kConfig = "config";
@@ -116,7 +117,7 @@ void Requests::write_checked_config(std::string text, Expectation expect, Answer
 // --- poolers
 
 void Requests::pooler_holds(const MemberName& member, Answer answer) {
-    if (!state_.leads()) return answer({409, "this member does not lead"});
+    if (!state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
     if (!mirror_.view()->member(member)) return answer({404, "there is no member " + member.text()});
     poolers_that_hold_[member] = clock_.now();
     answer({200, "noted"});
@@ -171,7 +172,8 @@ std::optional<CommandAnswer> Requests::refuse_restored(const RestartRequest& req
     auto view = mirror_.view();
     if (!view || !state_.leads() || !instance_.state().primary())
         return CommandAnswer{409,
-                             "only the leader can take over restored data, and this member does not lead"};
+                             "only the leader can take over restored data, and this member does not lead",
+                             Reason::not_leader};
     if (view->claim.member != state_.config.name || view->claim.timeline != request.restored_timeline)
         return CommandAnswer{409, "another timeline was claimed since the restore began"};
     return std::nullopt;
@@ -180,7 +182,7 @@ std::optional<CommandAnswer> Requests::refuse_restored(const RestartRequest& req
 void Requests::claim_timeline(Answer answer) {
     auto view = mirror_.view();
     const std::string key(kTimeline);
-    if (!view || !state_.leads()) return answer({409, "this member does not lead"});
+    if (!view || !state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
     if (mirror_.writing(key)) return answer({409, "another timeline is being claimed"});
     const Timeline claimed = ha::unused_timeline(state_.seen);
     const Record* record = mirror_.record(key);
@@ -205,8 +207,9 @@ void Requests::ask_restart(const RestartRequest& request, Answer answer) {
     if (!meets_conditions(request)) return answer({503, "restart conditions are not satisfied"});
     // A reload takes a moment, after which the restart begins.
     if (const auto& running = instance_.running(); running && running->operation != ha::Operation::reload)
-        return answer({503, fmt::format("{} already in progress", ha::to_string(running->operation))});
-    if (restart_) return answer({503, "restart already in progress"});
+        return answer(
+            {503, fmt::format("{} already in progress", ha::to_string(running->operation)), Reason::busy});
+    if (restart_) return answer({503, "restart already in progress", Reason::busy});
     Duration timeout = request.timeout.value_or(state_.seen.config.primary_start_timeout);
     if (timeout <= Duration::zero()) timeout = 60s;
     restart_ = Restart{timeout, request.restored_timeline, std::move(answer)};
@@ -277,8 +280,10 @@ void Requests::reinitialize(bool force, bool from_leader, Answer answer) {
     if (state_.decision.memory.rewind == ha::Memory::Rewind::refused && !force)
         return answer({503, "This member has commits that the leader lacks. Use force to discard them."});
     if (const auto& running = instance_.running(); (running && !force) || asked_.to_reinitialize)
-        return answer({503, fmt::format("{} already in progress",
-                                        running ? ha::to_string(running->operation) : "reinitialize")});
+        return answer({503,
+                       fmt::format("{} already in progress",
+                                   running ? ha::to_string(running->operation) : "reinitialize"),
+                       Reason::busy});
     asked_.to_reinitialize = true;
     asked_.by_force = force;
     // As long as the leader may take to replace this member in the synchronous set.
@@ -316,15 +321,15 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
     return FailsafeAnswer{instance_.state().position, voted};
 }
 
-void Requests::take_steward_report(JsonObject duties, std::string metrics) {
-    state_.steward_duties = std::move(duties);
-    state_.steward_metrics = std::move(metrics);
+void Requests::take_steward_report(api::StewardUpdate update) {
+    state_.steward = std::move(update);
     state_.steward_reported = clock_.now();
 }
 
 void Requests::order(JsonObject order, Answer answer) {
-    if (state_.steward_duties.empty() || !on_order)
-        return answer({503, "no steward has reported to this agent, so there is nobody who could do this"});
+    if (state_.steward.report.duties.empty() || !on_order)
+        return answer({503, "no steward has reported to this agent, so there is nobody who could do this",
+                       Reason::no_steward});
     on_order(std::move(order));
     answer({202, "the steward is told"});
 }

@@ -65,7 +65,7 @@ class Requests : public Commands {
     void reload(Answer answer) override;
     void reinitialize(bool force, bool from_leader, Answer answer) override;
     Result<FailsafeAnswer> failsafe(const FailsafeMessage& message) override;
-    void take_steward_report(JsonObject duties, std::string metrics) override;
+    void take_steward_report(api::StewardUpdate update) override;
     void claim_timeline(Answer answer) override;
     void order(JsonObject order, Answer answer) override;
     void asked_by_candidate(Then answer) override;

@@ -18,8 +18,8 @@
 namespace pgherd::agent {
 namespace {
 
-HttpResponse json_answer(int status, const JsonObject& body) {
-    return {status, to_text(Json(body)), "application/json", {}};
+HttpResponse json_answer(int status, const auto& body) {
+    return {status, write_json(body), "application/json", {}};
 }
 
 HttpResponse json_or_502(const std::optional<JsonObject>& body, std::string_view what) {
@@ -33,9 +33,9 @@ struct ReadEndpoint {
 
 constexpr std::array kReads{
     ReadEndpoint{"/patroni", [](const AgentState& state,
-                                const HttpRequest&) { return json_answer(200, patroni_body(state)); }},
+                                const HttpRequest&) { return json_answer(200, member_status(state)); }},
     ReadEndpoint{"/cluster", [](const AgentState& state,
-                                const HttpRequest&) { return json_answer(200, cluster_body(state)); }},
+                                const HttpRequest&) { return json_answer(200, cluster_status(state)); }},
     ReadEndpoint{"/history",
                  [](const AgentState& state, const HttpRequest&) {
                      const auto& view = state.seen.cluster;
@@ -60,15 +60,15 @@ constexpr std::array kReads{
                  [](const AgentState& state, const HttpRequest& request) {
                      // For a browser, 503 would be an error that it reports to its user.
                      const bool missing =
-                         state.steward_duties.empty() && request.parameter("or") != "nothing";
+                         state.steward.report.duties.empty() && request.parameter("or") != "nothing";
                      return missing ? text_answer(503, "no steward has reported to this agent")
-                                    : json_answer(200, steward_body(state));
+                                    : json_answer(200, steward_report(state));
                  }},
     ReadEndpoint{"/upgrade", get_upgrade},
     ReadEndpoint{"/metrics",
                  [](const AgentState& state, const HttpRequest&) {
                      return HttpResponse{200,
-                                         metrics_text(state) + state.steward_metrics,
+                                         metrics_text(state) + state.steward.metrics,
                                          "text/plain; version=0.0.4; charset=utf-8",
                                          {}};
                  }},
@@ -123,7 +123,7 @@ constexpr auto kNeedServers =
 HttpResponse read(const AgentState& state, const HttpRequest& request) {
     auto endpoint = std::ranges::find(kReads, request.path, &ReadEndpoint::path);
     if (endpoint != kReads.end()) return endpoint->answer(state, request);
-    if (auto status = health_status(state, request)) return json_answer(*status, patroni_body(state));
+    if (auto status = health_status(state, request)) return json_answer(*status, member_status(state));
     return text_answer(404, "there is no " + request.path);
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include <boost/json/array.hpp>
 #include <fmt/format.h>
 
 #include "agent/brain/own_health.h"
@@ -12,26 +11,16 @@
 #include "cluster/spec/platform_settings.h"
 #include "lib/base/hash.h"
 #include "lib/json/fields.h"
-#include "lib/json/json.h"
 
 namespace pgherd::agent {
 namespace {
 
-Json number(Lsn lsn) {
-    return lsn.value;
-}
-Json text(std::string_view value) {
-    return Json(value);
-}
-
-JsonObject xlog(const PostgresState& pg) {
-    if (!*pg.in_recovery) return {{"location", number(pg.position)}};
-    Json at = nullptr;
-    if (pg.replayed_timestamp) at = to_iso_with_blank(*pg.replayed_timestamp);
-    return {{"received_location", number(pg.received)},
-            {"replayed_location", number(pg.replayed)},
-            {"replayed_timestamp", at},
-            {"paused", pg.replay_paused}};
+api::WalStatus xlog(const PostgresState& pg) {
+    if (!*pg.in_recovery) return {.location = pg.position.value};
+    return {.received_location = pg.received.value,
+            .replayed_location = pg.replayed.value,
+            .replayed_timestamp = pg.replayed_timestamp.transform(to_iso_with_blank),
+            .paused = pg.replay_paused};
 }
 
 // Members appear under their own names, whichever they connect with.
@@ -42,159 +31,76 @@ std::string receiver_name(const AgentState& state, const ReplicationRow& row) {
     return row.application_name;
 }
 
-boost::json::array replication(const AgentState& state) {
-    boost::json::array rows;
-    for (const ReplicationRow& row : state.seen.pg.replication)
-        rows.push_back(
-            JsonObject{{"usename", row.usename},
-                       {"application_name", receiver_name(state, row)},
-                       {"client_addr", row.client_addr.empty() ? Json(nullptr) : Json(row.client_addr)},
-                       {"state", row.state},
-                       {"sync_state", row.sync_state},
-                       {"sync_priority", row.sync_priority}});
-    return rows;
-}
-
 // What PostgreSQL says of itself.
-void add_server(JsonObject& body, const AgentState& state) {
+void add_server(api::MemberStatus& status, const AgentState& state) {
     const PostgresState& pg = state.seen.pg;
-    if (pg.postmaster_start_time)
-        body["postmaster_start_time"] = to_iso_with_blank(*pg.postmaster_start_time);
-    body["server_version"] = pg.server_version;
-    body["xlog"] = xlog(pg);
-    if (pg.reads_own_wal) body["reads_own_wal"] = true;
-    if (pg.standby() && !ha::has_verified_wal(pg, state.decision.memory)) body["wal_unverified"] = true;
-    if (pg.replay_held && pg.replay_held != ReplayObstacle::delay) body["replay_stands_still"] = true;
-    if (!state.uncopied_slots.empty())
-        body["uncopied_slots"] = boost::json::array(state.uncopied_slots.begin(), state.uncopied_slots.end());
-    if (is_sync_standby(state, false)) body["sync_standby"] = true;
-    if (is_sync_standby(state, true)) body["quorum_standby"] = true;
-    if (pg.timeline.known()) body["timeline"] = pg.timeline.value;
-    if (!state.published.replication_state.empty())
-        body["replication_state"] = state.published.replication_state;
-    if (!pg.replication.empty()) body["replication"] = replication(state);
-}
-
-JsonObject as_json(const ScheduledRestart& restart) {
-    JsonObject body{{"schedule", to_iso(restart.at)}};
-    if (restart.role) body["role"] = text(to_string(*restart.role));
-    if (!restart.postgres_version.empty()) body["postgres_version"] = restart.postgres_version;
-    if (restart.timeout)
-        body["timeout"] = std::chrono::duration_cast<std::chrono::seconds>(*restart.timeout).count();
-    if (restart.restart_pending) body["restart_pending"] = true;
-    return body;
-}
-
-JsonObject as_json(const std::map<std::string, PendingRestartReason>& reasons) {
-    JsonObject body;
-    for (const auto& [parameter, reason] : reasons)
-        body[parameter] = JsonObject{{"old_value", reason.old_value}, {"new_value", reason.new_value}};
-    return body;
+    if (pg.postmaster_start_time) status.postmaster_start_time = to_iso_with_blank(*pg.postmaster_start_time);
+    status.server_version = pg.server_version;
+    status.xlog = xlog(pg);
+    status.reads_own_wal = pg.reads_own_wal;
+    status.wal_unverified = pg.standby() && !ha::has_verified_wal(pg, state.decision.memory);
+    status.replay_stands_still = pg.replay_held && pg.replay_held != ReplayObstacle::delay;
+    status.uncopied_slots.assign(state.uncopied_slots.begin(), state.uncopied_slots.end());
+    status.sync_standby = is_sync_standby(state, false);
+    status.quorum_standby = is_sync_standby(state, true);
+    status.timeline = pg.timeline.value;
+    status.replication_state = state.published.replication_state;
+    for (const ReplicationRow& row : pg.replication)
+        status.replication.push_back(
+            {.usename = row.usename,
+             .application_name = receiver_name(state, row),
+             .client_addr = row.client_addr.empty() ? std::nullopt : std::optional(row.client_addr),
+             .state = row.state,
+             .sync_state = row.sync_state,
+             .sync_priority = row.sync_priority});
 }
 
 bool misses_leader(const AgentState& state) {
     return state.seen.pulse != ha::Pulse::heard && state.seen.cluster && !state.seen.cluster->unlocked();
 }
 
-void add_cluster_state(JsonObject& body, const AgentState& state) {
-    if (state.paused()) body["pause"] = true;
-    if (!state.seen.cluster || state.seen.cluster->unlocked()) body["cluster_unlocked"] = true;
-    if (state.failsafe_active || state.bound_in_failsafe()) body["failsafe_mode_is_active"] = true;
-    if (state.unsure_in_failsafe() && !state.leads()) body["failsafe_mode_unknown"] = true;
-    if (misses_leader(state)) body["leader_missed"] = state.seen.cluster->leader->modified.value();
-    if (const Revision left = state.decision.memory.left; left != Revision())
-        body["former_leaders_left"] = left.value();
-    if (state.published.era) body["era"] = *state.published.era;
-    if (!state.recalls.empty()) body["recalls"] = write_recollection(state.recalls);
-    body["dcs_last_seen"] = epoch_seconds(state.store_last_seen);
+void add_cluster_state(api::MemberStatus& status, const AgentState& state) {
+    status.pause = state.paused();
+    status.cluster_unlocked = !state.seen.cluster || state.seen.cluster->unlocked();
+    status.failsafe_mode_is_active = state.failsafe_active || state.bound_in_failsafe();
+    status.failsafe_mode_unknown = state.unsure_in_failsafe() && !state.leads();
+    if (misses_leader(state)) status.leader_missed = state.seen.cluster->leader->modified.value();
+    status.former_leaders_left = state.decision.memory.left.value();
+    status.era = state.published.era;
+    if (!state.recalls.empty()) status.recalls = write_recollection(state.recalls);
+    status.dcs_last_seen = epoch_seconds(state.store_last_seen);
 }
 
-void add_agent(JsonObject& body, const AgentState& state) {
-    JsonObject tags = state.config.tags.all;
-    if (state.standby_leaves()) tags["nofailover"] = true;
-    if (!tags.empty()) body["tags"] = std::move(tags);
-    if (auto id = system_id(state)) body["database_system_identifier"] = std::to_string(id->value());
-    if (state.published.pending_restart) {
-        body["pending_restart"] = true;
-        body["pending_restart_reason"] = as_json(state.published.pending_restart_reason);
-    }
-    if (state.settings_due) body["settings_due"] = true;
-    auto not_in_force = state.seen.pg.not_in_force;
-    not_in_force.merge(overruled_by_platform(state.config, state.seen.config));
-    if (!not_in_force.empty()) body["parameters_not_in_force"] = object_of(not_in_force);
-    if (state.scheduled_restart) body["scheduled_restart"] = as_json(*state.scheduled_restart);
-    if (state.published.crashed_lately) body["crashed_lately"] = true;
-    if (!state.seen.watchdog_usable) body["watchdog_failed"] = true;
-    if (state.seen.pg.room) body["room"] = *state.seen.pg.room;
-    body["patroni"] = JsonObject{{"version", text(kPatroniVersion)},
-                                 {"scope", state.config.scope},
-                                 {"name", state.config.name.text()}};
+void add_agent(api::MemberStatus& status, const AgentState& state) {
+    status.tags = state.config.tags;
+    if (state.standby_leaves()) status.tags.all["nofailover"] = status.tags.nofailover = true;
+    if (auto id = system_id(state)) status.database_system_identifier = std::to_string(id->value());
+    status.pending_restart = state.published.pending_restart;
+    if (status.pending_restart) status.pending_restart_reason = state.published.pending_restart_reason;
+    status.settings_due = state.settings_due;
+    status.parameters_not_in_force = state.seen.pg.not_in_force;
+    status.parameters_not_in_force.merge(overruled_by_platform(state.config, state.seen.config));
+    status.scheduled_restart = state.scheduled_restart.transform(api::PlannedRestart::of);
+    status.crashed_lately = state.published.crashed_lately;
+    status.watchdog_failed = !state.seen.watchdog_usable;
+    status.room = state.seen.pg.room;
+    status.agent = {std::string(kPatroniVersion), state.config.scope, state.config.name.text()};
 }
 
-void add_health(JsonObject& body, const AgentState& state) {
-    if (!state.seen.store_ok) body["store_unreachable"] = true;
+void add_health(api::MemberStatus& status, const AgentState& state) {
+    status.store_unreachable = !state.seen.store_ok;
     if (const auto ailment = own_ailment(state); ailment != health::Ailment::none) {
-        body["ailment"] = text(to_string(ailment));
-        body["ailment_text"] = describe(ailment, state.config.name);
+        status.ailment = to_string(ailment);
+        status.ailment_text = fmt::format("{} {}", describe(ailment, state.config.name), remedy(ailment));
     }
-    const Troubles troubles = own_troubles(state);
-    if (troubles.empty()) return;
-    body["needs_operator"] = in_one_text(troubles);
-    body["troubles"] = object_of(troubles);
-}
-
-// --- GET /cluster
-
-void add_position(JsonObject& body, std::string_view prefix, std::optional<Lsn> position,
-                  std::optional<std::uint64_t> lag) {
-    auto key = [&](std::string_view name) { return std::string(prefix).append(name); };
-    body[key("lsn")] = position ? to_string(*position) : std::string("unknown");
-    body[key("lag")] = lag ? Json(*lag) : Json("unknown");
-}
-
-JsonObject cluster_member(const AgentState& state, const ClusterView& view, const Member& member) {
-    const Listing listing = list_member(view, state.seen.config, member);
-    JsonObject body{{"name", member.name.text()},
-                    {"role", text(listing.role)},
-                    {"state", text(listing.state)},
-                    {"api_url", member.api_url}};
-    if (auto host = member.host(); !host.empty()) {
-        body["host"] = host;
-        body["port"] = member.port();
-    }
-    if (member.timeline) body["timeline"] = member.timeline->value;
-    if (member.pending_restart) {
-        body["pending_restart"] = true;
-        body["pending_restart_reason"] = as_json(member.pending_restart_reason);
-    }
-    if (member.scheduled_restart) body["scheduled_restart"] = as_json(*member.scheduled_restart);
-    if (!member.tags.all.empty()) body["tags"] = member.tags.all;
-    if (member.tls) body["tls"] = *member.tls;
-    const auto ailment = health::ailment_in(member);
-    if (ailment != health::Ailment::none) body["ailment"] = text(to_string(ailment));
-    if (turns_clients_away(ailment)) body["turns_clients_away"] = true;
-    if (view.led_by(member.name)) return body;
-    add_position(body, "receive_", member.receive_lsn, listing.receive_lag);
-    add_position(body, "replay_", member.replay_lsn, listing.replay_lag);
-    add_position(body, "", member.xlog_location, listing.lag);
-    return body;
+    status.troubles = own_troubles(state);
+    status.needs_operator = in_one_text(status.troubles);
 }
 
 }  // namespace
 
-JsonObject object_of(const std::map<std::string, std::string>& texts) {
-    JsonObject body;
-    for (const auto& [name, value] : texts) body[name] = value;
-    return body;
-}
-
 bool answers(const AgentState& state) {
     return state.seen.pg.running() && state.seen.pg.in_recovery.has_value();
-}
-
-std::string_view state_text(const AgentState& state) {
-    if (state.published.state == MemberState::running && !answers(state)) return "unknown";
-    return to_string(state.published.state);
 }
 
 bool is_sync_standby(const AgentState& state, bool quorum) {
@@ -218,15 +124,20 @@ std::int64_t epoch_seconds(WallTime time) {
 }
 
 // A steward reports every 15 s at least. What a dead one has said last must not pass for the present.
-JsonObject steward_body(const AgentState& state) {
+api::StewardReport steward_report(const AgentState& state) {
     constexpr Duration kLongestSilence = std::chrono::seconds(40);
-    JsonObject duties = state.steward_duties;
+    api::StewardReport report = state.steward.report;
     if (state.steward_reported && state.seen.now - *state.steward_reported > kLongestSilence)
-        duties["steward"] = JsonObject{{"state", "failing"},
-                                       {"text",
-                                        "the steward has stopped reporting, so no backups are made and "
-                                        "the other duties may be out of date"}};
-    return duties;
+        report.duties.push_back({.name = std::string(api::kSilentSteward),
+                                 .state = api::DutyState::failing,
+                                 .text = "the steward has stopped reporting, so no backups are made and "
+                                         "the other duties may be out of date"});
+    return report;
+}
+
+std::vector<health::Check> own_checks(const AgentState& state) {
+    return health::check_member(state.config.name.text(), {member_status(state), steward_report(state)},
+                                health::needs_stewards(state.seen.config.document));
 }
 
 std::string mark_of(const AgentState& state) {
@@ -240,43 +151,36 @@ std::string mark_of(const AgentState& state) {
         shown += fmt::format("upgrade: {}\n", to_string(view->upgrade->phase));
     shown += fmt::format("store: {}\nmisses the leader: {}\n", state.seen.store_ok, misses_leader(state));
     shown += fmt::format("ailment: {}\n", to_string(own_ailment(state)));
-    for (const auto& [topic, sentence] : own_troubles(state))
-        shown += fmt::format("{}: {}\n", topic, sentence);
-    for (const auto& [name, duty] : steward_body(state))
-        if (duty.is_object() && text_in(duty.get_object(), "state") == "failing")
-            shown += fmt::format("{}: {}\n", std::string_view(name), text_in(duty.get_object(), "text"));
+    for (const health::Check& check : own_checks(state))
+        if (check.failed()) shown += fmt::format("{}: {}\n", check.name, check.text);
     // A rollout that waits needs a person, too (platform/rollout/pause.h).
     if (const auto pods = number_in(object_or_empty(state.seen.config.document, "rollout"), "waits_after"))
         shown += fmt::format("rollout: {}\n", pods);
     return fmt::format("{:016x}", hash_of(shown));
 }
 
-JsonObject patroni_body(const AgentState& state) {
-    JsonObject body{{"state", text(state_text(state))}, {"role", text(to_string(state.published.role))}};
-    if (answers(state)) add_server(body, state);
-    add_cluster_state(body, state);
-    add_health(body, state);
-    add_agent(body, state);
-    return body;
+api::MemberStatus member_status(const AgentState& state) {
+    api::MemberStatus status{.state = state.published.state,
+                             .unresponsive = state.published.running() && !answers(state),
+                             .role = state.published.role};
+    if (answers(state)) add_server(status, state);
+    add_cluster_state(status, state);
+    add_health(status, state);
+    add_agent(status, state);
+    return status;
 }
 
-JsonObject cluster_body(const AgentState& state) {
-    JsonObject body;
-    boost::json::array members;
+api::ClusterStatus cluster_status(const AgentState& state) {
     const auto& view = state.seen.cluster;
-    if (view)
-        for (const auto& [name, member] : view->members)
-            members.push_back(cluster_member(state, *view, member));
-    body["members"] = std::move(members);
-    if (state.paused()) body["pause"] = true;
-    if (view && view->failover && view->failover->scheduled_at) {
-        JsonObject planned{{"at", to_iso(*view->failover->scheduled_at)}};
-        if (!view->failover->leader.empty()) planned["from"] = view->failover->leader.text();
-        if (!view->failover->candidate.empty()) planned["to"] = view->failover->candidate.text();
-        body["scheduled_switchover"] = std::move(planned);
+    if (!view) return {.pause = state.paused(), .scope = state.config.scope};
+    api::ClusterStatus cluster = api::list_cluster(*view, state.seen.config);
+    cluster.scope = state.config.scope;
+    for (api::ClusterMember& member : cluster.members) {
+        const auto ailment = health::ailment_in(view->members.at(MemberName(member.name)));
+        member.ailment = to_string(ailment);
+        member.turns_clients_away = turns_clients_away(ailment);
     }
-    body["scope"] = state.config.scope;
-    return body;
+    return cluster;
 }
 
 std::optional<JsonObject> config_body(const AgentState& state) {

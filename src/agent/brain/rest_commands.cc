@@ -7,7 +7,6 @@
 #include "agent/brain/rest_bodies.h"
 #include "cluster/patroni/peer.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 #include "lib/json/section.h"
 
 namespace pgherd::agent {
@@ -34,7 +33,9 @@ std::expected<JsonObject, CommandAnswer> read_body(const HttpRequest& request, b
 
 Commands::Answer as_answer(Reply reply) {
     return [reply = std::move(reply)](CommandAnswer answer) mutable {
-        reply(text_answer(answer.status, std::move(answer.text)));
+        HttpResponse response = text_answer(answer.status, std::move(answer.text));
+        response.headers.emplace_back(api::kReasonHeader, to_string(answer.reason));
+        reply(std::move(response));
     };
 }
 Commands::Answer as_json_answer(Reply reply) {
@@ -239,7 +240,7 @@ void post_reinitialize(WriteCall call) {
 
 void put_steward(WriteCall call) {
     with_body(call, false, [&](const JsonObject& body, Reply reply) {
-        call.commands.take_steward_report(object_or_empty(body, "duties"), text_in(body, "metrics"));
+        call.commands.take_steward_report(from_json_as<api::StewardUpdate>(body));
         reply(text_answer(200, "taken"));
     });
 }

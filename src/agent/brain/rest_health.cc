@@ -64,7 +64,7 @@ Health look(const AgentState& state, const HttpRequest& request) {
     Health health;
     Role role = state.published.role;
     health.knows_cluster = state.seen.cluster != nullptr;
-    health.running = state_text(state) == to_string(MemberState::running);
+    health.running = state.published.running() && answers(state);
     health.replica = replica_is_healthy(state, request);
     health.sync = is_sync_standby(state, false);
     health.quorum = is_sync_standby(state, true);
@@ -186,8 +186,7 @@ int readiness_status(const AgentState& state, const HttpRequest& request) {
     if (const auto ailment = own_ailment(state);
         turns_clients_away(ailment) && !(by_received && stops_replay(ailment)))
         return kNo;
-    if (!answers(state) || state.published.state != MemberState::running ||
-        state.published.replication_state != "streaming")
+    if (!answers(state) || state.published.state != MemberState::running || !state.published.streams())
         return kNo;
     bool can_measure = (state.seen.store_ok && state.seen.cluster) ||
                        state.seen.now < state.seen.failsafe_leader_until ||

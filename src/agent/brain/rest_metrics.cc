@@ -50,7 +50,7 @@ void add_server(Exposition& out, const AgentState& state) {
     out.family("patroni_xlog_replayed_timestamp");
     out.sample(fmt::format("{:.6f}", standby ? seconds(pg.replayed_timestamp) : 0.0));
     out.flag("patroni_xlog_paused", standby && pg.replay_paused);
-    out.flag("patroni_postgres_streaming", state.published.replication_state == "streaming");
+    out.flag("patroni_postgres_streaming", state.published.streams());
     out.flag("patroni_postgres_in_archive_recovery",
              state.published.replication_state == "in archive recovery");
     out.single("patroni_postgres_server_version", up ? pg.server_version : 0);
@@ -77,6 +77,15 @@ void add_cluster(Exposition& out, const AgentState& state) {
     out.single("patroni_failover_priority", tags.nofailover ? 0 : tags.failover_priority.value_or(1));
 }
 
+// The agent and the steward may both have a check of one name.
+void add_checks(Exposition& out, const AgentState& state) {
+    std::map<std::string, health::Level> levels;
+    for (const health::Check& check : own_checks(state))
+        levels[check.name] = std::max(levels[check.name], check.level);
+    if (!levels.empty()) out.family("pgherd_check_result");
+    for (const auto& [name, level] : levels) out.sample(static_cast<int>(level), {{"check", name}});
+}
+
 void add_own(Exposition& out, const AgentState& state) {
     if (state.build) {
         out.family("pgherd_build_info");
@@ -96,6 +105,7 @@ void add_own(Exposition& out, const AgentState& state) {
     const auto problems = cluster_problems(state);
     for (const health::Kind kind : health::kKindsInRecords)
         out.sample(std::ranges::count(problems, kind, &health::Problem::kind), {{"kind", to_string(kind)}});
+    add_checks(out, state);
     out.flag("pgherd_synchronous_mode", state.seen.config.synchronous_mode != SynchronousMode::off);
     if (!state.rule_counts.empty()) {
         out.family("pgherd_decisions_total");

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/api/upgrade_status.h"
 #include "lib/json/fields.h"
 #include "lib/json/section.h"
 
@@ -50,13 +51,9 @@ HttpResponse get_upgrade(const AgentState& state, const HttpRequest& /*request*/
     if (!state.seen.cluster) return text_answer(503, "the store has not been read yet");
     const auto& upgrade = state.seen.cluster->upgrade;
     if (!upgrade) return text_answer(404, "this cluster has had no upgrade");
-    const JsonObject body{{"phase", to_string(upgrade->phase)},
-                          {"from", upgrade->from},
-                          {"to", upgrade->to},
-                          {"began", to_iso(upgrade->began)},
-                          {"text", describe(*upgrade)},
-                          {"progress", upgrade->holds() ? state.progress : ""}};
-    return {200, to_text(body), "application/json", {}};
+    api::UpgradeStatus status = api::UpgradeStatus::of(*upgrade);
+    if (upgrade->holds()) status.progress = state.progress;
+    return {200, write_json(status), "application/json", {}};
 }
 
 void post_upgrade(WriteCall call) {

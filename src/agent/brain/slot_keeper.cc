@@ -29,7 +29,7 @@ bool has_logical_slots(const DynamicConfig& config) {
 
 }  // namespace
 
-void SlotKeeper::keep() {
+void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
     if (!mirror_.view()) return;
     plan_copies();
     if (!instance_.state().running() || !instance_.state().in_recovery) return;
@@ -45,7 +45,7 @@ void SlotKeeper::keep() {
     const bool promotes = running && running->operation == ha::Operation::promote;
     if (state_.paused() && !promotes) return;
     if (!running || promotes || running->operation == ha::Operation::checkpoint) keep_logical_slots();
-    if (!running) keep_physical_slots();
+    if (!running) keep_physical_slots(reached);
     // Until standbys know of a new slot, nobody can tell that a failover would lose it.
     if (instance_.state().primary()) publish_logical_slots(true);
 }
@@ -64,7 +64,7 @@ std::map<std::string, Lsn> SlotKeeper::leaders_positions() const {
     return positions;
 }
 
-void SlotKeeper::keep_physical_slots() {
+void SlotKeeper::keep_physical_slots(const std::map<MemberName, Lsn>& reached) {
     if (syncing_slots_) return;
     auto view = mirror_.view();
     Instant now = clock_.now();
@@ -76,7 +76,8 @@ void SlotKeeper::keep_physical_slots() {
                         .config = &state_.seen.config,
                         .positions = leaders_positions(),
                         .last_seen = {},
-                        .now = now};
+                        .now = now,
+                        .reached = reached};
     ha::note_slots(slots_last_seen_, input);
     input.last_seen = slots_last_seen_;
     state_.retained_slots = ha::retained_slots(input);

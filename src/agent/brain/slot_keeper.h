@@ -21,7 +21,8 @@ class SlotKeeper {
         : state_(state), mirror_(mirror), instance_(instance), clock_(clock), log_(log) {}
 
     // Called in each round, after its actions have begun.
-    void keep();
+    // `reached` is as in ha::SlotInput.
+    void keep(const std::map<MemberName, Lsn>& reached);
     // The positions of a leader's slots, to which standbys advance theirs.
     std::map<std::string, Lsn> positions() const;
     // Called before the lock is given up. False: not yet, because the store is still to get the positions at
@@ -36,7 +37,7 @@ class SlotKeeper {
   private:
     std::map<std::string, Lsn> leaders_positions() const;
     bool is_due(Instant kept) const;
-    void keep_physical_slots();
+    void keep_physical_slots(const std::map<MemberName, Lsn>& reached);
     void keep_logical_slots();
     void await_standbys();
     void plan_copies();

@@ -10,6 +10,7 @@
 #include "agent/ha/failsafe.h"
 #include "agent/ha/observation.h"
 #include "agent/health/commit_watch.h"
+#include "cluster/api/steward_report.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/model/cluster.h"
 #include "cluster/model/recollection.h"
@@ -48,8 +49,7 @@ struct AgentState {
     Histogram observations;                            // of PostgreSQL
     health::CommitWatch commits;
     // What the steward beside this agent has last told of itself. The agent only shows it.
-    JsonObject steward_duties;
-    std::string steward_metrics;
+    api::StewardUpdate steward;
     std::optional<Instant> steward_reported;
 
     bool paused() const { return seen.config.pause; }

@@ -58,7 +58,7 @@ Recollection StoreTrust::best() const {
 bool StoreTrust::is_newcomer() const {
     const auto& upgrade = stored_->upgrade;
     const bool upgraded = upgrade && kept_.value().scope == config_.scope &&
-                          std::ranges::count(upgrade->former_system_ids, kept_.value().system_id) > 0;
+                          upgrade->was_upgraded_from(kept_.value().system_id);
     return own().empty() && !upgraded;
 }
 

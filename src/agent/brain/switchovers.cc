@@ -12,6 +12,7 @@
 namespace pgherd::agent {
 
 using namespace std::chrono_literals;
+using api::Reason;
 
 namespace {
 constexpr Duration kSynchronousSoon = 10s;
@@ -50,21 +51,22 @@ std::optional<CommandAnswer> Switchovers::refuse(const FailoverRequest& request)
                                               kind_in_capitals(request))};
     if (!request.leader.empty() && !view->led_by(request.leader))
         return CommandAnswer{412, "leader name does not match"};
+    const auto impossible = [&](std::string_view why) {
+        return CommandAnswer{412, fmt::format("{} is not possible: {}", kind_of(request), why)};
+    };
     if (!request.candidate.empty()) {
-        const Member* candidate = view->member(request.candidate);
         if (view->led_by(request.candidate)) return CommandAnswer{400, "the candidate is the leader already"};
-        if (!candidate) return CommandAnswer{412, "candidate does not exists"};
-        if (!candidate->tags.may_lead())
-            return CommandAnswer{412, "the candidate has a tag that forbids it to lead"};
-        return std::nullopt;
+        if (!view->member(request.candidate)) return CommandAnswer{412, "candidate does not exists"};
     }
-    bool others = std::ranges::any_of(view->members, [&](const auto& entry) {
-        return !view->led_by(entry.first) && entry.second.tags.may_lead();
-    });
-    if (!others)
-        return CommandAnswer{
-            412,
-            fmt::format("{} is not possible: cluster does not have members except leader", kind_of(request))};
+    const auto is_candidate = [&](const auto& entry) {
+        return request.candidate.empty() ? !view->led_by(entry.first) : entry.first == request.candidate;
+    };
+    if (std::ranges::none_of(view->members, is_candidate))
+        return impossible("cluster does not have members except leader");
+    if (std::ranges::none_of(view->members, [&](const auto& entry) {
+            return is_candidate(entry) && entry.second.tags.may_lead();
+        }))
+        return impossible("no good candidates have been found");
     return std::nullopt;
 }
 
@@ -75,9 +77,10 @@ std::optional<CommandAnswer> Switchovers::lacks_synchronous(const FailoverReques
         return std::nullopt;
     if (view->config->standby_cluster) return std::nullopt;  // it acknowledges no commits
     if (request.candidate.empty() && view->sync.standbys.empty())
-        return CommandAnswer{412, "switchover is not possible: can not find sync_standby"};
+        return CommandAnswer{412, "switchover is not possible: can not find sync_standby",
+                             Reason::not_synchronous};
     if (!request.candidate.empty() && !view->sync.contains(request.candidate))
-        return CommandAnswer{412, "candidate name does not match with sync_standby"};
+        return CommandAnswer{412, "candidate name does not match with sync_standby", Reason::not_synchronous};
     return std::nullopt;
 }
 
@@ -147,8 +150,9 @@ std::optional<CommandAnswer> Switchovers::outcome_of_new_leader(const Waiting& w
     if (!as_asked) done += fmt::format(" instead of \"{}\"", wanted.text());
     if (const auto problem = health::why_no_writes(*view))
         return CommandAnswer{over ? 200 : 503,
-                             fmt::format("{}, but it takes no writes. {}", done, problem->text)};
-    if (!as_asked) return CommandAnswer{200, std::move(done)};
+                             fmt::format("{}, but it takes no writes. {}", done, problem->with_hint()),
+                             over ? Reason::not_as_asked : Reason::attempt_failed};
+    if (!as_asked) return CommandAnswer{200, std::move(done), Reason::not_as_asked};
     return CommandAnswer{
         200, fmt::format("Successfully {} over to \"{}\"", planned ? "switched" : "failed", leader)};
 }
@@ -160,13 +164,16 @@ std::optional<CommandAnswer> Switchovers::outcome(const Waiting& waiting) const 
     if (!view->unlocked() && !view->led_by(waiting.old_leader)) return outcome_of_new_leader(waiting);
     bool still_there = mirror_.record(std::string(kFailover)) != nullptr;
     if (!still_there && view->led_by(waiting.old_leader))
-        return CommandAnswer{503, fmt::format("{} failed{}", kind_in_capitals(waiting.request),
-                                              state_.leads() ? ": " + state_.request_refusal : "")};
+        return CommandAnswer{503,
+                             fmt::format("{} failed{}", kind_in_capitals(waiting.request),
+                                         state_.leads() ? ": " + state_.request_refusal : ""),
+                             Reason::attempt_failed};
     if (clock_.now() >= waiting.until)
         return CommandAnswer{503,
                              fmt::format("{} status unknown after {}; see the list of members",
                                          kind_in_capitals(waiting.request),
-                                         to_text(2 * std::max<Duration>(10s, state_.seen.config.loop_wait)))};
+                                         to_text(2 * std::max<Duration>(10s, state_.seen.config.loop_wait))),
+                             Reason::attempt_failed};
     return std::nullopt;
 }
 

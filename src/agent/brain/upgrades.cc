@@ -8,7 +8,6 @@
 #include "agent/brain/rest_auth.h"
 #include "agent/ha/slots.h"
 #include "cluster/patroni/record_upgrade.h"
-#include "lib/json/fields.h"
 
 namespace pgherd::agent {
 
@@ -44,7 +43,7 @@ std::string upgrade_refusal(const ClusterView& view) {
     for (const auto& [name, member] : view.members) {
         if (!member.build)
             return fmt::format("{} runs Patroni or pgherd 0.1. Replace that first.", name.text());
-        if (name != leader->name && member.replication_state != "streaming")
+        if (name != leader->name && !member.streams())
             return fmt::format("{} does not stream. Repair it, or stop its agent.", name.text());
     }
     for (const MemberName& name : view.sync.standbys)
@@ -155,8 +154,9 @@ void Upgrades::run_beside(UpgradeStep step) {
 
 // The steward knows which versions its pgBackRest can back up.
 std::string Upgrades::backups_refusal(int to) const {
-    const JsonObject& backup = object_or_empty(state_.steward_duties, "backup");
-    return text_in(object_or_empty(backup, "upgrade_to"), std::to_string(to));
+    const auto& obstacles = state_.steward.report.duty("backup").upgrade_to;
+    const std::string version = std::to_string(to);
+    return obstacles && obstacles->contains(version) ? obstacles->at(version) : "";
 }
 
 void Upgrades::rehearse() {

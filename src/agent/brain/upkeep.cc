@@ -94,7 +94,7 @@ void Agent::maintain() {
     // The standbys may have left for another leader, of whom a watch that has stalled would never tell.
     if (state_.commits.waiting() && mirror_.ok() && ports_.clock.now() - mirror_.read_at() >= 1s)
         mirror_.reload();
-    slots_.keep();
+    slots_.keep(questions_.failsafe_positions());
 }
 
 // A standby that has begun to stream from this primary can join the synchronous set at once. It says so in
@@ -103,7 +103,7 @@ void Agent::notice_standbys() {
     std::set<MemberName> streaming;
     if (const auto view = mirror_.view())
         for (const auto& [name, member] : view->members)
-            if (member.replication_state == "streaming") streaming.insert(name);
+            if (member.streams()) streaming.insert(name);
     const bool more = !std::ranges::includes(streaming_, streaming);
     streaming_ = std::move(streaming);
     if (more && instance_.state().primary()) instance_.observe();

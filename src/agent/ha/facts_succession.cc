@@ -108,7 +108,7 @@ void judge_first_checkpoint(Facts& f) {
                        bytes_between(pg.checkpoint.lsn, pg.position) > kLargeCheckpoint;
     const bool may_wait_for_it = std::ranges::any_of(f.view.members, [&](const auto& entry) {
         const auto& [name, member] = entry;
-        const bool follows = member.replication_state == "streaming" && member.timeline == pg.timeline;
+        const bool follows = member.streams() && member.timeline == pg.timeline;
         return name != f.self() && !follows && member.state != MemberState::starting;
     });
     if (!large || !may_wait_for_it)

@@ -97,7 +97,7 @@ bool streams_from_here(const Facts& f, const MemberName& name) {
     if (member == nullptr) return true;
     const std::string application_name = syncrep::Naming{f.seen.self.qualifier, &f.view.members}.of(name);
     return member->running() && std::ranges::any_of(f.seen.pg.replication, [&](const ReplicationRow& row) {
-               return row.application_name == application_name && row.state == "streaming";
+               return row.application_name == application_name && row.streams();
            });
 }
 
@@ -141,9 +141,7 @@ void judge_data(Facts& f) {
     u.outdated = !f.view.initialize && f.view.era.lost && f.seen.knows_store &&
                  f.system_id->value() < f.view.era.system_id.value();
     if (!f.wrong_system || !f.view.upgrade) return;
-    const auto is_former = [&](SystemId id) {
-        return std::ranges::count(f.view.upgrade->former_system_ids, id) > 0;
-    };
+    const auto is_former = [&](SystemId id) { return f.view.upgrade->was_upgraded_from(id); };
     u.missed = is_former(*f.system_id) || (upgraded && u.switched && is_former(upgraded->former_system_id));
 }
 

@@ -78,7 +78,8 @@ std::map<std::string, Lsn> wanted_slots(const SlotInput& input) {
             want(slot_name(name));
         // Nobody streams with this one now, so it would hold WAL for ever.
         else if (for_all && member.xlog_location && input.config->member_slots_ttl > Duration::zero())
-            want(slot_name(name), *member.xlog_location);
+            want(slot_name(name), std::max(*member.xlog_location,
+                                           input.reached.contains(name) ? input.reached.at(name) : Lsn{}));
     }
     if (!for_all) return wanted;
     for (const auto& [slot, since] : input.last_seen)
@@ -141,7 +142,7 @@ CopyTurn copy_turn(const MemberName& self, const ClusterView& cluster, const Dyn
     bool replaceable = false;
     for (const auto& [name, member] : cluster.members) {
         if (name == self || cluster.led_by(name) || member.tags.nostream) continue;
-        const bool streams = member.running() && member.replication_state == "streaming";
+        const bool streams = member.running() && member.streams();
         const bool steps_back = name < self && member.tags.nosync && cluster.sync.contains(name);
         earlier += name < self && member.tags.may_lead() ? 1 : 0;
         another_is_away = another_is_away || !streams || steps_back;

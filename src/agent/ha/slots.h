@@ -28,6 +28,8 @@ struct SlotInput {
     // When each member's slot was last one of a member that is there. It is kept for member_slots_ttl.
     std::map<std::string, Instant> last_seen;
     Instant now;
+    // What the members have told a leader that has lost the store. Their records stand still meanwhile.
+    std::map<MemberName, Lsn> reached = {};
 };
 
 // The slots that this member keeps, with their positions. Position 0 leaves an existing slot as it is. A

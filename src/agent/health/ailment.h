@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/api/member_status.h"
 #include "cluster/model/member.h"
 
 namespace pgherd::health {
@@ -33,8 +34,9 @@ enum class Ailment {
 std::string_view to_string(Ailment ailment);
 Ailment parse_ailment(std::string_view name);
 
-// One or two sentences: what is wrong, and what to do. Empty for `none`.
+// A sentence on what is wrong, and one on what to do. Empty for `none`.
 std::string describe(Ailment ailment, const MemberName& member);
+std::string_view remedy(Ailment ailment);
 
 bool stops_replay(Ailment ailment);
 // A load balancer should send no clients there. A server whose connections are used up keeps its place: it
@@ -42,6 +44,7 @@ bool stops_replay(Ailment ailment);
 bool turns_clients_away(Ailment ailment);
 
 Ailment ailment_in(const Member& record);
+Ailment ailment_in(const api::MemberStatus& status);
 void note_ailment(Member& record, Ailment ailment);
 
 }  // namespace pgherd::health

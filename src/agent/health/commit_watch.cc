@@ -15,7 +15,7 @@ std::optional<Lsn> confirmed_position(const PostgresState& pg, bool worked_befor
     if (!pg.primary() || pg.synchronous_standby_names.empty()) return pg.position;
     std::vector<Lsn> flushed;
     for (const ReplicationRow& row : pg.replication) {
-        if (row.state != "streaming") continue;
+        if (!row.streams()) continue;
         if (row.sync_state == "sync" || row.sync_state == "quorum")
             flushed.push_back(row.flush_lsn);
         else if (worked_before)  // it confirms nothing, but may have been named a moment ago

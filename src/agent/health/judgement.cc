@@ -12,13 +12,12 @@
 namespace pgherd::health {
 namespace {
 
-constexpr std::string_view kStreaming = "streaming";
-constexpr std::string_view kFromArchive = "in archive recovery";
+using Report = api::MemberStatus;
 
-template <class... Arguments>
-Problem problem(Kind kind, const MemberName& member, fmt::format_string<Arguments...> text,
-                Arguments&&... arguments) {
-    return {kind, member, fmt::format(text, std::forward<Arguments>(arguments)...)};
+constexpr const char* kSeePostgresLog = "PostgreSQL's log there says why.";
+
+Problem ailing(Kind kind, const MemberName& member, Ailment ailment) {
+    return {kind, member, describe(ailment, member), std::string(remedy(ailment))};
 }
 
 const DynamicConfig& config_of(const ClusterView& view) {
@@ -35,15 +34,18 @@ bool claims_to_lead(Role role) {
 }
 
 Problem not_running(Kind kind, const Member& member) {
-    return problem(kind, member.name, "{} does not run: its state is \"{}\". Its log says why.",
-                   member.name.text(), to_string(member.state));
+    return {kind, member.name,
+            fmt::format("{} does not run: its state is \"{}\".", member.name.text(), to_string(member.state)),
+            "Its log says why."};
 }
 
 std::optional<Problem> holding_upgrade(const ClusterView& view) {
     if (!view.upgrade || !view.upgrade->holds()) return std::nullopt;
-    const std::string stands = describe(*view.upgrade);
-    if (view.leader_member() != nullptr) return Problem{Kind::no_writes, {}, stands};
-    return problem(Kind::no_writes, {}, "{} It goes on or back as soon as an agent runs.", stands);
+    return Problem{Kind::no_writes,
+                   {},
+                   describe(*view.upgrade),
+                   view.leader_member() ? "`pgherd ctl operations` shows its progress."
+                                        : "It goes on or back as soon as an agent runs."};
 }
 
 // The cluster as its members say it is, and what is wrong with it.
@@ -65,21 +67,18 @@ class Inspection {
         miss_members();
         if (view_.leader_member() && (view_.members.size() > 1 || somebody_is_gone_)) seek_successor();
         if (config_.pause)
-            add(Kind::paused, {},
-                "The cluster is paused, so nobody takes over if the leader fails. Run `pgherd ctl resume` "
-                "when the maintenance is over.");
+            add(Kind::paused, {}, "The cluster is paused, so nobody takes over if the leader fails.",
+                "Run `pgherd ctl resume` when the maintenance is over.");
         if (!view_.config_error.empty())
             add(Kind::store, {},
-                "The configuration in the store is invalid: {}. Correct it with `pgherd ctl edit-config`.",
-                view_.config_error);
+                fmt::format("The configuration in the store is invalid: {}.", view_.config_error),
+                "Correct it with `pgherd ctl edit-config`.");
         return std::move(problems_);
     }
 
   private:
-    template <class... Arguments>
-    void add(Kind kind, const MemberName& member, fmt::format_string<Arguments...> text,
-             Arguments&&... arguments) {
-        problems_.push_back(problem(kind, member, text, std::forward<Arguments>(arguments)...));
+    void add(Kind kind, const MemberName& member, std::string text, std::string hint) {
+        problems_.push_back({kind, member, std::move(text), std::move(hint)});
     }
 
     MemberName leader_name() const { return view_.unlocked() ? MemberName() : view_.leader->name; }
@@ -89,7 +88,7 @@ class Inspection {
         const auto found = reports_.find(name);
         if (found == reports_.end() || !found->second) return nullptr;
         const Report& report = *found->second;
-        return report.name.empty() || report.name == name ? &report : nullptr;
+        return report.agent.name.empty() || report.agent.name == name.text() ? &report : nullptr;
     }
     bool is_silent(const MemberName& name) const { return reports_.contains(name) && !report_of(name); }
 
@@ -99,47 +98,49 @@ class Inspection {
         const std::string& name = member.name.text();
         if (!asked->second)
             return add(Kind::no_answer, member.name,
-                       "{} does not answer: {}. Check its machine and its agent.", name,
-                       asked->second.error().message);
+                       fmt::format("{} does not answer: {}.", name, asked->second.error().message),
+                       "Check its machine and its agent.");
         const Report* report = report_of(member.name);
         if (!report)
             return add(Kind::disagreement, member.name,
-                       "{} answers at the address of {}. Correct restapi.connect_address.",
-                       asked->second->name.text(), name);
+                       fmt::format("{} answers at the address of {}.", asked->second->agent.name, name),
+                       "Correct restapi.connect_address.");
         compare(member, *report);
         member.state = report->state;
         member.role = report->role;
         member.replication_state = report->replication_state;
         member.replay_lsn.reset();
-        note_ailment(member, report->ailment == Ailment::none && waits_for_nobody(member, *report)
+        const Ailment ailment = ailment_in(*report);
+        note_ailment(member, ailment == Ailment::none && waits_for_nobody(member, *report)
                                  ? Ailment::commits_wait
-                                 : report->ailment);
+                                 : ailment);
     }
 
     void compare(const Member& record, const Report& report) {
         const std::string& name = record.name.text();
-        if (report.lacks_store) return problems_.push_back(lacks_store(record.name));
+        if (report.store_unreachable || report.failsafe_mode_is_active)
+            return problems_.push_back(lacks_store(record.name));
         if (record.running() && claims_to_lead(record.role) != claims_to_lead(report.role))
             add(Kind::disagreement, record.name,
-                "The store gives {} the role {}, but it says {} itself. If that lasts, check whether the "
-                "store was restored or replaced.",
-                name, to_string(record.role), to_string(report.role));
-        else if (report.knows_no_leader && !view_.unlocked())
+                fmt::format("The store gives {} the role {}, but it says {} itself.", name,
+                            to_string(record.role), to_string(report.role)),
+                "If that lasts, check whether the store was restored or replaced.");
+        else if (report.cluster_unlocked && !view_.unlocked())
             add(Kind::disagreement, record.name,
-                "The store names {} as the leader, but {} knows of none. If that lasts, check whether both "
-                "use the same store.",
-                leader_name().text(), name);
-        else if (report.misses_leader && !view_.unlocked())
+                fmt::format("The store names {} as the leader, but {} knows of none.", leader_name().text(),
+                            name),
+                "If that lasts, check whether both use the same store.");
+        else if (report.leader_missed && !view_.unlocked())
             add(Kind::no_answer, record.name,
-                "{} hears nothing from the leader {}. Check the network between them.", name,
-                leader_name().text());
+                fmt::format("{} hears nothing from the leader {}.", name, leader_name().text()),
+                "Check the network between them.");
     }
 
     // Patroni and earlier releases do not say themselves that their commits wait.
     bool waits_for_nobody(const Member& member, const Report& report) const {
         const bool needs_standbys = config_.synchronous_mode_strict || !view_.sync.standbys.empty();
         return view_.led_by(member.name) && is_synchronous(config_) && needs_standbys &&
-               report.confirming == 0;
+               std::ranges::none_of(report.replication, &api::Receiver::confirms);
     }
 
     // Whether it takes writes is for why_no_writes() to say.
@@ -147,23 +148,24 @@ class Inspection {
         const Ailment ailment = ailment_in(leader);
         if (!leader.running() || is_silent(leader.name)) return;
         if (stops_replay(ailment) && config_.standby_cluster)
-            problems_.push_back({Kind::replay, leader.name, describe(ailment, leader.name)});
+            problems_.push_back(ailing(Kind::replay, leader.name, ailment));
         if (leader.role == Role::standby_leader && leader.replication_state.empty())
             add(Kind::not_streaming, leader.name,
-                "The standby leader {} gets no WAL. Check the cluster that it follows, and PostgreSQL's log.",
-                leader.name.text());
+                fmt::format("The standby leader {} gets no WAL.", leader.name.text()),
+                "Check the cluster that it follows, and PostgreSQL's log.");
         const Report* report = report_of(leader.name);
-        const auto streaming =
-            static_cast<std::size_t>(std::ranges::count_if(view_.members, [&](auto& entry) {
-                const Member& other = entry.second;
-                return other.name != leader.name && other.replication_state == kStreaming &&
-                       !view_.member(other.tags.replicatefrom) && !is_silent(other.name);
-            }));
-        if (report && ailment == Ailment::none && report->receivers < streaming)
+        if (!report || ailment != Ailment::none) return;
+        const auto receivers = std::ranges::count_if(report->replication, &api::Receiver::streams);
+        const auto streaming = std::ranges::count_if(view_.members, [&](auto& entry) {
+            const Member& other = entry.second;
+            return other.name != leader.name && other.streams() && !view_.member(other.tags.replicatefrom) &&
+                   !is_silent(other.name);
+        });
+        if (receivers < streaming)
             add(Kind::not_streaming, leader.name,
-                "{} sends WAL to only {} of the {} standbys that say they stream. Check the network, and "
-                "whom they follow.",
-                leader.name.text(), report->receivers, streaming);
+                fmt::format("{} sends WAL to only {} of the {} standbys that say they stream.",
+                            leader.name.text(), receivers, streaming),
+                "Check the network, and whom they follow.");
     }
 
     void inspect_standby(const Member& member) {
@@ -173,23 +175,28 @@ class Inspection {
             problems_.push_back(not_running(Kind::member_down, member));
         else if (member.role == Role::primary)
             add(Kind::member_down, member.name,
-                "{} runs as a primary, but is not the leader. Keep clients away from it.", name);
+                fmt::format("{} runs as a primary, but is not the leader.", name),
+                "Keep clients away from it.");
         else if (ailment != Ailment::none)
-            problems_.push_back({stops_replay(ailment) ? Kind::replay : Kind::member_down, member.name,
-                                 describe(ailment, member.name)});
+            problems_.push_back(
+                ailing(stops_replay(ailment) ? Kind::replay : Kind::member_down, member.name, ailment));
         else if (!gets_wal(member))
-            add(Kind::not_streaming, member.name, "{} does not stream{}. PostgreSQL's log there says why.",
-                name, member.replication_state == kFromArchive ? ", and gets WAL from the archive only" : "");
+            add(Kind::not_streaming, member.name,
+                fmt::format("{} does not stream{}.", name,
+                            member.replication_state == kInArchiveRecovery
+                                ? ", and gets WAL from the archive only"
+                                : ""),
+                kSeePostgresLog);
         else if (const Member* leader = view_.leader_member();
                  leader && leader->timeline && member.timeline && *member.timeline < *leader->timeline &&
                  !member.tags.nostream)
-            add(Kind::not_streaming, member.name, "{} is still on timeline {}, and the leader is on {}.",
-                name, member.timeline->value, leader->timeline->value);
+            add(Kind::not_streaming, member.name,
+                fmt::format("{} is still on timeline {}, and the leader is on {}.", name,
+                            member.timeline->value, leader->timeline->value),
+                kSeePostgresLog);
     }
 
-    static bool gets_wal(const Member& member) {
-        return member.replication_state == kStreaming || member.tags.nostream;
-    }
+    static bool gets_wal(const Member& member) { return member.streams() || member.tags.nostream; }
 
     // Those who have left a trace, by the names of their slots. The name is empty where only the slot is
     // left.
@@ -211,16 +218,17 @@ class Inspection {
         const std::size_t present = view_.members.size();
         for (const auto& [slot, name] : traces)
             add(Kind::member_gone, name,
-                "{} is gone. Start it again. If it was removed on purpose, it is forgotten after "
-                "member_slots_ttl ({} min).",
-                name.empty() ? "The member with the slot " + slot : name.text(),
-                std::chrono::ceil<std::chrono::minutes>(config_.member_slots_ttl).count());
+                fmt::format("{} is gone.", name.empty() ? "The member with the slot " + slot : name.text()),
+                fmt::format("Start it again. If it was removed on purpose, it is forgotten after "
+                            "member_slots_ttl ({} min).",
+                            std::chrono::ceil<std::chrono::minutes>(config_.member_slots_ttl).count()));
         const bool too_few = std::cmp_less(present + traces.size(), expected);
         if (too_few)
             add(Kind::member_gone, {},
-                "The cluster has {} of its {} members. Start the others. If they were removed on purpose, "
-                "run `pgherd ctl edit-config --set {}={}`.",
-                present, expected, kMembersKey, present);
+                fmt::format("The cluster has {} of its {} members.", present, expected),
+                fmt::format("Start the others. If they were removed on purpose, run `pgherd ctl edit-config "
+                            "--set {}={}`.",
+                            kMembersKey, present));
         somebody_is_gone_ = too_few || !traces.empty();
     }
 
@@ -234,9 +242,10 @@ class Inspection {
     // is at least this much.
     bool lags_too_much(const Member& member) const {
         const Report* report = report_of(member.name);
+        const Lsn received = report && report->xlog && !report->promoted() ? report->xlog->furthest() : Lsn{};
         const std::int64_t allowed = config_.maximum_lag_on_failover;
-        return report && report->received.valid() && view_.status.optime && allowed >= 0 &&
-               std::cmp_greater(bytes_between(report->received, *view_.status.optime), allowed);
+        return received.valid() && view_.status.optime && allowed >= 0 &&
+               std::cmp_greater(bytes_between(received, *view_.status.optime), allowed);
     }
 
     void seek_successor() {
@@ -245,20 +254,24 @@ class Inspection {
                 return follows(entry.second) && condition(entry.second);
             });
         };
-        const auto nobody = [&](std::string_view why) {
-            add(Kind::no_successor, {}, "Nobody could take over from {}: {}", leader_name().text(), why);
+        const auto nobody = [&](std::string_view why, std::string hint) {
+            add(Kind::no_successor, {},
+                fmt::format("Nobody could take over from {}: {}.", leader_name().text(), why),
+                std::move(hint));
         };
         if (!any([](const Member&) { return true; }))
-            nobody("no standby follows it. Bring one back.");
+            nobody("no standby follows it", "Bring one back.");
         else if (!any([](const Member& member) { return member.tags.may_lead(); }))
-            nobody("the tags of all standbys that follow it forbid them to lead.");
+            nobody("the tags of all standbys that follow it forbid them to lead",
+                   "Remove the tag nofailover from one.");
         else if (is_synchronous(config_)) {
             if (!any([&](const Member& member) { return view_.sync.contains(member.name); }))
-                nobody("no standby is synchronous. Check their lag and their tags.");
+                nobody("no standby is synchronous", "Check their lag and their tags.");
         } else if (!any([&](const Member& member) {
                        return member.tags.may_lead() && !lags_too_much(member);
                    }))
-            nobody("its standbys lag by more than maximum_lag_on_failover.");
+            nobody("its standbys lag by more than maximum_lag_on_failover",
+                   "Check their disks and the network.");
     }
 
     ClusterView view_;
@@ -293,25 +306,29 @@ std::vector<Problem> judge(const ClusterView& view, const Reports& reports) {
 std::optional<Problem> why_no_writes(const ClusterView& view) {
     if (auto upgrade = holding_upgrade(view)) return upgrade;
     if (view.unlocked())
-        return problem(Kind::no_writes, {},
-                       "The cluster has no leader. If that lasts, the members' logs say what they wait for.");
+        return Problem{Kind::no_writes,
+                       {},
+                       "The cluster has no leader.",
+                       "If that lasts, the members' logs say what they wait for."};
     const MemberName& name = view.leader->name;
     const Member* leader = view.leader_member();
     if (!leader)
-        return problem(Kind::no_writes, name, "{} holds the lock, but has no record in the store.",
-                       name.text());
+        return Problem{Kind::no_writes, name,
+                       name.text() + " holds the lock, but has no record in the store.",
+                       "If that lasts, check its agent."};
     if (!leader->running()) return not_running(Kind::no_writes, *leader);
     Ailment ailment = ailment_in(*leader);
     if (config_of(view).standby_cluster) {
         if (leader->role != Role::standby_leader)
-            return problem(Kind::no_writes, name, "{} does not run as the standby leader yet.", name.text());
+            return Problem{Kind::no_writes, name, name.text() + " does not run as the standby leader yet.",
+                           "If that lasts, see its log."};
         if (stops_replay(ailment)) return std::nullopt;
     } else if (leader->role != Role::primary || leader->replay_lsn) {
         // A member has the role from the start of its promotion, and a replay position until the end.
         ailment = Ailment::not_promoted;
     }
     if (ailment == Ailment::none) return std::nullopt;
-    return Problem{Kind::no_writes, name, describe(ailment, name)};
+    return ailing(Kind::no_writes, name, ailment);
 }
 
 bool change_is_over(const ClusterView& view) {
@@ -322,11 +339,9 @@ bool change_is_over(const ClusterView& view) {
 }
 
 Problem lacks_store(const MemberName& member) {
-    return problem(
-        Kind::store, member,
-        "{} says that the store is unreachable, and no failover is possible without it. Repair the "
-        "store or the network.",
-        member.text());
+    return {Kind::store, member,
+            member.text() + " says that the store is unreachable, and no failover is possible without it.",
+            "Repair the store or the network."};
 }
 
 }  // namespace pgherd::health

@@ -1,5 +1,4 @@
-// Whether a cluster is usable and whole: one judgement for `ctl status`, the metrics, the events and the
-// page.
+// Whether a cluster is usable and whole. verdict.h adds the checks of its members.
 //
 // Usable: a leader takes writes, or in a standby cluster gets WAL. Whole: every member that should be there
 // runs, follows and serves its readers, and one of them could take over.
@@ -11,12 +10,14 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "agent/health/report.h"
+#include "agent/health/ailment.h"
+#include "cluster/api/member_status.h"
 #include "cluster/model/cluster.h"
 
 namespace pgherd::health {
@@ -46,8 +47,15 @@ std::string_view to_string(Kind kind);
 struct Problem {
     Kind kind;
     MemberName member;  // empty: it concerns the whole cluster
-    std::string text;   // whole sentences: what is wrong, and what to do
+    std::string text;   // whole sentences: what is wrong …
+    std::string hint;   // … and what to do
+
+    std::string with_hint() const { return text + " " + hint; }
 };
+
+// What members answer to GET /patroni; an error if one was asked in vain. A record in the store outlives its
+// member by up to a lease, and does not show an agent that hangs, so whoever can also asks the members.
+using Reports = std::map<MemberName, Result<api::MemberStatus>>;
 
 // Empty if the cluster is usable and whole. What a member reports counts more than its record; a member
 // without an entry in `reports` is judged by its record alone.

@@ -13,6 +13,7 @@
 #include "agent/brain/agent.h"
 #include "agent/brain/rest_auth.h"
 #include "agent/main/agent_main.h"
+#include "agent/main/checker.h"
 #include "agent/main/found_upstream.h"
 #include "agent/main/notes_file.h"
 #include "agent/main/recent_log.h"
@@ -50,10 +51,10 @@ using namespace std::chrono_literals;
 constexpr Duration kStorePatience = 10s;  // at the start of a member that does not run yet
 constexpr Duration kStoreAgain = 500ms;   // between two attempts to read it then
 
-// A reader of a stream keeps its connection, and so does a caller that waits for GET /why. All others come
-// and go, and must find room beside them.
+// A reader of a stream keeps its connection, and so does a caller that waits for GET /why or /checks.
+// All others come and go, and must find room beside them.
 constexpr std::size_t kReadersOfAStream = EventStreamOptions{}.max_readers + EventStreamOptions{}.reserved;
-constexpr std::size_t kTlsConnections = 3 * kReadersOfAStream + Storyteller::kMostWaiting + 128;
+constexpr std::size_t kTlsConnections = 3 * kReadersOfAStream + 2 * MemberRound::kMostWaiting + 128;
 
 // What this configuration refers to, and may change while we run.
 std::vector<std::string> files_of(const AgentConfig& config) {
@@ -137,6 +138,7 @@ class Brain {
     agent::KeptRecollection recollection_{read_file(voters_file_).value_or(""),
                                           [this](const std::string& text) { keep_recollection(text); }};
     Storyteller storyteller_{loop_, config_.ctl, journal_};
+    Checker checker_{loop_, config_.ctl};
     // GET /heartbeat: a comment now and then, and never an event.
     EventStream heartbeat_{[](std::string&) { return std::string(); }, {.heartbeat = 250ms}};
     std::unique_ptr<agent::Agent> agent_;
@@ -229,6 +231,8 @@ ServerExchangeHandler Brain::rest_api() {
                 return reply(std::move(*refusal));
         if (own->answer == OwnAnswer::why)
             return storyteller_.answer(agent_->state(), std::move(request), std::move(reply));
+        if (own->answer == OwnAnswer::checks)
+            return checker_.answer(agent_->state(), std::move(request), std::move(reply));
         if (own->answer == OwnAnswer::decisions)
             return reply({200, journal_.since(), "application/x-ndjson", {}});
         PGHERD_ASSERT(own->answer == OwnAnswer::log, request.path);
@@ -348,6 +352,7 @@ void Brain::reload() {
     config_ = *config;
     peers_.use_credentials(config->ctl);
     storyteller_.use_credentials(config->ctl);
+    checker_.use_credentials(config->ctl);
     postgres_->reconfigure(*config);
     agent_->reload(std::move(*config));
 }

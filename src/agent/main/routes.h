@@ -8,7 +8,7 @@
 
 namespace pgherd::app {
 
-enum class OwnAnswer { events, heartbeat, why, decisions, log };
+enum class OwnAnswer { events, heartbeat, why, checks, decisions, log };
 
 struct OwnRoute {
     agent::Route route;
@@ -19,6 +19,7 @@ inline constexpr std::array kOwnRoutes{
     OwnRoute{{"GET", "/events"}, OwnAnswer::events},
     OwnRoute{{"GET", "/heartbeat"}, OwnAnswer::heartbeat},
     OwnRoute{{"GET", "/why"}, OwnAnswer::why},
+    OwnRoute{{"GET", "/checks"}, OwnAnswer::checks},
     OwnRoute{{"GET", "/decisions"}, OwnAnswer::decisions},
     OwnRoute{{"GET", "/log", agent::Caller::anyone}, OwnAnswer::log},
 };

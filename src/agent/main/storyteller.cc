@@ -4,64 +4,38 @@
 
 #include <boost/json/array.hpp>
 
-#include "agent/brain/rest_auth.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
 namespace pgherd::app {
-
-using namespace std::chrono_literals;
-
 namespace {
 
-constexpr Duration kPatience = 2s;
-constexpr Duration kFresh = 1s;
 constexpr std::int64_t kUsual = 10;  // changes, if the request does not say
 
 }  // namespace
 
-void Storyteller::answer(const agent::AgentState& state, HttpRequest request, Reply reply) {
+Storyteller::Storyteller(EventLoop& loop, const CtlConfig& config, const agent::Journal& journal)
+    : journal_(journal),
+      round_(loop, config, {"decisions"},
+             {.completed = [this](const agent::AgentState&,
+                                  const MemberRound::Replies& replies) { tell(replies); },
+              .respond = [this](const HttpRequest& request) { return told(request); }}) {}
+
+void Storyteller::answer(const agent::AgentState& state, HttpRequest request, MemberRound::Reply reply) {
     if (const auto since = request.parameter("since"); since && !parse_iso(*since))
         return reply({400, "since: expected a time such as 2026-01-31T04:00:00+01:00\n", "text/plain", {}});
-    const bool fresh = told_ != Instant{} && loop_.clock().now() - told_ < kFresh;
-    if (fresh && waiting_.empty()) return reply(told(request));
-    if (waiting_.size() >= kMostWaiting && !agent::is_own_program(state, request))
-        return reply({503, "too many callers wait for this answer\n", "text/plain", {{"Retry-After", "2"}}});
-    waiting_.emplace_back(std::move(request), std::move(reply));
-    if (waiting_.size() == 1) ask(state);
+    round_.answer(state, std::move(request), std::move(reply));
 }
 
-void Storyteller::ask(const agent::AgentState& state) {
-    notes_ = journal_.since();
+void Storyteller::tell(const MemberRound::Replies& replies) {
+    std::string notes = journal_.since();
     silent_.clear();
-    unanswered_ = 1;  // ourselves
-    const Instant deadline = loop_.clock().now() + kPatience;
-    if (const auto& view = state.seen.cluster)
-        for (const auto& [name, member] : view->members) {
-            if (name == state.config.name || member.api_url.empty()) continue;
-            ++unanswered_;
-            client_.call("GET", member.api_url, "decisions", {}, deadline,
-                         scope_.bind([this, who = name.text()](const Result<HttpClientResponse>& answer) {
-                             heard(who, answer);
-                         }));
-        }
-    loop_.clock().post(scope_.bind([this] {
-        if (--unanswered_ == 0) tell();
-    }));
-}
-
-void Storyteller::heard(const std::string& member, const Result<HttpClientResponse>& answer) {
-    if (answer && answer->status == 200)
-        notes_ += answer->body;
-    else
-        silent_.push_back(member);
-    if (--unanswered_ == 0) tell();
-}
-
-void Storyteller::tell() {
-    story_ = story::tell(story::read_notes(std::exchange(notes_, {})));
-    told_ = loop_.clock().now();
-    for (auto& [request, reply] : std::exchange(waiting_, {})) reply(told(request));
+    for (const auto& [member, answers] : replies)
+        if (const auto text = api::accepted(answers.front()))
+            notes += *text;
+        else
+            silent_.push_back(member.text());
+    story_ = story::tell(story::read_notes(notes));
 }
 
 HttpResponse Storyteller::told(const HttpRequest& request) const {

@@ -19,7 +19,7 @@ bool may_be_inside_a_record(Lsn lsn) {
 Lsn confirmed_by_standbys(const PostgresState& pg, int count) {
     std::vector<Lsn> confirmed;
     for (const ReplicationRow& row : pg.replication)
-        if (row.state == "streaming" && (row.sync_state == "sync" || row.sync_state == "quorum"))
+        if (row.streams() && (row.sync_state == "sync" || row.sync_state == "quorum"))
             confirmed.push_back(may_be_inside_a_record(row.flush_lsn) ? row.replay_lsn : row.flush_lsn);
     if (count < 1 || std::cmp_less(confirmed.size(), count)) return {};
     std::ranges::sort(confirmed, std::greater{});

@@ -77,7 +77,7 @@ std::vector<Candidate> candidates(const Input& input) {
         const Rows rows = rows_of(input, name);
         if (rows.empty() || !suitable(input, member) || has_a_stranger(input, rows)) continue;
         const ReplicationRow& row = *std::ranges::max(rows, {}, &ReplicationRow::flush_lsn);
-        if (row.state != "streaming") continue;
+        if (!row.streams()) continue;
         found.push_back({name, member.tags.may_lead(), member.tags.sync_priority.value_or(1), standing(row),
                          row.flush_lsn});
     }

@@ -1,5 +1,5 @@
 // The page of one agent. It follows the agent's events (docs/reference/rest-api.md) and draws what they tell. Only
-// the steward's report is polled. Texts of the cluster are only ever set as text, never as HTML.
+// the verdict of GET /checks is polled. Texts of the cluster are only ever set as text, never as HTML.
 const $ = id => document.getElementById(id);
 const make = (tag, properties = {}, ...children) => {
   const element = Object.assign(document.createElement(tag), properties);
@@ -14,7 +14,7 @@ let without = null;          // since when nobody takes writes
 const lags = new Map();      // name -> [[time, bytes], …] of the last two minutes
 const kWindow = 120e3;
 let here = null;             // the name of the member whose agent has sent this page
-let duties = {};             // the last report of the steward beside it
+let verdict = null;          // the last answer of GET /checks
 const own = () => cluster?.members.find(member => member.name === here) ?? null;
 
 // --- words
@@ -43,12 +43,9 @@ const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).
 // --- the state in one sentence
 const follows = member => member.role !== 'leader' && ['streaming', 'in archive recovery'].includes(member.state);
 const healthy = member => !member.ailment && (member.role.includes('leader') ? member.name === cluster.primary : follows(member));
-const failing = () => Object.entries(duties).filter(([, {state}]) => state === 'failing');
-const attention = () => [
-  ...cluster.problems.map(({text}) => text),
-  ...Object.values(cluster.troubles).map(text => `${here ?? 'This member'}: ${text}`),
-  ...failing().map(([duty, {text}]) => `${titled(duty)} on ${here ?? 'this member'}: ${text}`),
-].map(withStamps);
+const subject = ({check, members}) => `${titled(check)}${members.length ? ` on ${list(members)}` : ''}`;
+const attention = () => (verdict?.checks ?? []).filter(({result}) => result === 'FAILED')
+  .map(row => withStamps(`${row.check === 'cluster' ? '' : `${subject(row)}: `}${row.text.replace(/\.?$/, '.')} ${row.hint}`));
 
 function sentence() {
   if (!connected) return ['bad', 'This agent does not answer.', 'The page goes on by itself as soon as it does. Another member may know more.'];
@@ -64,7 +61,7 @@ function sentence() {
   if (obstacle) return ['bad', 'Nobody takes writes.', paused + obstacle.text];
   const standbys = cluster.members.filter(follows).length;
   const detail = rest.length ? `${list(rest)}.` : standbys ? `${['One standby follows', 'Both standbys follow'][standbys - 1] ?? `All ${standbys} standbys follow`}.` : 'There is no standby.';
-  return [rest.length || attention().length ? 'busy' : 'good', `${cluster.primary} takes writes.`, paused + detail];
+  return [rest.length || cluster.problems.length || attention().length ? 'busy' : 'good', `${cluster.primary} takes writes.`, paused + detail];
 }
 
 function drawState() {
@@ -91,11 +88,10 @@ function drawProblems() {
 const pageOf = member => member.api_url?.replace(/[^/]*$/, 'ui').replace(/^https?:/, location.protocol);
 
 function backupLines() {
-  const duty = duties.backup, primary = cluster.members.find(({name}) => name === cluster.primary);
+  const duty = verdict?.backup;
   if (!Object.keys(cluster.config.pgherd?.backup?.repositories ?? {}).length) return ['none', 'pgherd makes no backups here.', 'No repository is configured.'];
-  if (!duty) return ['none', 'Not known.', 'No steward runs beside this agent.'];
+  if (!duty) return ['none', 'Not known.', 'No steward beside the primary has reported.'];
   const mood = duty.state === 'failing' ? 'bad' : 'none';
-  if (!duty.backups && primary && primary.name !== here) return [mood, 'The primary makes the backups.', make('a', {href: pageOf(primary)}, `See them on the page of ${primary.name}`)];
   const good = (duty.backups ?? []).filter(({damaged}) => !damaged), newest = good.at(-1), {window: reach} = duty;
   if (!newest) return [mood === 'bad' ? mood : 'busy', duty.backups ? 'There is no backup yet.' : 'Not known yet.', duty.work ?? withStamps(duty.text ?? '')];
   return [mood === 'bad' ? mood : reach ? 'good' : 'busy', `The last backup is ${ago(Math.max(0, Date.now() - new Date(newest.ended)) / 1000)} old.`,
@@ -199,21 +195,28 @@ async function drawChanges() {
   for (const item of $('changes').children) if (open.has(item.querySelector('time')?.dateTime)) item.querySelector('details').open = true;
 }
 
-// --- what the steward beside this agent looks after
-async function drawCare() {
-  const answer = await fetch('steward?or=nothing').catch(() => null);
-  duties = answer?.ok ? await answer.json() : {};
+// --- the checks of the whole cluster, as `pgherd ctl status` has them
+async function drawChecks() {
+  const answer = await fetch('checks').catch(() => null);
+  verdict = answer?.ok ? await answer.json() : null;
   show();
-  const told = Object.entries(duties).filter(([, {text}]) => text);
-  if (!told.length) return $('care').replaceChildren(make('div', {className: 'empty'}, 'No steward runs beside this agent.'));
-  const row = ([duty, {state, text}]) => {
+  if (!verdict) return $('checks').replaceChildren(make('div', {className: 'empty'}, 'Not known.'));
+  const moods = {FAILED: 'bad', WARNING: 'busy', OK: 'good'}, order = ({result}) => Object.keys(moods).indexOf(result);
+  const entry = row => {
     const lamp = make('span', {className: 'lamp', ariaHidden: 'true'});
-    const entry = make('div', {}, make('dt', {}, lamp, titled(duty)), make('dd', {className: 'quiet'}, withStamps(state === 'well' ? text : `${state}: ${text}`)));
-    entry.dataset.mood = state === 'well' ? 'good' : state === 'failing' ? 'bad' : 'busy';
-    return entry;
+    const lines = [row.result === 'OK' ? row.text : `${row.result}: ${row.text}`, row.hint].filter(Boolean);
+    const element = make('div', {}, make('dt', {}, lamp, subject(row)), ...lines.map(line => make('dd', {className: 'quiet'}, withStamps(line))));
+    element.dataset.mood = moods[row.result];
+    return element;
   };
-  const order = ([, {state}]) => state === 'failing' ? 0 : 1;
-  $('care').replaceChildren(...told.toSorted((a, b) => order(a) - order(b)).map(row));
+  redraw($('checks'), verdict.checks.toSorted((a, b) => order(a) - order(b)).map(entry));
+}
+
+// The agent repeats its last verdict for a second.
+let checking = null;
+function drawChecksSoon() {
+  clearTimeout(checking);
+  checking = setTimeout(drawChecks, 1100);
 }
 
 async function whoAnswers() {
@@ -269,7 +272,7 @@ const on = {
     primaryIs(cluster.primary);
     if (first) without = null;  // nobody here knows since when
     if (!cluster.primary) drawChanges();  // whoever comes in the middle of a failure wants to know what was before
-    drawCare();
+    drawChecks();
     whoAnswers();
     if (cluster.decision) noteDecision(time, cluster.decision);
   },
@@ -278,8 +281,8 @@ const on = {
   },
   primary: primaryIs,
   handing_over(name) { cluster.handing_over = name; },
-  problems(problems) { cluster.problems = problems; },
-  troubles(troubles) { cluster.troubles = troubles; },
+  problems(problems) { cluster.problems = problems; drawChecksSoon(); },
+  troubles: drawChecksSoon,
   stale(stale) { cluster.stale = stale; },
   config(config) { cluster.config = config; cluster.pause = config.pause; },
   member(member) {
@@ -315,8 +318,8 @@ events.onerror = () => {
 };
 // Only a running count of seconds, and the curves, change without an event.
 setInterval(() => { if (cluster && (without || !document.hidden)) show(); }, 1000);
-setInterval(() => document.hidden || drawCare(), 5e3);
-setInterval(() => document.hidden && drawCare(), 60e3);
+setInterval(() => document.hidden || drawChecks(), 5e3);
+setInterval(() => document.hidden && drawChecks(), 60e3);
 
 // --- actions, each with a question before
 const actions = {

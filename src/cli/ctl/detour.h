@@ -13,7 +13,7 @@ class Detour {
   public:
     virtual ~Detour() = default;
     // As Remote::call.
-    virtual Result<HttpClientResponse> call(const Member& member, const RestCall& call) = 0;
+    virtual Result<HttpClientResponse> call(const Member& member, const api::Request& call) = 0;
     // Gives `member` an address at which its PostgreSQL answers, and `login` the options of TLS for it. Both
     // stay good if this process becomes another program.
     virtual Status lead_to_postgres(const ClusterView& view, Member& member, Credentials& login) = 0;

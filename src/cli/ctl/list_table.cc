@@ -70,7 +70,7 @@ Positions positions(const ClusterView& view, const Member& member, const Listing
     bool replayed = show(member.replay_lsn, listing.replay_lag, shown.replay_lsn, shown.replay_lag);
     // A member of an older version publishes one position only.
     if (!received && !replayed) {
-        if (member.replication_state == "streaming")
+        if (member.streams())
             show(member.xlog_location, listing.lag, shown.receive_lsn, shown.receive_lag);
         else
             show(member.xlog_location, listing.lag, shown.replay_lsn, shown.replay_lag);

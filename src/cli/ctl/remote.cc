@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/ctl/detour.h"
+#include "cluster/api/events.h"
 #include "cluster/client/member_client.h"
 #include "cluster/patroni/records.h"
 #include "cluster/store_etcd/store_etcd.h"
@@ -86,7 +87,7 @@ class ConnectedRemote final : public Remote {
         });
     }
 
-    Result<HttpResponse> call(const Member& member, const RestCall& call) override {
+    Result<api::Reply> call(const Member& member, const api::Request& call) override {
         if (member.api_url.empty())
             return fail(fmt::format("cannot ask \"{}\": it has published no address", member.name.text()));
         auto answer = detour_ ? detour_->call(member, call) : call_directly(member, call);
@@ -94,7 +95,7 @@ class ConnectedRemote final : public Remote {
             return fail(ErrorCode::failed,
                         fmt::format("cannot ask \"{}\": {}", member.name.text(), answer.error().message),
                         answer.error().certainty);
-        return HttpResponse{.status = answer->status, .body = std::move(answer->body)};
+        return reply_of(std::move(*answer));
     }
 
     void sleep(Duration duration) override {
@@ -124,7 +125,7 @@ class ConnectedRemote final : public Remote {
     }
 
   private:
-    Result<HttpClientResponse> call_directly(const Member& member, const RestCall& call) {
+    Result<HttpClientResponse> call_directly(const Member& member, const api::Request& call) {
         return wait_for<HttpClientResponse>(
             *loop_, call.timeout, member.name.text(), [&](Instant deadline, auto done) {
                 members_.call(call.method, member.api_url, call.path, call.body, deadline, std::move(done));
@@ -135,12 +136,9 @@ class ConnectedRemote final : public Remote {
     void heard(const ServerEvent& event) {
         if (event.type == "decision") return;
         changed_ = true;
-        auto data = parse_json_object(event.data);
-        const Json* cluster = data ? data->if_contains("cluster") : nullptr;
-        const Json* stale = cluster ? cluster->as_object().if_contains("stale")
-                            : data  ? data->if_contains("stale")
-                                    : nullptr;
-        if (stale && *stale == true) members_.events().leave();
+        api::ClusterSnapshot told;
+        api::apply_event(told, event.type, event.data);
+        if (told.stale) members_.events().leave();
     }
 
     std::unique_ptr<EventLoop> loop_;

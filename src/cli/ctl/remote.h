@@ -6,9 +6,9 @@
 #include <string>
 
 #include "cli/ctl/location.h"
+#include "cluster/api/request.h"
 #include "cluster/model/cluster.h"
 #include "lib/base/time.h"
-#include "lib/ports/http.h"
 #include "lib/ports/store.h"
 
 namespace pgherd::ctl {
@@ -20,13 +20,6 @@ struct Loaded {
     const Record* record(const std::string& key) const;
 };
 
-struct RestCall {
-    std::string method;  // "POST"
-    std::string path;    // "switchover"
-    std::string body;    // JSON, may be empty
-    Duration timeout = std::chrono::seconds(10);
-};
-
 class Remote {
   public:
     virtual ~Remote() = default;
@@ -34,7 +27,7 @@ class Remote {
     virtual Result<Revision> swap(Swap swap) = 0;
     // Every answer is a success, whatever its status. An error tells by its certainty whether the member may
     // have received the request.
-    virtual Result<HttpResponse> call(const Member& member, const RestCall& call) = 0;
+    virtual Result<api::Reply> call(const Member& member, const api::Request& call) = 0;
     virtual void sleep(Duration duration) = 0;
     // From now on SIGINT and SIGTERM do not end the program, but are counted.
     virtual void catch_interrupts() = 0;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "lib/base/text.h"
+#include "lib/base/time.h"
 #include "lib/json/difference.h"
 #include "lib/json/yaml.h"
 
@@ -140,6 +141,11 @@ std::string render(const Table& table, Format format, bool keep_empty, char deli
         case Format::topology: return Drawing(table, format).text();
     }
     return {};
+}
+
+std::string to_seconds(const std::string& time) {
+    const auto parsed = parse_iso(time);
+    return parsed ? to_iso(std::chrono::floor<std::chrono::seconds>(*parsed)) : time;
 }
 
 }  // namespace pgherd::ctl

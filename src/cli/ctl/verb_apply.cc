@@ -5,8 +5,8 @@
 
 #include "cli/ctl/config_change.h"
 #include "cli/ctl/named_file.h"
+#include "cluster/model/server_version.h"
 #include "cluster/spec/cluster_document.h"
-#include "lib/json/fields.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::ctl {
@@ -43,10 +43,9 @@ Status compare_versions(Context& context, const ClusterDocument& document, const
     for (const auto& [name, member] : view.members)
         members.insert(view.led_by(name) ? members.begin() : members.end(), &member);
     for (const Member* member : members) {
-        const auto answer = context.remote.call(*member, {"GET", "patroni", "", std::chrono::seconds(3)});
-        if (!answer) continue;
-        const auto major =
-            number_in(parse_json_object(answer->body).value_or(JsonObject{}), "server_version") / 10000;
+        const auto status =
+            api::status_in(context.remote.call(*member, api::get("patroni", std::chrono::seconds(3))));
+        const int major = status ? major_of(status->server_version) : 0;
         if (major == document.postgres) return {};
         if (major == 0) continue;
         const std::string remedy =

@@ -1,11 +1,10 @@
-// backup, backups, verify, restore, cancel.
+// backup, backups, verify, restore.
 #include <map>
 
 #include <fmt/format.h>
 
-#include "cli/ctl/steward_order.h"
+#include "cli/ctl/operations.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -16,37 +15,46 @@ std::string size_text(std::int64_t bytes) {
     return size >= 1024 ? fmt::format("{:.1f} GB", size / 1024) : fmt::format("{:.1f} MB", size);
 }
 
+Result<MemberName> leader_of(const ClusterView& view) {
+    if (!view.leader_member()) return fail(ErrorCode::unavailable, "the cluster has no leader now");
+    return view.leader_member()->name;
+}
+
+Status order_at_leader(Context& context, const api::Order& order) {
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    PGHERD_TRY(const MemberName leader, leader_of(loaded.view));
+    return run_order(context, loaded.view, leader, order);
+}
+
 Status backup(Context& context, const std::string& type) {
-    JsonObject wish{{"do", "backup"}};
     if (!type.empty() && type != "full" && type != "diff" && type != "incr")
         return invalid(fmt::format("expected --type full, diff or incr, got \"{}\"", type));
-    if (!type.empty()) wish["type"] = type;
-    PGHERD_TRY(const std::string done, order(context, "backup", std::move(wish)));
-    context.say("{}", done);
-    return {};
+    api::Order order = new_order(api::OperationKind::backup);
+    order.type = type;
+    return order_at_leader(context, order);
 }
 
 // The latest proof of each backup, by its label. Any member may have made it.
-Result<std::map<std::string, JsonObject>> proofs(Context& context) {
-    PGHERD_TRY(const std::vector<JsonObject> told, ask_duty_everywhere(context, "verify"));
-    std::map<std::string, JsonObject> all;
-    for (const JsonObject& duty : told) {
-        const JsonObject& latest = object_or_empty(duty, "latest");
-        JsonObject& known = all[text_in(latest, "backup")];
-        if (text_in(latest, "at") > text_in(known, "at")) known = latest;
-    }
+std::map<std::string, api::Verification> proofs(Context& context, const ClusterView& view) {
+    std::map<std::string, api::Verification> all;
+    for (const auto& [member, report] : ask_stewards(context, view))
+        if (const auto& latest = report.duty("verify").latest; latest && latest->at > all[latest->backup].at)
+            all[latest->backup] = *latest;
     return all;
 }
 
-std::string outcome(const JsonObject& proof) {
-    if (proof.empty()) return {};
-    return flag_in(proof, "good") ? fmt::format("good, restored in {} s", number_in(proof, "restore_seconds"))
-                                  : "failed";
+std::string outcome(const api::Verification& proof) {
+    if (proof.at.empty()) return {};
+    return proof.good ? fmt::format("good, restored in {} s", proof.restore_seconds) : "failed";
 }
 
 Status backups(Context& context, Format format) {
-    PGHERD_TRY(const JsonObject duty, ask_duty(context, "backup"));
-    PGHERD_TRY(const auto proved, proofs(context));
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    PGHERD_TRY(const MemberName leader, leader_of(loaded.view));
+    Waiter waiter(context, loaded.view);
+    PGHERD_TRY(const api::StewardReport report, api::ask_steward(waiter, leader.text()));
+    const api::DutyReport& duty = report.duty("backup");
+    const auto proved = proofs(context, loaded.view);
     const bool people = format == Format::pretty;
     Table table{"",
                 {{"Backup"},
@@ -59,33 +67,33 @@ Status backups(Context& context, Format format) {
                  {"Outcome"},
                  {"PostgreSQL", true}},
                 {}};
-    for (const Json& entry : list_in(duty, "backups")) {
-        if (!entry.is_object()) continue;
-        const JsonObject& backup = entry.get_object();
-        const auto size = [&](std::string_view key) {
-            const std::int64_t bytes = number_in(backup, key);
-            return people ? Json(size_text(bytes)) : Json(bytes);
-        };
-        const auto found = proved.find(text_in(backup, "label"));
-        const JsonObject proof = found == proved.end() ? JsonObject() : found->second;
-        table.rows.push_back({Json(text_in(backup, "label")), Json(text_in(backup, "type")),
-                              Json(text_in(backup, "ended")), Json(number_in(backup, "timeline")),
-                              size("size"), size("stored"), Json(text_in(proof, "at")), Json(outcome(proof)),
-                              backup.contains("postgres") ? backup.at("postgres") : Json("")});
+    const auto size = [&](std::int64_t bytes) { return people ? Json(size_text(bytes)) : Json(bytes); };
+    for (const api::Backup& backup : duty.backups.value_or(std::vector<api::Backup>())) {
+        const api::Verification proof =
+            proved.contains(backup.label) ? proved.at(backup.label) : api::Verification{};
+        table.rows.push_back({Json(backup.label), Json(backup.type), Json(backup.ended),
+                              Json(std::int64_t{backup.timeline}), size(backup.size), size(backup.stored),
+                              Json(proof.at), Json(outcome(proof)),
+                              backup.postgres ? Json(*backup.postgres) : Json("")});
     }
     context.terminal.print(render(table, format, true));
     if (!people) return {};
     for (const auto& [label, proof] : proved)
-        if (!proof.empty() && !flag_in(proof, "good")) context.say("{}", text_in(proof, "text"));
-    if (const std::string work = text_in(duty, "work"); !work.empty()) context.say("under way: {}", work);
-    context.say("{}", text_in(duty, "text"));
+        if (!proof.good) context.say("{}", proof.text);
+    if (!duty.work.empty()) context.say("under way: {}", duty.work);
+    context.say("{}", duty.text);
     return {};
 }
 
+// Beside a standby that no commit waits for, if there is one.
 Status verify(Context& context) {
-    PGHERD_TRY(const std::string done, order_aside(context, "verify", JsonObject{{"do", "verify"}}));
-    context.say("{}", done);
-    return {};
+    const api::Order order = new_order(api::OperationKind::verify);
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    for (const bool synchronous : {false, true})
+        for (const auto& [name, member] : loaded.view.members)
+            if (member.streams() && loaded.view.sync.contains(name) == synchronous)
+                return run_order(context, loaded.view, name, order);
+    return order_at_leader(context, order);
 }
 
 struct RestoreOptions {
@@ -104,26 +112,12 @@ Status restore(Context& context, const RestoreOptions& options) {
                     fmt::format("Bring the whole cluster back to {}? What was written since is set aside.",
                                 options.to),
                     "restore"));
-    PGHERD_TRY(const std::string done,
-               order(context, "backup", JsonObject{{"do", "restore"}, {"to", options.to}}));
-    context.say("{}", done);
-    return {};
-}
-
-Status cancel(Context& context) {
-    PGHERD_TRY(const int others, cancel_orders(context, "backup"));
-    PGHERD_TRY(const int verifications, cancel_orders(context, "verify"));
-    if (others + verifications == 0) context.say("No backup, verification or restore was asked for");
-    return {};
+    api::Order order = new_order(api::OperationKind::restore);
+    order.to = options.to;
+    return order_at_leader(context, order);
 }
 
 }  // namespace
-
-void add_cancel(CommandLine& line) {
-    VerbLine verb =
-        line.verb("cancel", "Cancel a backup, a verification, or a restore that has not taken over");
-    verb.runs([](Context& context) { return cancel(context); });
-}
 
 void add_backup(CommandLine& line) {
     auto type = std::make_shared<std::string>();

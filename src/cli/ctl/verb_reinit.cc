@@ -2,7 +2,6 @@
 
 #include "cli/ctl/verb.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -36,7 +35,7 @@ bool start(Context& context, const Member& member, const ReinitOptions& options)
         }
         context.terminal.complain(fmt::format("Failed: reinitialize for member {}, status code={}, ({})",
                                               member.name.text(), answer->status, answer->body));
-        if (options.members.force || !answer->body.ends_with("already in progress")) return false;
+        if (options.members.force || answer->reason != api::Reason::busy) return false;
         if (!confirm(context.terminal, "Do you want to cancel it and reinitialize anyway?", "reinitialize"))
             return false;
         body["force"] = true;
@@ -48,13 +47,10 @@ struct Running {
     bool failed = false;  // it does not start
 };
 Running ask_member(Context& context, const Member& member) {
-    const auto answer = context.remote.call(member, {"GET", "patroni", ""});
-    const auto status = answer ? parse_json_object(answer->body) : Result<JsonObject>(JsonObject{});
+    const auto status = api::status_in(context.remote.call(member, api::get("patroni")));
     if (!status) return {};
-    const std::string state = text_in(*status, "state");
-    if (state != to_string(MemberState::running))
-        return {.failed = state == to_string(MemberState::start_failed)};
-    return {.since = text_in(*status, "postmaster_start_time")};
+    if (!status->running()) return {.failed = status->state == MemberState::start_failed};
+    return {.since = status->postmaster_start_time};
 }
 
 struct Copy {

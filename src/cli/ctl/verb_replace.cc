@@ -136,8 +136,7 @@ class Replacement {
             const Record* record = loaded.record("members/" + member_.name);
             const Member* member =
                 record && record->modified > former ? loaded.view.member(MemberName(member_.name)) : nullptr;
-            if (member && member->running() &&
-                (member->replication_state == "streaming" || member->tags.nostream)) {
+            if (member && member->running() && (member->streams() || member->tags.nostream)) {
                 context_.say("{} is replaced, and follows the leader", member_.name);
                 return {};
             }

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "cli/ctl/verb.h"
+#include "cli/ctl/rolling_restart.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -22,6 +21,7 @@ struct RestartOptions {
     std::string scheduled;
     std::string version;
     bool pending = false;
+    bool rolling = false;
     std::string timeout;
 };
 
@@ -79,15 +79,12 @@ bool restart_member(Context& context, const Member& member, const JsonObject& bo
 // Absent: the member has not heard of the newest configuration, or PostgreSQL has not said yet what it makes
 // of it.
 Result<std::optional<bool>> needs_restart(Context& context, const Member& member, const ClusterView& view) {
-    const auto ask = [&](const char* path) -> Result<JsonObject> {
-        PGHERD_TRY(const HttpResponse answer, context.remote.call(member, {"GET", path, ""}));
-        return parse_json_object(answer.body);
-    };
-    PGHERD_TRY(const JsonObject config, ask("config"));
+    PGHERD_TRY(const auto config,
+               api::accepted_as<JsonObject>(context.remote.call(member, api::get("config"))));
     if (view.config && config != view.config->document) return std::nullopt;
-    PGHERD_TRY(const JsonObject status, ask("patroni"));
-    if (flag_in(status, "settings_due")) return std::nullopt;
-    return flag_in(status, "pending_restart");
+    PGHERD_TRY(const auto status, api::status_in(context.remote.call(member, api::get("patroni"))));
+    if (status.settings_due) return std::nullopt;
+    return status.pending_restart;
 }
 
 // The records in the store may be older than the configuration beside them, so the members are asked. Gives
@@ -114,8 +111,18 @@ std::size_t keep_those_that_need_it(Context& context, const ClusterView& view,
     return unknown;
 }
 
+Status restart_rolling(Context& context, const ClusterView& view, const RestartOptions& options) {
+    const bool narrowed = !member_names(options.members.names, context.scope, view).empty() ||
+                          options.members.role != RoleFilter::any || options.any;
+    if (narrowed || !options.scheduled.empty() || !options.version.empty() || !options.timeout.empty())
+        return invalid(
+            "--rolling chooses the members itself, and can be combined only with --pending and --force");
+    return restart_in_turn(context, rolling::RestartFor::anything, false, options.members.force);
+}
+
 Status restart(Context& context, RestartOptions options) {
     PGHERD_TRY(auto loaded, context.remote.load());
+    if (options.rolling) return restart_rolling(context, loaded.view, options);
     PGHERD_TRY(auto members, choose_members(context, loaded.view, options.members, "restart"));
     PGHERD_CHECK(ask_details(context, options));
     PGHERD_TRY(auto at, parse_scheduled(options.scheduled));
@@ -158,6 +165,8 @@ void add_restart(CommandLine& line) {
     verb.text("--scheduled", options->scheduled, "When: a time with its time zone, or now", "TIME");
     verb.text("--pg-version", options->version, "Only where PostgreSQL is older than this", "VERSION");
     verb.flag("--pending", options->pending, "Only where a restart is pending");
+    verb.flag("--rolling", options->rolling,
+              "Apply all pending restarts, with a switchover instead of a restart of the leader");
     verb.text("--timeout", options->timeout, "Fail over if the leader's restart takes longer", "TIME");
     verb.flag("--force", options->members.force, "Do not ask for confirmation");
     verb.examples(

@@ -2,7 +2,6 @@
 
 #include "cli/ctl/verb.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -32,12 +31,9 @@ Status change(Context& context, const ClusterView& view, const std::string& patc
     return fail("no member of the cluster answers");
 }
 
-// A member calls itself the primary as soon as its promotion begins. Only a primary has a position of its
-// own.
 bool takes_writes(Context& context, const Member& leader) {
-    const auto answer = context.remote.call(leader, {"GET", "patroni", ""});
-    const auto shown = answer ? parse_json_object(answer->body) : std::unexpected(answer.error());
-    return shown && object_or_empty(*shown, "xlog").contains("location");
+    const auto status = api::status_in(context.remote.call(leader, api::get("patroni")));
+    return status && status->promoted();
 }
 
 Status wait_for_leader(Context& context, Role role) {

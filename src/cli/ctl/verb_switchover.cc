@@ -134,7 +134,8 @@ Status wait_for_writes(Context& context) {
         PGHERD_TRY(const Loaded loaded, context.remote.load());
         const auto problem = health::why_no_writes(loaded.view);
         if (!problem) return {};
-        if (look == kLooks) return fail("the leader has changed, but takes no writes. " + problem->text);
+        if (look == kLooks)
+            return fail("the leader has changed, but takes no writes. " + problem->with_hint());
         context.remote.sleep(kPause);
     }
 }
@@ -163,7 +164,7 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
     if (!member)
         return fail(fmt::format("cannot {}: the leader \"{}\" has published nothing of itself",
                                 options.action(), view.leader->name.text()));
-    RestCall call{"POST", std::string(options.action()), request_body(options, at), patience(view)};
+    api::Request call{"POST", std::string(options.action()), request_body(options, at), patience(view)};
     auto answer = context.remote.call(*member, call);
     if (!answer && answer.error().maybe_done())
         return fail(fmt::format("the outcome of the {} is unknown: {}; look at `pgherd ctl list`",
@@ -172,10 +173,14 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
         context.terminal.complain(answer.error().message);
         return write_request(context, loaded, options, at);
     }
-    if (answer->status != 200 && answer->status != 202)
+    // The agent's text of a failed attempt already says what has failed.
+    if (answer->reason == api::Reason::attempt_failed)
+        return fail(fmt::format("{} ({})", answer->body, answer->status));
+    if (!answer->ok())
         return fail(fmt::format("{} failed: {} ({})", options.failover ? "Failover" : "Switchover",
                                 answer->body, answer->status));
-    if (answer->body.starts_with("Successfully")) PGHERD_CHECK(wait_for_writes(context));
+    if (answer->status == 200 && answer->reason != api::Reason::not_as_asked)
+        PGHERD_CHECK(wait_for_writes(context));
     context.say("{} {}", to_iso_with_blank(wall_now()), answer->body);
     if (answer->status == 200 && !view.unlocked()) wait_for_return(context, view.leader->name);
     return {};

@@ -14,14 +14,10 @@ std::string postgres_version(std::int64_t number) {
 }
 
 Result<std::string> version_of(Context& context, const Member& member) {
-    PGHERD_TRY(auto answer, context.remote.call(member, {"GET", "patroni", ""}));
-    PGHERD_TRY(auto status, parse_json_object(answer.body));
-    const Json* program = status.if_contains("patroni");
-    const Json* version =
-        program && program->is_object() ? program->get_object().if_contains("version") : nullptr;
-    std::string text = "Patroni " + (version ? cell_text(*version) : std::string("unknown"));
-    const Json* server = status.if_contains("server_version");
-    if (server && server->is_int64()) text += " PostgreSQL " + postgres_version(server->get_int64());
+    PGHERD_TRY(const auto reply, context.remote.call(member, api::get("patroni")));
+    PGHERD_TRY(const auto status, parse_as<api::MemberStatus>(reply.body));
+    std::string text = "Patroni " + (status.agent.version.empty() ? "unknown" : status.agent.version);
+    if (status.server_version != 0) text += " PostgreSQL " + postgres_version(status.server_version);
     return text;
 }
 

@@ -73,7 +73,7 @@ Result<std::uint16_t> Pods::rest_port(const PodPort& target, const std::string& 
 
 // Without the Secret there is no CA, but no password to protect either. What anybody may read is then asked
 // for without TLS, inside the connection that Kubernetes encrypts as far as the pod's node.
-Result<HttpClientResponse> Pods::call(const Member& member, const ctl::RestCall& call) {
+Result<HttpClientResponse> Pods::call(const Member& member, const api::Request& call) {
     const Result<Secrets>& known = secrets();
     if (!known && (call.method != "GET" || known.error().code != ErrorCode::denied))
         return std::unexpected(known.error());

@@ -24,7 +24,7 @@ class Pods final : public ctl::Detour {
 
     Result<Credentials> superuser();
 
-    Result<HttpClientResponse> call(const Member& member, const ctl::RestCall& call) override;
+    Result<HttpClientResponse> call(const Member& member, const api::Request& call) override;
     Status lead_to_postgres(const ClusterView& view, Member& member, Credentials& login) override;
     std::vector<std::string> members() const override { return cluster_.pods; }
     ctl::ReadLines service_reader(const std::string& member, const std::string& service) override;

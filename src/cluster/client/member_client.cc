@@ -55,6 +55,12 @@ Async<HttpClientResponse> MemberClient::call(std::string method, std::string api
                            std::move(body), deadline);
 }
 
+Async<api::Reply> MemberClient::call(std::string api_url, api::Request request) {
+    auto response = co_await call(std::move(request.method), std::move(api_url), std::move(request.path),
+                                  std::move(request.body), after(request.timeout));
+    co_return reply_of(std::move(response));
+}
+
 std::unique_ptr<HttpStream> MemberClient::stream(const std::string& api_url, std::string_view endpoint,
                                                  Instant deadline, HttpClient::OnChunk on_chunk,
                                                  Done<HttpClientResponse> on_end) {

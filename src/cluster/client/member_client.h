@@ -6,12 +6,18 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/api/request.h"
 #include "cluster/model/agent_config.h"
 #include "lib/eventloop/async.h"
 #include "lib/http/client.h"
 #include "lib/http/event_reader.h"
 
 namespace pgherd {
+
+inline Result<api::Reply> reply_of(Result<HttpClientResponse> response) {
+    if (!response) return std::unexpected(std::move(response).error());
+    return api::read_reply(response->status, response->headers, std::move(response->body));
+}
 
 class MemberClient {
   public:
@@ -25,6 +31,7 @@ class MemberClient {
               Instant deadline, Done<HttpClientResponse> done);
     Async<HttpClientResponse> call(std::string method, std::string api_url, std::string endpoint,
                                    std::string body, Instant deadline);
+    Async<api::Reply> call(std::string api_url, api::Request request);
 
     // Gets what `endpoint` of one member sends, as long as the result is kept.
     [[nodiscard]] std::unique_ptr<HttpStream> stream(const std::string& api_url, std::string_view endpoint,

@@ -1,5 +1,6 @@
 #include "cluster/client/peer_client.h"
 
+#include "cluster/api/member_status.h"
 #include "cluster/patroni/peer.h"
 
 namespace pgherd {
@@ -17,7 +18,7 @@ struct Signs final : Listening {
 void HttpPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) {
     auto answered = [url = api_url, done = std::move(done)](Result<HttpClientResponse> response) mutable {
         if (!response) return done(std::unexpected(std::move(response).error()));
-        Result<PeerStatus> status = parse_peer_status(response->body);
+        Result<PeerStatus> status = api::parse_peer_status(response->body);
         if (!status)
             return done(std::unexpected(with_context(std::move(status).error(), "cannot understand " + url)));
         done(std::move(status));

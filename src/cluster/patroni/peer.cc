@@ -4,20 +4,12 @@
 
 #include <fmt/format.h>
 
-#include "cluster/patroni/recollection.h"
-#include "cluster/patroni/tags.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd {
 namespace {
-
-Lsn lsn_in(const JsonObject& object, const char* key) {
-    const Json* value = object.if_contains(key);
-    auto number = value ? scalar_int(*value) : std::nullopt;
-    return Lsn{std::uint64_t(std::max<std::int64_t>(number.value_or(0), 0))};
-}
 
 constexpr const char* kSystemId = "database_system_identifier";
 constexpr const char* kMember = "member";  // header that names the member that answers
@@ -42,61 +34,6 @@ JsonObject as_json(const PeerIdentity& identity) {
 }
 
 }  // namespace
-
-Result<PeerStatus> parse_peer_status(std::string_view body) {
-    PGHERD_TRY(JsonObject object, parse_json_object(body));
-    const JsonObject* wal = object_in(object, "xlog");
-    if (!wal) wal = object_in(object, "wal");
-    if (!wal)
-        return fail(ErrorCode::invalid, "it does not know its WAL position (no \"xlog\" in the answer)");
-
-    Mistakes ignored;
-    Section section(object, "", ignored);
-    std::string state, role;
-    std::int64_t timeline = 0;
-    section.read("state", state);
-    section.read("role", role);
-    section.read("timeline", timeline);
-
-    PeerStatus status;
-    const JsonObject* names = object_in(object, "patroni");
-    status.from = identity_in(names ? *names : JsonObject(), object);
-    status.state = parse_member_state(state).value_or(MemberState::stopped);
-    status.role = parse_role(role).value_or(Role::uninitialized);
-    status.in_recovery = !(wal->contains("location") || status.role == Role::primary);
-    status.position.timeline = Timeline{std::in_range<std::uint32_t>(timeline) ? std::uint32_t(timeline) : 0};
-    status.position.lsn = status.in_recovery
-                              ? std::max(lsn_in(*wal, "received_location"), lsn_in(*wal, "replayed_location"))
-                              : lsn_in(*wal, "location");
-    status.replayed = lsn_in(*wal, "replayed_location");
-    Section(*wal, "xlog", ignored).read("paused", status.replay_held);
-    section.read("replay_stands_still", status.replay_held);
-    status.lacks_slots = object.contains("uncopied_slots");
-    section.read("wal_unverified", status.wal_unverified);
-    bool reads_own_wal = false;
-    section.read("reads_own_wal", reads_own_wal);
-    if (reads_own_wal) status.position.lsn = Lsn();
-    if (const JsonObject* all = object_in(object, "tags")) {
-        Tags tags = parse_tags(*all);
-        status.nofailover = !tags.may_lead();
-        status.failover_priority = tags.may_lead() ? tags.failover_priority.value_or(1) : 0;
-    }
-    section.read("watchdog_failed", status.watchdog_failed);
-    section.read("failsafe_mode_is_active", status.failsafe_bound);
-    section.read("failsafe_mode_unknown", status.failsafe_unsure);
-    if (const Json* room = object.if_contains("room"))
-        if (const auto bytes = scalar_int(*room); bytes && *bytes >= 0)
-            status.room = static_cast<std::uint64_t>(*bytes);
-    section.read("pause", status.pause);
-    std::int64_t misses = 0, left = 0;
-    section.read("leader_missed", misses);
-    section.read("former_leaders_left", left);
-    status.misses = Revision(misses);
-    status.left = Revision(left);
-    if (const Json* era = object.if_contains("era")) status.era = scalar_int(*era);
-    status.recalls = parse_recollection(object_or_empty(object, "recalls"));
-    return status;
-}
 
 Result<FailsafeMessage> parse_failsafe_message(std::string_view body) {
     PGHERD_TRY(JsonObject object, parse_json_object(body));

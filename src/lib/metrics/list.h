@@ -171,6 +171,8 @@ inline constexpr auto kMetrics = std::to_array<Metric>({
      "PgBouncer's version."},
     {"pgherd_build_info", "gauge", "version, commit",
      "Always 1. The labels tell which build of pgherd this member's agent runs."},
+    {"pgherd_check_result", "gauge", "check",
+     "The result of this member's check in `ctl status`: 0 is OK, 1 WARNING and 2 FAILED."},
     {"pgherd_cluster_problems", "gauge", "kind",
      "How many problems of this kind the cluster has, as this member reads its records. `ctl status` names them."},
     {"pgherd_decisions_total", "counter", "rule",

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 
 namespace pgherd::charm {
 namespace {
@@ -47,22 +46,18 @@ std::string backup_id(std::string_view label) {
                        own.substr(9, 2), own.substr(11, 2), own.substr(13, 2));
 }
 
-std::string backup_table(const Bag& s3, const boost::json::array& backups) {
+std::string backup_table(const Bag& s3, const std::vector<api::Backup>& backups) {
     std::vector<std::string> names;
     for (const auto& [name, width] : kColumns) names.emplace_back(name);
     const std::string header = row(names);
     std::vector<std::string> rows;
-    for (const Json& entry : backups) {
-        if (!entry.is_object()) continue;
-        const JsonObject& backup = entry.get_object();
-        const std::string label = text_in(backup, "label");
+    for (const api::Backup& backup : backups) {
+        const std::string& label = backup.label;
         const bool whole = !label.contains('_');
-        rows.push_back(
-            row({backup_id(label), action_of(text_in(backup, "type")),
-                 flag_in(backup, "damaged") ? "failed" : "finished",
-                 whole ? "None" : backup_id(label.substr(0, label.find('_'))), text_in(backup, "lsn"),
-                 seconds_of(text_in(backup, "began")), seconds_of(text_in(backup, "ended")),
-                 fmt::format("{:x}", number_in(backup, "timeline")), "/" + label}));
+        rows.push_back(row({backup_id(label), action_of(backup.type), backup.damaged ? "failed" : "finished",
+                            whole ? "None" : backup_id(label.substr(0, label.find('_'))), backup.lsn,
+                            seconds_of(backup.began), seconds_of(backup.ended),
+                            fmt::format("{:x}", backup.timeline), "/" + label}));
     }
     std::ranges::sort(rows);
     std::string path = value_in(s3, "path");

@@ -17,18 +17,22 @@ std::string Relation::key() const {
     return fmt::format("{}:{}", endpoint, id);
 }
 
+bool is_up(const Member& member) {
+    return member.leads() ? member.runs() : member.is(MemberState::running) || member.streams();
+}
+
 int Cluster::major() const {
     return static_cast<int>(parse_int(version.substr(0, version.find('.'))).value_or(0));
 }
 
 const Member* Cluster::leader() const {
-    const auto found = std::ranges::find_if(
-        members, [](const Member& member) { return member.role.ends_with("leader") && member.runs(); });
+    const auto found =
+        std::ranges::find_if(members, [](const Member& member) { return member.leads() && member.runs(); });
     return found == members.end() ? nullptr : &*found;
 }
 
 bool Cluster::takes_writes() const {
-    return leader() && !leader()->leads_standby_cluster();
+    return leader() && leader()->role == api::ListedRole::leader;
 }
 
 const Member* Cluster::find(const std::string& name) const {

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "agent/health/verdict.h"
+#include "cluster/api/cluster_status.h"
 #include "lib/base/time.h"
 #include "lib/json/json.h"
 #include "postgres/scram/scram.h"
@@ -37,30 +39,21 @@ struct Relation {
     bool is_consumer() const { return application.starts_with("remote-"); }
 };
 
-struct Member {
-    std::string name;
-    std::string role;   // as in GET /cluster: "leader", "replica", …
-    std::string state;  // "running", "streaming", …
-
-    bool leads_standby_cluster() const { return role == "standby_leader"; }
-    bool runs() const {
-        return state == "running" || state == "streaming" ||
-               (leads_standby_cluster() && state == "in archive recovery");
-    }
-};
+using Member = api::ClusterMember;
+// A standby that gets its WAL from the archive alone does not count.
+bool is_up(const Member& member);
 
 // What this unit's agent says.
 struct Cluster {
     std::vector<Member> members;
     JsonObject configuration;
-    std::string version;                          // of PostgreSQL
-    std::set<std::string> ready_users;            // those that the steward beside the primary has made …
-    bool accounts_fail = false;                   // … and whether it fails to make the others
-    std::map<std::string, std::string> troubles;  // what a duty of this unit's steward complains of
-    std::string needs_operator;                   // why the agent cannot go on without a person
-    std::string ailment;  // why its PostgreSQL runs, but does not serve clients as it should
-    std::string upgrade;  // what a major upgrade is doing; empty = none is under way
-    bool serves = false;  // this member takes writes as the leader
+    std::string version;                // of PostgreSQL
+    std::set<std::string> ready_users;  // those that the steward beside the primary has made …
+    bool accounts_fail = false;         // … and whether it fails to make the others
+    std::vector<health::Check> checks;  // of this unit's agent and steward
+    std::string ailment;                // why its PostgreSQL runs, but does not serve clients as it should
+    std::string upgrade;                // what a major upgrade is doing; empty = none is under way
+    bool serves = false;                // this member takes writes as the leader
     // By this the agent tells later whether anything has changed that a status depends on. Empty: the agent
     // is of an older build and cannot.
     std::string mark;

@@ -18,12 +18,18 @@ UnitStatus blocked(std::string text) {
     return {"blocked", std::move(text)};
 }
 
-// What a duty of the steward or the agent complains of, where a person can do something about it.
-std::string trouble_of(const Cluster& cluster) {
-    for (const char* duty : {"disk", "backup", "accounts", "restarts", "collations"})
-        if (const auto found = cluster.troubles.find(duty); found != cluster.troubles.end())
-            return fmt::format("{}: {}", duty, found->second);
-    return cluster.needs_operator;
+// The first check of this unit that has failed and meets the condition. Empty if there is none.
+std::string failure_of(const Cluster& cluster, bool (*condition)(const health::Check&)) {
+    const auto found = std::ranges::find_if(
+        cluster.checks, [&](const health::Check& check) { return check.failed() && condition(check); });
+    if (found == cluster.checks.end()) return {};
+    return found->basis == health::Check::Basis::agent ? found->text
+                                                       : fmt::format("{}: {}", found->name, found->text);
+}
+
+// Most duties fail while PostgreSQL or the primary is away. These checks may be the reason why it is.
+bool may_be_the_cause(const health::Check& check) {
+    return check.basis == health::Check::Basis::agent || (check.name == "disk" && check.is_known());
 }
 
 // Why the option `postgres` is not met. Empty = it is.
@@ -36,15 +42,21 @@ std::string version_mismatch(const Facts& facts) {
 
 UnitStatus member_status(const Cluster& cluster, const Member& member, int units) {
     if (member.state.empty()) return waiting("awaiting for member to start");
-    if (!member.runs()) return waiting(fmt::format("awaiting for member to start: {}", member.state));
+    if (!is_up(member)) return waiting(fmt::format("awaiting for member to start: {}", member.state));
     const Member* leader = cluster.leader();
     if (!leader || (leader == &member && !cluster.serves))
         return waiting("awaiting for primary endpoint to be ready");
     if (!cluster.ailment.empty()) return waiting(cluster.ailment);
+    if (std::string text = failure_of(cluster, [](const health::Check& check) { return check.is_known(); });
+        !text.empty())
+        return blocked(std::move(text));
+    if (std::string text = failure_of(cluster, [](const health::Check&) { return true; }); !text.empty())
+        return waiting(std::move(text));
     if (leader != &member) return {"active", "Standby"};
-    const bool degraded = std::ranges::count_if(cluster.members, &Member::runs) < units;
-    return {"active", fmt::format("{}{}", member.leads_standby_cluster() ? "Standby leader" : "Primary",
-                                  degraded ? " (degraded)" : "")};
+    const bool degraded = std::ranges::count_if(cluster.members, is_up) < units;
+    return {"active",
+            fmt::format("{}{}", member.role == api::ListedRole::standby_leader ? "Standby leader" : "Primary",
+                        degraded ? " (degraded)" : "")};
 }
 
 }  // namespace
@@ -62,7 +74,8 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
                         facts.lacking_postgres));
     if (!facts.cluster) return waiting("awaiting for cluster to start");
     if (!facts.cluster->upgrade.empty()) return {"maintenance", facts.cluster->upgrade};
-    if (std::string text = trouble_of(*facts.cluster); !text.empty()) return blocked(std::move(text));
+    if (std::string text = failure_of(*facts.cluster, may_be_the_cause); !text.empty())
+        return blocked(std::move(text));
     const Member* member = facts.cluster->find(facts.member());
     if (!member) return waiting("awaiting for member to start");
     if (const int pods = rollout::read_progress(facts.cluster->configuration).waits_after;

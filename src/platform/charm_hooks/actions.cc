@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/api/operation_client.h"
+#include "cluster/api/upgrade_status.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
@@ -18,13 +20,6 @@
 
 namespace pgherd::juju {
 namespace {
-
-using namespace std::chrono_literals;
-
-constexpr Duration kLongestBackup = std::chrono::hours(24);
-constexpr Duration kBetweenLooks = 500ms;
-constexpr Duration kStewardSilence = 30s;
-constexpr Duration kAgentSilence = 5min;  // during an upgrade, which outlives a restart of the agent
 
 // What one action has at hand. Each action gives its results, or an error whose text people get.
 struct Call {
@@ -41,18 +36,35 @@ std::string unit_name(std::string member) {
     return member;
 }
 
-Result<JsonObject> primary_of(Call& call) {
-    PGHERD_TRY(const JsonObject cluster, call.world.agent().get(fmt::format("{}/cluster", kAgent)));
-    for (const Json& entry : list_in(cluster, "members"))
-        if (entry.is_object() && text_in(entry.get_object(), "role").ends_with("leader"))
-            return entry.get_object();
-    return fail("the cluster has no primary now");
+Result<api::ClusterMember> primary_of(Call& call) {
+    PGHERD_TRY(const auto cluster, call.world.agent().get<api::ClusterStatus>("cluster"));
+    if (!cluster.leader()) return fail("the cluster has no primary now");
+    return *cluster.leader();
 }
 
-// The agent beside the primary. This unit's own one is called without TLS.
-std::string agent_of(Call& call, const JsonObject& primary) {
-    const bool own = unit_name(text_in(primary, "name")) == call.world.variable("JUJU_UNIT_NAME");
-    return own ? kAgent : address_of(primary);
+// Waits for an operation at one agent. Its progress goes to the action's log.
+class ActionCaller : public api::Caller {
+  public:
+    ActionCaller(Call& call, std::string agent, std::string password = {})
+        : call_(call), agent_(std::move(agent)), password_(std::move(password)) {}
+
+    Result<api::Reply> call(const std::string& /*member*/, const api::Request& request) override {
+        return call_.world.agent().call(agent_, request, password_);
+    }
+    void wait(Duration duration) override { call_.world.wait(duration); }
+    void show(const std::string& text) override {
+        static_cast<void>(call_.tools.run({"action-log", "--", text}));
+    }
+
+  private:
+    Call& call_;
+    std::string agent_;
+    std::string password_;
+};
+
+// This unit's own agent is called without TLS.
+std::string agent_of(Call& call, const api::ClusterMember& member) {
+    return unit_name(member.name) == call.world.variable("JUJU_UNIT_NAME") ? kAgent : address_of(member);
 }
 
 Result<std::string> agents_password(Call& call) {
@@ -61,8 +73,8 @@ Result<std::string> agents_password(Call& call) {
 }
 
 Result<Results> get_primary(Call& call) {
-    PGHERD_TRY(const JsonObject primary, primary_of(call));
-    return Results{{"primary", unit_name(text_in(primary, "name"))}};
+    PGHERD_TRY(const auto primary, primary_of(call));
+    return Results{{"primary", unit_name(primary.name)}};
 }
 
 Result<std::string> system_user(const Call& call) {
@@ -131,44 +143,28 @@ Result<Results> promote(Call& call) {
     if (scope != "unit") return fail("Scope should be either cluster or unit");
     if (const Json* force = call.parameters.if_contains("force"); force && *force == Json(true))
         return fail("Superfluous force flag with unit scope");
-    PGHERD_TRY(const JsonObject primary, primary_of(call));
+    PGHERD_TRY(const auto primary, primary_of(call));
     PGHERD_TRY(const std::string password, agents_password(call));
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
-    const JsonObject order{{"leader", text_in(primary, "name")}, {"candidate", facts.member()}};
-    const auto done =
-        call.world.agent().call("POST", fmt::format("{}/switchover", kAgent), to_text(order), password, 60s);
-    if (done) return Results{};
-    if (done.error().message.contains("does not match with sync_standby"))
-        return fail("Unit is not sync standby");
-    return fail("Switchover failed or timed out: " + done.error().message);
+    const auto reply =
+        call.world.agent().call(kAgent, api::switchover(primary.name, facts.member()), password);
+    if (reply && reply->reason == api::Reason::not_synchronous) return fail("Unit is not sync standby");
+    const auto done = api::accepted(reply);
+    if (!done) return fail("Switchover failed or timed out: " + done.error().message);
+    return Results{};
 }
 
-// Hands an order to the steward beside the primary. `finished`: the states in which the action ends.
-Result<std::string> order_backup(Call& call, JsonObject order, std::string_view enough) {
-    PGHERD_TRY(const JsonObject primary, primary_of(call));
-    PGHERD_TRY(const std::string password, agents_password(call));
-    const std::string url = agent_of(call, primary) + "/steward";
-    const std::string id = fmt::format("action-{}-{}", boottime_now().time_since_epoch().count(), ::getpid());
-    order["duty"] = "backup";
-    order["id"] = id;
-    Agent& agent = call.world.agent();
-    PGHERD_CHECK(agent.call("POST", url, to_text(order), password));
-    Duration silence{};
-    for (const Instant end = boottime_now() + kLongestBackup; boottime_now() < end;) {
-        call.world.wait(kBetweenLooks);
-        const auto duties = agent.get(url);
-        const JsonObject* state =
-            duties && !duties->contains("steward")
-                ? object_in(object_or_empty(object_or_empty(*duties, "backup"), "orders"), id)
-                : nullptr;
-        silence = state ? Duration{} : silence + kBetweenLooks;
-        if (silence >= kStewardSilence) return fail("the steward beside the primary does not answer");
-        if (!state) continue;
-        const std::string word = text_in(*state, "state");
-        if (word == "failed") return fail(text_in(*state, "text"));
-        if (word == "done" || word == enough) return text_in(*state, "text");
-    }
-    return fail(ErrorCode::timeout, "the backup takes more than a day");
+api::Order new_order(api::OperationKind kind) {
+    return api::Order::of(kind,
+                          fmt::format("action-{}-{}", boottime_now().time_since_epoch().count(), ::getpid()));
+}
+
+Status order_at_primary(Call& call, const api::Order& order, api::OperationState until) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    PGHERD_TRY(std::string password, agents_password(call));
+    ActionCaller caller(call, agent_of(call, primary), std::move(password));
+    PGHERD_CHECK(api::run_order(caller, primary.name, order, until));
+    return {};
 }
 
 Result<Results> create_backup(Call& call) {
@@ -180,29 +176,32 @@ Result<Results> create_backup(Call& call) {
     if (type == kTypes.end())
         return fail(
             fmt::format("Invalid backup type: {}. Possible values: full, differential, incremental.", asked));
-    PGHERD_CHECK(order_backup(call, {{"do", "backup"}, {"type", type->second}}, "done"));
+    api::Order order = new_order(api::OperationKind::backup);
+    order.type = type->second;
+    PGHERD_CHECK(order_at_primary(call, order, api::OperationState::done));
     return Results{{"backup-status", "backup created"}};
 }
 
 // What the steward beside the primary says of backups.
-Result<JsonObject> backup_duty(Call& call) {
-    PGHERD_TRY(const JsonObject primary, primary_of(call));
-    PGHERD_TRY(const JsonObject duties, call.world.agent().get(agent_of(call, primary) + "/steward"));
-    return object_or_empty(duties, "backup");
+Result<api::DutyReport> backup_duty(Call& call) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    ActionCaller caller(call, agent_of(call, primary));
+    PGHERD_TRY(const api::StewardReport report, api::ask_steward(caller, primary.name));
+    return report.duty("backup");
 }
 
 // The backups that the steward beside the primary knows, and the S3 relation's data.
 struct Repository {
     charm::Bag s3;
-    boost::json::array backups;
+    std::vector<api::Backup> backups;
 };
 Result<Repository> look_at_backups(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     const auto s3 = std::ranges::find(facts.relations, "s3-parameters", &charm::Relation::endpoint);
     if (s3 == facts.relations.end())
         return fail("Relation with s3-integrator charm missing, cannot create/restore backup.");
-    PGHERD_TRY(const JsonObject duty, backup_duty(call));
-    return Repository{s3->remote, list_in(duty, "backups")};
+    PGHERD_TRY(const api::DutyReport duty, backup_duty(call));
+    return Repository{s3->remote, duty.backups.value_or(std::vector<api::Backup>())};
 }
 
 Result<Results> list_backups(Call& call) {
@@ -218,14 +217,14 @@ Result<Results> restore(Call& call) {
             "Either backup-id or restore-to-time parameters need to be provided to be able to do restore");
     if (moment.empty()) {
         PGHERD_TRY(const Repository repository, look_at_backups(call));
-        for (const Json& backup : repository.backups)
-            if (backup.is_object() && charm::backup_id(text_in(backup.get_object(), "label")) == id)
-                moment = text_in(backup.get_object(), "label");
+        for (const api::Backup& backup : repository.backups)
+            if (charm::backup_id(backup.label) == id) moment = backup.label;
         if (moment.empty()) return fail("Invalid backup-id: " + id);
     }
-    // The absent users are those of relations that have ended.
-    PGHERD_CHECK(
-        order_backup(call, {{"do", "restore"}, {"to", moment}, {"remove_absent_users", true}}, "running"));
+    api::Order order = new_order(api::OperationKind::restore);
+    order.to = moment;
+    order.remove_absent_users = true;  // they are those of relations that have ended
+    PGHERD_CHECK(order_at_primary(call, order, api::OperationState::running));
     return Results{{"restore-status", "restore started"}};
 }
 
@@ -234,17 +233,17 @@ Result<Results> check_before_refresh(Call& call) {
     if (facts.cluster && !facts.cluster->upgrade.empty()) return fail("a major upgrade is under way");
     if (!facts.cluster || !facts.cluster->leader()) return fail("PostgreSQL is not running on 1+ units");
     for (const charm::Member& member : facts.cluster->members)
-        if (!member.runs())
+        if (!charm::is_up(member))
             return fail(fmt::format("PostgreSQL is not running on unit {}", unit_name(member.name)));
     if (static_cast<int>(facts.cluster->members.size()) < facts.units)
         return fail("not all members are ready yet");
-    PGHERD_TRY(const JsonObject duty, backup_duty(call));
-    if (duty.contains("work")) return fail("a backup is being created");
+    PGHERD_TRY(const api::DutyReport duty, backup_duty(call));
+    if (!duty.work.empty()) return fail("a backup is being created");
     return Results{{"result", "Charm is ready for refresh"}};
 }
 
 Result<Results> resume_refresh(Call& call) {
-    PGHERD_TRY(const JsonObject configuration, call.world.agent().get(fmt::format("{}/config", kAgent)));
+    PGHERD_TRY(const JsonObject configuration, call.world.agent().get<JsonObject>("config"));
     const rollout::Progress noted = rollout::read_progress(configuration);
     if (noted.revision.empty()) return fail("No refresh in progress");
     if (noted.waits_after == 0)
@@ -253,24 +252,20 @@ Result<Results> resume_refresh(Call& call) {
     return Results{{"result", "Refresh resumed"}};
 }
 
-// Gives what GET /upgrade says at the end. No hook runs on this unit meanwhile, so the action sets the
-// status.
+// No hook runs on this unit meanwhile, so the action sets the status.
 // `former`: when the upgrade before this one began. The agent shows that one until it has heard from the
 // store.
-Result<JsonObject> follow_upgrade(Call& call, const std::string& former) {
+Result<api::Operation> follow_upgrade(Call& call, const std::string& former) {
     std::string told;
-    for (Instant heard = boottime_now(); boottime_now() < heard + kAgentSilence;
-         call.world.wait(kBetweenLooks)) {
-        auto state = call.world.agent().get(fmt::format("{}/upgrade", kAgent));
-        if (!state || text_in(*state, "began") == former) continue;
-        if (!rollout::is_under_way(text_in(*state, "phase"))) return state;
-        heard = boottime_now();
-        if (text_in(*state, "text") == told) continue;
-        told = text_in(*state, "text");
-        PGHERD_CHECK(call.tools.run({"action-log", "--", told}));
-        PGHERD_CHECK(call.world.set_status({"maintenance", told}, ""));
-    }
-    return fail("This unit's agent does not answer. The upgrade may go on: see `juju status`.");
+    const auto look = [&]() -> std::optional<api::Operation> {
+        const auto upgrade = call.world.agent().get<api::UpgradeStatus>("upgrade");
+        if (!upgrade || upgrade->began == former) return std::nullopt;
+        if (upgrade->under_way() && std::exchange(told, upgrade->text) != upgrade->text)
+            static_cast<void>(call.world.set_status({"maintenance", told}, ""));
+        return upgrade->operation();
+    };
+    ActionCaller caller(call, kAgent);
+    return api::follow_upgrade(caller, look, {});
 }
 
 Result<Results> upgrade(Call& call) {
@@ -278,19 +273,16 @@ Result<Results> upgrade(Call& call) {
     const std::int64_t to = number_in(call.parameters, "to", charm::Options(facts.config).postgres());
     if (to == 0) return fail("Name the major version with the parameter to, or with the option postgres.");
     PGHERD_TRY(const std::string password, agents_password(call));
-    const JsonObject former =
-        call.world.agent().get(fmt::format("{}/upgrade", kAgent)).value_or(JsonObject{});
-    const JsonObject order{{"to", to}, {"check", flag_in(call.parameters, "check")}};
-    PGHERD_CHECK(
-        call.world.agent().call("POST", fmt::format("{}/upgrade", kAgent), to_text(order), password, 60s));
-    const auto end = follow_upgrade(call, text_in(former, "began"));
+    const auto former = call.world.agent().get<api::UpgradeStatus>("upgrade");
+    PGHERD_CHECK(api::accepted(call.world.agent().call(
+        kAgent, api::begin_upgrade(to, flag_in(call.parameters, "check")), password)));
+    const auto end = follow_upgrade(call, former ? former->began : "");
     call.world.look_again();
     if (!end) return std::unexpected(end.error());
-    if (text_in(*end, "phase") == "failed") return fail(text_in(*end, "text"));
     // Hooks tell the version when the agent's mark has changed, and by now that may be as it was before.
     if (const auto cluster = call.world.agent().cluster(facts.member(), /*with_accounts=*/false))
         PGHERD_CHECK(call.tools.run({"application-version-set", "--", cluster->version}));
-    return Results{{"result", text_in(*end, "text")}};
+    return Results{{"result", end->text}};
 }
 
 // In clear, or as base64.

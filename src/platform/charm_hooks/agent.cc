@@ -4,87 +4,65 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/ailment.h"
+#include "cluster/api/upgrade_status.h"
+#include "cluster/model/server_version.h"
 #include "lib/base/memory_file.h"
-#include "lib/json/fields.h"
-#include "platform/charm_hooks/hook_tools.h"
-#include "platform/rollout/rollout.h"
 
 namespace pgherd::juju {
 namespace {
 
-constexpr int kVersionUnit = 10000;  // 150018 is 15.18
+constexpr Duration kLookLimit = std::chrono::seconds(5);
 
-bool fails(const JsonObject& duty) {
-    return text_in(duty, "state") == "failing";
+void read_status(const api::MemberStatus& status, charm::Cluster& cluster) {
+    if (status.server_version > 0) cluster.version = server_version_text(status.server_version);
+    // The charm has an option for that one, so the unit is as it was asked to be.
+    if (health::ailment_in(status) != health::Ailment::read_only) cluster.ailment = status.ailment_text;
 }
 
-// Databases, users and backups are looked after beside the primary, a disk where it is.
-void read_troubles(const JsonObject& duties, bool leads, charm::Cluster& cluster) {
-    for (const auto& [name, duty] : duties)
-        if ((leads || name == "disk") && duty.is_object() && fails(duty.get_object()))
-            cluster.troubles[std::string(name)] = text_in(duty.get_object(), "text");
-}
-
-void read_accounts(const JsonObject& duties, charm::Cluster& cluster) {
-    const JsonObject& accounts = object_or_empty(duties, "accounts");
-    cluster.accounts_fail = fails(accounts);
-    for (const Json& user : list_in(accounts, "users"))
-        if (user.is_string()) cluster.ready_users.emplace(user.get_string());
+void read_accounts(const api::DutyReport& accounts, charm::Cluster& cluster) {
+    cluster.accounts_fail = accounts.fails();
+    if (accounts.users) cluster.ready_users.insert(accounts.users->begin(), accounts.users->end());
 }
 
 }  // namespace
 
-std::string address_of(const JsonObject& member) {
-    const std::string url = text_in(member, "api_url");
-    return url.substr(0, url.rfind('/'));
+std::string address_of(const api::ClusterMember& member) {
+    return member.api_url.substr(0, member.api_url.rfind('/'));
 }
 
 std::optional<charm::Cluster> Agent::cluster(const std::string& member, bool with_accounts) {
-    const auto mark = [this] { return call("GET", fmt::format("{}/mark", kAgent)).value_or(""); };
+    const auto mark = [this] { return api::accepted(look("mark")).value_or(""); };
     const std::string before = mark();
-    const auto seen = get(fmt::format("{}/cluster", kAgent));
-    if (!seen) return std::nullopt;
-    charm::Cluster cluster;
-    std::string primary;
-    for (const Json& entry : list_in(*seen, "members")) {
-        if (!entry.is_object()) continue;
-        const JsonObject& object = entry.get_object();
-        cluster.members.push_back(
-            {text_in(object, "name"), text_in(object, "role"), text_in(object, "state")});
-        if (cluster.leader() == &cluster.members.back()) primary = address_of(object);
-    }
-    if (const auto own = get(fmt::format("{}/patroni", kAgent))) {
-        if (const auto version = number_in(*own, "server_version"); version > 0)
-            cluster.version = fmt::format("{}.{}", version / kVersionUnit, version % kVersionUnit);
-        cluster.needs_operator = text_in(*own, "needs_operator");
-        // The charm has an option for that one, so the unit is as it was asked to be.
-        if (text_in(*own, "ailment") != "read_only") cluster.ailment = text_in(*own, "ailment_text");
-    }
-    if (auto configuration = get(fmt::format("{}/config", kAgent)))
-        cluster.configuration = std::move(*configuration);
-    if (const auto upgrade = get(fmt::format("{}/upgrade", kAgent));
-        upgrade && rollout::is_under_way(text_in(*upgrade, "phase")))
-        cluster.upgrade = text_in(*upgrade, "text");
-    const bool leads = cluster.leader() && cluster.leader()->name == member;
-    const auto duties = get(fmt::format("{}/steward", kAgent));
-    if (duties) read_troubles(*duties, leads, cluster);
-    cluster.serves = leads && call("GET", fmt::format("{}/leader", kAgent));
+    auto listed = get<api::ClusterStatus>("cluster");
+    if (!listed) return std::nullopt;
+    charm::Cluster cluster{.members = std::move(listed->members),
+                           .configuration = get<JsonObject>("config").value_or(JsonObject())};
+    const health::MemberAnswers own{api::status_in(look("patroni")), api::steward_report_in(look("steward"))};
+    if (own.status) read_status(*own.status, cluster);
+    cluster.checks = health::check_member(member, own, health::needs_stewards(cluster.configuration));
+    if (const auto upgrade = get<api::UpgradeStatus>("upgrade"); upgrade && upgrade->under_way())
+        cluster.upgrade = upgrade->text;
+    const charm::Member* leader = cluster.leader();
+    const bool leads = leader && leader->name == member;
+    cluster.serves = leads && api::accepted(look("leader"));
     // If something has changed while it was read, Pebble gets a mark that no agent has. So another hook
     // follows.
     cluster.mark = mark() == before ? before : "changing";
-    if (!with_accounts || primary.empty()) return cluster;
-    if (const auto beside_primary = leads ? duties : get(primary + "/steward"))
-        read_accounts(*beside_primary, cluster);
+    if (!with_accounts || !leader) return cluster;
+    if (const auto beside_primary =
+            leads ? own.steward : api::steward_report_in(look("steward", address_of(*leader))))
+        read_accounts(beside_primary->duty("accounts"), cluster);
     return cluster;
 }
 
-Result<JsonObject> Agent::get(const std::string& where) {
-    PGHERD_TRY(const std::string text, call("GET", where));
-    return parse_json_object(text);
+Result<api::Reply> Agent::look(std::string path, const std::string& agent) {
+    return call(agent, api::get(std::move(path), kLookLimit));
 }
 
-Result<std::string> Agent::call(std::string method, std::string where, std::string body,
-                                const std::string& password, Duration limit) {
+Result<api::Reply> Agent::call(const std::string& agent, const api::Request& request,
+                               const std::string& password) {
+    const std::string where = fmt::format("{}/{}", agent, request.path);
     // A certificate need not be good for the address, which changes with the pod.
     if (where.starts_with("https:") && authorities_) {
         PGHERD_TRY(authorities_file_, memory_file(std::exchange(authorities_, nullptr)()));
@@ -93,19 +71,16 @@ Result<std::string> Agent::call(std::string method, std::string where, std::stri
         client_.set_tls(std::move(tls));
     }
     HttpHeaders headers;
-    if (!body.empty()) headers.emplace_back("Content-Type", "application/json");
+    if (!request.body.empty()) headers.emplace_back("Content-Type", "application/json");
     if (!password.empty()) headers.push_back(basic_authorization(kAgentUser, password));
     std::optional<Result<HttpClientResponse>> answer;
-    client_.request(std::move(method), where, std::move(headers), std::move(body),
-                    loop_.clock().now() + limit,
+    client_.request(request.method, where, std::move(headers), request.body,
+                    loop_.clock().now() + request.timeout,
                     [&](Result<HttpClientResponse> got) { answer = std::move(got); });
-    loop_.run_until([&] { return answer.has_value(); }, limit + std::chrono::seconds(1));
+    loop_.run_until([&] { return answer.has_value(); }, request.timeout + std::chrono::seconds(1));
     if (!answer) return fail(ErrorCode::timeout, fmt::format("{} does not answer", where));
     if (!*answer) return std::unexpected(answer->error());
-    if ((*answer)->status / 100 != 2)
-        return fail((*answer)->status == 409 ? ErrorCode::conflict : ErrorCode::failed,
-                    fmt::format("{} answers {}: {}", where, (*answer)->status, (*answer)->body));
-    return std::move((*answer)->body);
+    return api::read_reply((*answer)->status, (*answer)->headers, std::move((*answer)->body));
 }
 
 }  // namespace pgherd::juju

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/api/request.h"
 #include "lib/base/descriptor.h"
 #include "lib/http/client.h"
 #include "platform/charm/facts.h"
@@ -27,13 +28,18 @@ class Agent {
     // `with_accounts`: also what the steward beside the primary says of them.
     std::optional<charm::Cluster> cluster(const std::string& member, bool with_accounts);
 
-    // `where`: the whole URL. A password is needed to change something. An answer that is no success is an
-    // error with its text.
-    Result<std::string> call(std::string method, std::string where, std::string body = {},
-                             const std::string& password = {}, Duration limit = std::chrono::seconds(5));
-    Result<JsonObject> get(const std::string& where);
+    // `agent`: as address_of() gives it. A password is needed to change something. Any status is a reply.
+    Result<api::Reply> call(const std::string& agent, const api::Request& request,
+                            const std::string& password = {});
+    // The body of a success, from this unit's agent.
+    template <class T>
+    Result<T> get(std::string path) {
+        return api::accepted_as<T>(look(std::move(path)));
+    }
 
   private:
+    Result<api::Reply> look(std::string path, const std::string& agent = kAgent);
+
     EventLoop& loop_;
     HttpClient client_;
     std::function<std::string()> authorities_;  // empty = they are known
@@ -41,6 +47,6 @@ class Agent {
 };
 
 // Where the member's agent is, out of GET /cluster: "http://10.1.2.3:8008".
-std::string address_of(const JsonObject& member);
+std::string address_of(const api::ClusterMember& member);
 
 }  // namespace pgherd::juju

@@ -265,7 +265,7 @@ Status HookWorld::deliver(const charm::Delivery& delivery) {
     if (!delivery.to_running) return {};
     PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
     // The files are there, and an agent that is away reads them when it starts.
-    const auto told = agent_.call("POST", fmt::format("{}/reload", kAgent), "", std::string(trim(password)));
+    const auto told = api::accepted(agent_.call(kAgent, {"POST", "reload"}, std::string(trim(password))));
     if (!told) note(told.error().message);
     return {};
 }
@@ -273,7 +273,7 @@ Status HookWorld::deliver(const charm::Delivery& delivery) {
 Status HookWorld::configure(const JsonObject& patch) {
     PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
     const auto done =
-        agent_.call("PATCH", fmt::format("{}/config", kAgent), to_text(patch), std::string(trim(password)));
+        api::accepted(agent_.call(kAgent, {"PATCH", "config", to_text(patch)}, std::string(trim(password))));
     if (!done) return std::unexpected(done.error());
     return {};
 }

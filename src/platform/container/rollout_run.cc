@@ -1,20 +1,19 @@
 #include "platform/container/rollout_run.h"
 
-#include <algorithm>
 #include <chrono>
 #include <csignal>
-#include <map>
 #include <memory>
 #include <optional>
 
 #include <fmt/format.h>
 
+#include "cluster/api/upgrade_status.h"
 #include "cluster/client/member_client.h"
 #include "cluster/kube_api/api.h"
 #include "cluster/kube_api/objects.h"
 #include "cluster/kube_api/stream.h"
 #include "cluster/patroni/agent_config.h"
-#include "cluster/patroni/member_seen.h"
+#include "cluster/patroni/dynamic_config.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
 #include "lib/eventloop/signals.h"
@@ -25,8 +24,6 @@
 #include "platform/container/kept_services.h"
 #include "platform/kubernetes/object.h"
 #include "platform/rollout/pause.h"
-#include "platform/rollout/rollout.h"
-#include "platform/rollout/strength.h"
 
 namespace pgherd::container {
 namespace {
@@ -36,31 +33,10 @@ using namespace std::chrono_literals;
 constexpr Duration kAgain = 5s;     // after an error, or while changes of the StatefulSet are not told
 constexpr Duration kUnderWay = 1s;  // between two looks while a rollout is under way
 constexpr Duration kCallLimit = 10s;
-constexpr Duration kSwitchoverLimit = 60s;
+constexpr const char* kUpToDate = "all pods are up to date";
 
 bool is_ready(const JsonObject& pod) {
     return text_in(kubernetes::condition_of(pod, "Ready"), "status") == "True";
-}
-
-// What GET /cluster says.
-struct ClusterFacts {
-    bool paused = false;
-    bool any_synchronous = false;
-    std::string leader;
-    std::map<std::string, MemberSeen> members;
-};
-
-ClusterFacts read_cluster(const JsonObject& body) {
-    ClusterFacts facts;
-    facts.paused = flag_in(body, "pause");
-    for (const Json& entry : list_in(body, "members")) {
-        if (!entry.is_object()) continue;
-        MemberSeen member = parse_member_seen(entry.get_object());
-        if (member.leads()) facts.leader = member.name;
-        facts.any_synchronous = facts.any_synchronous || member.synchronous();
-        facts.members[member.name] = std::move(member);
-    }
-    return facts;
 }
 
 class Rollout {
@@ -119,36 +95,35 @@ class Rollout {
         if (auto config = load_agent_config(path_, current_environment())) config_ = std::move(*config);
         agent_.use_credentials(config_.ctl);
         agent_.follow({config_.restapi.url()});
-        auto answer = co_await ask("GET", "cluster", "", kCallLimit);
-        if (!answer) co_return std::unexpected(std::move(answer).error());
-        const ClusterFacts cluster = read_cluster(*answer);
-        const bool leads = cluster.leader == config_.name.text();
+        PGHERD_CO_TRY(const auto cluster,
+                      api::accepted_as<api::ClusterStatus>(co_await ask(api::get("cluster"))));
+        const bool leads = cluster.leader() && cluster.leader()->name == config_.name.text();
         follow_stateful_set(leads);
         if (!leads) services_.rest();
         if (!leads) co_return true;
         if (const auto kept = co_await services_.look(); !kept)
             log_.warning("services", kept.error().message);
-        auto facts = co_await gather(cluster);
-        if (!facts) co_return std::unexpected(std::move(facts).error());
-        const auto upgrading = co_await is_upgrading();
-        if (!upgrading) co_return std::unexpected(upgrading.error());
-        facts->upgrading = *upgrading;
-        const auto configuration = co_await ask("GET", "config", "", kCallLimit);
-        if (!configuration) co_return std::unexpected(configuration.error());
-        const rollout::Progress noted = rollout::read_progress(*configuration);
-        const rollout::Progress progress = rollout::advance(noted, *facts);
+        PGHERD_CO_TRY(const auto configuration,
+                      api::accepted_as<JsonObject>(co_await ask(api::get("config"))));
+        PGHERD_CO_TRY(const DynamicConfig config, parse_dynamic_config(configuration));
+        PGHERD_CO_TRY(rollout::Facts facts, co_await gather(rolling::facts_of(cluster, config)));
+        PGHERD_CO_TRY(const auto operations, co_await other_operations());
+        facts.cluster.note_running(operations);
+        const rollout::Progress noted = rollout::read_progress(configuration);
+        const rollout::Progress progress = rollout::advance(noted, facts);
         // The note comes before the step, which may remove the pod by which a rollback is known.
-        if (progress != noted) co_return co_await note(rollout::progress_patch(noted, progress));
-        const rollout::Step step = rollout::next_step(*facts, progress);
-        if (!step.finished || step.why != said_) say(step.why);
-        if (const auto* replace = std::get_if<rollout::Replace>(&step.what))
-            co_return co_await evict(replace->pod);
-        if (const auto* hand_over = std::get_if<rollout::Switchover>(&step.what))
-            co_return co_await switch_over(hand_over->to);
-        co_return step.finished;
+        if (progress != noted)
+            co_return co_await tell({"PATCH", "config", to_text(rollout::progress_patch(noted, progress))},
+                                    "cannot note the progress");
+        const rollout::Step step = rollout::next_step(facts, progress);
+        say(step.text.empty() ? kUpToDate : step.text);
+        if (step.action == rollout::Step::Action::replace) co_return co_await evict(step.member);
+        if (step.acts()) co_return co_await tell(rolling::request_for(step), "cannot hand over");
+        co_return step.rests;
     }
 
-    Async<rollout::Facts> gather(const ClusterFacts& cluster) {
+    // `listed`: the members that the store knows.
+    Async<rollout::Facts> gather(rolling::Facts listed) {
         auto set = co_await api_.call({.method = "GET",
                                        .path = fmt::format("/apis/apps/v1/namespaces/{}/statefulsets/{}",
                                                            api_.name_space(), stateful_set())},
@@ -160,9 +135,10 @@ class Rollout {
                                  config_.store.kubernetes.scope_label, config_.scope)},
             clock_.now() + kCallLimit);
         if (!pods) co_return std::unexpected(std::move(pods).error());
-        rollout::Facts facts;
-        facts.wanted = static_cast<int>(number_in(object_or_empty(*set, "spec"), "replicas", 0));
-        facts.paused = cluster.paused;
+        rollout::Facts facts{.cluster = listed};
+        facts.cluster.members.clear();
+        facts.cluster.expected =
+            static_cast<std::size_t>(number_in(object_or_empty(*set, "spec"), "replicas", 0));
         const JsonObject& status = object_or_empty(*set, "status");
         facts.revision = text_in(status, "updateRevision");
         // The controller has not looked at the newest template yet.
@@ -173,69 +149,47 @@ class Rollout {
             if (!entry.is_object()) continue;
             const JsonObject& metadata = object_or_empty(entry.get_object(), "metadata");
             const std::string name = text_in(metadata, "name");
-            rollout::PodFacts pod{.name = MemberName(name)};
-            pod.revision = text_in(object_or_empty(metadata, "labels"), "controller-revision-hash");
-            pod.updated = pod.revision == facts.revision;
-            pod.leaving = metadata.contains("deletionTimestamp");
-            if (const auto member = cluster.members.find(name); member != cluster.members.end()) {
-                pod.leads = member->second.leads();
-                pod.well = rollout::is_well(member->second) && is_ready(entry.get_object());
-                pod.can_lead = pod.well && member->second.may_lead &&
-                               (member->second.synchronous() || !cluster.any_synchronous);
-            }
-            facts.pods.push_back(std::move(pod));
+            facts.revisions[name] = text_in(object_or_empty(metadata, "labels"), "controller-revision-hash");
+            rolling::Member& member = facts.cluster.member(name) = listed.member(name);
+            member.leaving = metadata.contains("deletionTimestamp");
+            member.ready = member.ready && is_ready(entry.get_object());
         }
-        std::ranges::sort(facts.pods, {}, &rollout::PodFacts::name);
         co_return facts;
     }
 
-    Async<bool> is_upgrading() {
-        const auto upgrade = co_await ask("GET", "upgrade", "", kCallLimit);
-        if (upgrade) co_return rollout::is_under_way(text_in(*upgrade, "phase"));
-        if (upgrade.error().code == ErrorCode::not_found) co_return false;
-        co_return std::unexpected(upgrade.error());
-    }
-
-    Async<bool> note(JsonObject patch) {
-        auto done = co_await ask("PATCH", "config", to_text(patch), kCallLimit);
-        if (!done)
-            co_return std::unexpected(with_context(std::move(done).error(), "cannot note the progress"));
-        co_return false;
+    Async<std::vector<api::Operation>> other_operations() {
+        PGHERD_CO_TRY(const auto report, api::steward_report_in(co_await ask(api::get("steward"))));
+        std::vector<api::Operation> operations = report.operations(config_.name.text());
+        const auto upgrade = api::accepted_as<api::UpgradeStatus>(co_await ask(api::get("upgrade")));
+        if (!upgrade && upgrade.error().code != ErrorCode::not_found)
+            co_return std::unexpected(upgrade.error());
+        if (upgrade) operations.push_back(upgrade->operation());
+        co_return operations;
     }
 
     // Through the eviction API, so that a PodDisruptionBudget has its say.
-    Async<bool> evict(const MemberName& pod) {
-        const JsonObject body{
-            {"apiVersion", "policy/v1"},
-            {"kind", "Eviction"},
-            {"metadata", JsonObject{{"name", pod.text()}, {"namespace", api_.name_space()}}}};
+    Async<bool> evict(std::string pod) {
+        const JsonObject body{{"apiVersion", "policy/v1"},
+                              {"kind", "Eviction"},
+                              {"metadata", JsonObject{{"name", pod}, {"namespace", api_.name_space()}}}};
         auto done = co_await api_.call(
             {.method = "POST",
-             .path = fmt::format("/api/v1/namespaces/{}/pods/{}/eviction", api_.name_space(), pod.text()),
+             .path = fmt::format("/api/v1/namespaces/{}/pods/{}/eviction", api_.name_space(), pod),
              .body = to_text(body)},
             clock_.now() + kCallLimit);
-        if (!done)
-            co_return std::unexpected(with_context(std::move(done).error(), "cannot replace " + pod.text()));
+        if (!done) co_return std::unexpected(with_context(std::move(done).error(), "cannot replace " + pod));
         co_return false;
     }
 
-    Async<bool> switch_over(const MemberName& to) {
-        const JsonObject body{{"leader", config_.name.text()}, {"candidate", to.text()}};
-        auto done = co_await ask("POST", "switchover", to_text(body), kSwitchoverLimit);
-        if (!done) co_return std::unexpected(with_context(std::move(done).error(), "cannot hand over"));
+    Async<bool> tell(api::Request request, std::string_view failure) {
+        auto done = api::accepted(co_await ask(std::move(request)));
+        if (!done) co_return std::unexpected(with_context(std::move(done).error(), failure));
         co_return false;
     }
 
     // Asks the agent beside this process.
-    Async<JsonObject> ask(std::string method, std::string endpoint, std::string body, Duration limit) {
-        auto answer = co_await agent_.call(std::move(method), config_.restapi.url(), std::move(endpoint),
-                                           std::move(body), clock_.now() + limit);
-        if (!answer) co_return std::unexpected(std::move(answer).error());
-        if (answer->status / 100 != 2)
-            co_return fail(answer->status == 404 ? ErrorCode::not_found : ErrorCode::failed,
-                           fmt::format("{} {}", answer->status, answer->body));
-        auto object = parse_json_object(answer->body);
-        co_return object ? std::move(*object) : JsonObject{};
+    Async<api::Reply> ask(api::Request request) {
+        return agent_.call(config_.restapi.url(), std::move(request));
     }
 
     void say(const std::string& text) {
@@ -253,7 +207,7 @@ class Rollout {
     MemberClient agent_;
     std::shared_ptr<kube::Stream> stateful_set_;
     KeptServices services_;
-    std::string said_ = "every pod is as it should be";
+    std::string said_ = kUpToDate;
 };
 
 }  // namespace

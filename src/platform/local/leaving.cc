@@ -7,6 +7,7 @@
 
 #include "agent/ha/slots.h"
 #include "cluster/patroni/records.h"
+#include "cluster/rolling/planner.h"
 
 namespace pgherd::local {
 namespace {
@@ -38,14 +39,14 @@ Handover next_handover(const ClusterView& cluster, std::vector<MemberView> membe
     if (!leader->running() ||
         (cluster.failover && !cluster.failover->empty() && !cluster.failover->scheduled_at))
         return next;
-    const bool synchronous = cluster.config && cluster.config->synchronous_mode != SynchronousMode::off &&
-                             !cluster.config->standby_cluster;
-    const auto heir = std::ranges::find_if(members, [&](const MemberView& member) {
-        return member.state == "streaming" &&
-               (!synchronous || cluster.sync.contains(MemberName(member.name)));
+    const DynamicConfig config = cluster.config.value_or(DynamicConfig{});
+    rolling::Facts facts = rolling::facts_of(api::list_cluster(cluster, config), config);
+    std::erase_if(facts.members, [&](const rolling::Member& member) {
+        const auto stays = std::ranges::find(members, member.name, &MemberView::name);
+        return stays == members.end() || stays->state != "streaming";
     });
-    if (heir != members.end()) {
-        next.request = {.leader = leader->name, .candidate = MemberName(heir->name)};
+    if (const rolling::Member* successor = rolling::successor_of_leader(facts)) {
+        next.request = {.leader = leader->name, .candidate = MemberName(successor->name)};
     } else if (std::ranges::count(members, "streaming", &MemberView::state) > 0) {
         for (const MemberName& name : cluster.sync.standbys)
             if (leaves(leaving, name)) next.to_stop.push_back(name.text());

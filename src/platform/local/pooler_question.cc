@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lib/json/fields.h"
+#include "cluster/api/steward_report.h"
 
 namespace pgherd::local {
 namespace {
@@ -11,9 +11,10 @@ constexpr Duration kPoolerPatience = std::chrono::seconds(10);
 constexpr Duration kAskAgain = std::chrono::milliseconds(50);
 
 std::optional<bool> prepared_statements_in(const std::string& report) {
-    const JsonObject duties = parse_json_object(report).value_or(JsonObject{});
-    const Json* told = object_or_empty(duties, "pooler").if_contains("prepared_statements");
-    return told && told->is_bool() ? std::optional(told->get_bool()) : std::nullopt;
+    return parse_as<api::StewardReport>(report)
+        .value_or(api::StewardReport{})
+        .duty("pooler")
+        .prepared_statements;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/api/operation_client.h"
 #include "cluster/spec/cluster_document.h"
 #include "platform/operator/status.h"
 
@@ -22,31 +23,26 @@ JsonObject backup_status(const JsonObject& backup, WallTime now, const std::stri
              JsonArray{holds("Complete", phase == "Completed"), holds("Failed", phase == "Failed")}}};
 }
 
-// The text of a finished order contains the label of its backup.
-void add_result(const JsonObject& duty, const std::string& text, JsonObject& status) {
-    for (const Json& entry : list_in(duty, "backups")) {
-        const JsonObject& made = entry.as_object();
-        const std::string label = text_in(made, "label");
-        // The label of an incremental backup begins with that of its full one.
-        if (!text.contains(label) || label.size() <= text_in(status, "label").size()) continue;
-        for (const char* key : {"label", "type", "began", "ended", "size"})
-            if (const Json* value = made.if_contains(key)) status[key] = *value;
-    }
+void add_result(const api::DutyReport& duty, const std::string& label, JsonObject& status) {
+    for (const api::Backup& made : duty.backups.value_or(std::vector<api::Backup>()))
+        if (made.label == label)
+            merge_patch(status, {{"label", made.label},
+                                 {"type", made.type},
+                                 {"began", made.began},
+                                 {"ended", made.ended},
+                                 {"size", made.size}});
 }
 
 // Looks for the order on all members, because after a failover the former leader may still have it.
 std::optional<JsonObject> status_of_order(const JsonObject& backup, const Observed& cluster) {
     for (const auto& [member, answers] : cluster.answers) {
-        const JsonObject& duty = object_or_empty(answers.duties, "backup");
-        const JsonObject* order = object_in(object_or_empty(duty, "orders"), kubernetes::uid_of(backup));
-        if (!order) continue;
-        const std::string state = text_in(*order, "state");
-        const std::string text = text_in(*order, "text");
-        if (state != "done" && state != "failed")
-            return backup_status(backup, cluster.now, "Running", member + " is at work.");
+        const auto operation = api::find_operation(answers.steward, member, kubernetes::uid_of(backup));
+        if (!operation) continue;
+        if (operation->open()) return backup_status(backup, cluster.now, "Running", member + " is at work.");
+        const bool done = operation->state == api::OperationState::done;
         JsonObject status =
-            backup_status(backup, cluster.now, state == "done" ? "Completed" : "Failed", text);
-        if (state == "done") add_result(duty, text, status);
+            backup_status(backup, cluster.now, done ? "Completed" : "Failed", operation->text);
+        if (done) add_result(answers.steward.duty("backup"), operation->backup, status);
         return status;
     }
     return std::nullopt;
@@ -74,17 +70,14 @@ BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster) {
     if (read_care(cluster.answers_of(leader).config).value_or(Care{}).backup.repositories.empty())
         return without_order("Pending", "does not work with its repositories yet");
     // New credentials may be on their way to the pod, and the steward would refuse the order.
-    const JsonObject& duty = object_or_empty(cluster.answers_of(leader).duties, "backup");
     const WallTime created =
         parse_iso(text_in(object_or_empty(backup, "metadata"), "creationTimestamp")).value_or(WallTime());
-    if (text_in(duty, "state") == "failing" && cluster.now < created + kPatienceForCredentials)
+    if (cluster.answers_of(leader).steward.duty("backup").fails() &&
+        cluster.now < created + kPatienceForCredentials)
         return without_order("Pending", "cannot use its repositories yet");
-    const std::string type = text_in(object_or_empty(backup, "spec"), "type");
-    const JsonObject order{{"duty", "backup"},
-                           {"id", kubernetes::uid_of(backup)},
-                           {"do", "backup"},
-                           {"type", type.substr(0, 4)}};
-    return {Call{leader, "POST", "steward", order},
+    api::Order order = api::Order::of(api::OperationKind::backup, kubernetes::uid_of(backup));
+    order.type = text_in(object_or_empty(backup, "spec"), "type").substr(0, 4);
+    return {Call{leader, api::post_order(order)},
             backup_status(backup, cluster.now, "Pending", leader + " is being asked.")};
 }
 

@@ -45,7 +45,7 @@ PrimaryNews primary_news(const Observed& observed) {
     if (observed.all(Kind::pod).empty()) return {};
     if (leader.empty() || (!before.empty() && !observed.primary_has_changed())) return {.announced = before};
     PrimaryNews news{.announced = {{"primary", leader},
-                                   {"timeline", number_in(observed.answers_of(leader).status, "timeline")},
+                                   {"timeline", std::int64_t{observed.answers_of(leader).status.timeline}},
                                    {"time", to_iso(observed.now)}}};
     if (before.empty()) return news;
     const std::string former = text_in(before, "primary");

@@ -4,8 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "agent/health/judgement.h"
-#include "agent/health/troubles.h"
+#include "agent/health/verdict.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
@@ -30,9 +29,8 @@ std::string about(std::string_view member, std::string_view text) {
 
 void add_problems(const Observed& observed, std::string_view only, std::vector<Finding>& findings) {
     if (!observed.problems) return;
-    for (const Json& entry : *observed.problems)
-        if (const std::string kind = text_in(entry.as_object(), "kind"); only.empty() || kind == only)
-            findings.push_back({as_reason(kind), text_in(entry.as_object(), "text")});
+    for (const api::ClusterProblem& problem : *observed.problems)
+        if (only.empty() || problem.kind == only) findings.push_back({as_reason(problem.kind), problem.text});
 }
 
 // The store's records, as far as members' answers are compared with them. A member's record is an annotation
@@ -40,7 +38,7 @@ void add_problems(const Observed& observed, std::string_view only, std::vector<F
 ClusterView records_of(const Observed& observed) {
     ClusterView view;
     if (auto config = parse_dynamic_config(observed.config)) view.config = std::move(*config);
-    for (const MemberSeen& seen : observed.members()) {
+    for (const api::ClusterMember& seen : observed.cluster.members) {
         const MemberName name(seen.name);
         const auto member =
             parse_member(name, kubernetes::annotation_of(observed.find(Kind::pod, seen.name), "status"));
@@ -57,10 +55,9 @@ ClusterView records_of(const Observed& observed) {
 // The problems in the members' events come from the records alone. `ctl status` also lets each member speak.
 void add_problems_in_answers(const Observed& observed, std::vector<Finding>& findings) {
     health::Reports reports;
-    for (const auto& [name, answers] : observed.answers)
-        reports.emplace(MemberName(name), health::read_report(answers.status));
-    for (health::Problem& problem : health::judge(records_of(observed), reports))
-        findings.push_back({as_reason(to_string(problem.kind)), std::move(problem.text)});
+    for (const auto& [name, answers] : observed.answers) reports.emplace(MemberName(name), answers.status);
+    for (const health::Problem& problem : health::judge(records_of(observed), reports))
+        findings.push_back({as_reason(to_string(problem.kind)), problem.with_hint()});
 }
 
 void add_member(const Observed& observed, const std::string& name, std::vector<Finding>& findings) {
@@ -78,14 +75,8 @@ void add_member(const Observed& observed, const std::string& name, std::vector<F
                          name, text_in(object_or_empty(pod, "spec"), "nodeName"))});
     if (!answers.silence.empty())
         return findings.push_back({"NoAnswer", about(name + " does not answer", answers.silence)});
-    for (const auto& [topic, text] : health::troubles_in(answers.status))
-        findings.push_back({as_reason(topic) + "Failing", about(name, text)});
-    if (answers.duties.empty())
-        findings.push_back({"StewardFailing", about(name, "no steward has reported")});
-    for (const auto& [duty, told] : answers.duties)
-        if (const JsonObject& report = object_or_empty(answers.duties, duty);
-            text_in(report, "state") != "well")
-            findings.push_back({as_reason(duty) + "Failing", about(name, text_in(report, "text"))});
+    for (const health::Check& check : health::check_member(name, {answers.status, answers.steward}, true))
+        if (check.failed()) findings.push_back({as_reason(check.name) + "Failing", about(name, check.text)});
 }
 
 }  // namespace
@@ -127,7 +118,7 @@ std::vector<Finding> health_findings(const Observed& observed) {
 
 std::vector<Finding> availability_findings(const Observed& observed) {
     std::vector<Finding> findings;
-    add_problems(observed, "no_writes", findings);
+    add_problems(observed, to_string(health::Kind::no_writes), findings);
     if (!findings.empty()) return findings;
     const std::string leader = observed.leader();
     if (leader.empty()) return {{"NoLeader", "No member says that it leads."}};

@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/judgement.h"
+#include "cluster/rolling/planner.h"
+
 namespace pgherd::kube_operator {
 namespace {
 
@@ -23,35 +26,24 @@ std::string obstacle_to_removal(const Observed& observed, const Resource& resour
     const int replicas = observed.replicas();
     if (observed.count_by_ordinals(Kind::pod) > replicas)
         return fmt::format("{} is stopping", observed.member_name(replicas));
-    const std::string leader = observed.leader();
-    if (leader.empty()) return "no member leads";
-    const std::vector<MemberSeen> members = observed.members();
-    for (int ordinal = 0; ordinal < resource.document.members; ++ordinal) {
-        const auto kept = std::ranges::find(members, observed.member_name(ordinal), &MemberSeen::name);
-        if (kept == members.end() || !observed.is_well(*kept))
-            return fmt::format("{} stays, and is not well", observed.member_name(ordinal));
-    }
-    if (leader != observed.member_name(replicas - 1)) return {};
-    return fmt::format(
-        fmt::runtime(plan_switchover(observed, plan) ? "{} is handing over" : "nobody can take over from {}"),
-        leader);
+    rolling::Facts facts = observed.rolling_facts();
+    // Those that go later hold up nothing, and those that stay must be there.
+    std::erase_if(facts.members, [&](const rolling::Member& member) {
+        return !member.ready && !member.leads &&
+               observed.ordinal_of(Kind::pod, member.name) >= resource.document.members;
+    });
+    for (int ordinal = 0; ordinal < resource.document.members; ++ordinal)
+        facts.member(observed.member_name(ordinal));
+    facts.member(observed.member_name(replicas - 1)).need = rolling::Need::removal;
+    facts.expected = 0;
+    const rolling::Step step = rolling::next_step(facts);
+    if (step.action == rolling::Step::Action::remove) return {};
+    if (!step.acts()) return step.text;
+    plan.changes.emplace_back(Call{step.member, rolling::request_for(step)});
+    return fmt::format("{} is handing over", step.member);
 }
 
 }  // namespace
-
-bool plan_switchover(const Observed& observed, Plan& plan) {
-    const std::vector<MemberSeen> members = observed.members();
-    const bool any_synchronous = std::ranges::any_of(members, &MemberSeen::synchronous);
-    const auto successor = std::ranges::find_if(members, [&](const MemberSeen& member) {
-        return !member.leads() && member.may_lead && observed.is_well(member) &&
-               (member.synchronous() || !any_synchronous);
-    });
-    if (successor == members.end() || flag_in(observed.cluster, "pause")) return false;
-    const std::string leader = observed.leader();
-    plan.changes.emplace_back(
-        Call{leader, "POST", "switchover", {{"leader", leader}, {"candidate", successor->name}}});
-    return true;
-}
 
 int plan_replicas(const Observed& observed, const Resource& resource, Plan& plan) {
     const int wanted = resource.document.members;
@@ -82,11 +74,11 @@ int plan_replicas(const Observed& observed, const Resource& resource, Plan& plan
 void count_members(const Observed& observed, int replicas, JsonObject& config) {
     if (replicas == 0) return;
     config["members"] = replicas;
-    const std::vector<MemberSeen> members = observed.members();
-    const bool whole =
-        std::cmp_equal(members.size(), replicas) && observed.count_by_ordinals(Kind::pod) == replicas;
+    const bool whole = std::cmp_equal(observed.cluster.members.size(), replicas) &&
+                       observed.count_by_ordinals(Kind::pod) == replicas;
     const bool misses = whole && observed.problems && number_in(observed.config, "members") == replicas &&
-                        !kubernetes::entry_with(*observed.problems, "kind", "member_gone").empty();
+                        std::ranges::count(*observed.problems, to_string(health::Kind::member_gone),
+                                           &api::ClusterProblem::kind) > 0;
     const bool forgets = misses || observed.count_by_ordinals(Kind::pod) > replicas;
     if (forgets == config.contains(kFormerSlotsTtl)) return;
     if (forgets) {

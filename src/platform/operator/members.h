@@ -14,7 +14,4 @@ int plan_replicas(const Observed& observed, const Resource& resource, Plan& plan
 // Sets the keys of the configuration by which the members know who belongs to them.
 void count_members(const Observed& observed, int replicas, JsonObject& config);
 
-// Asks the leader to hand over to the first standby that can take over. False if there is none.
-bool plan_switchover(const Observed& observed, Plan& plan);
-
 }  // namespace pgherd::kube_operator

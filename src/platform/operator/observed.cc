@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/server_version.h"
+#include "cluster/patroni/dynamic_config.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/pod.h"
-#include "platform/rollout/rollout.h"
-#include "platform/rollout/strength.h"
 
 namespace pgherd::kube_operator {
 
@@ -55,37 +55,31 @@ int Observed::count_by_ordinals(Kind kind) const {
     return count;
 }
 
-std::vector<MemberSeen> Observed::members() const {
-    std::vector<MemberSeen> seen;
-    for (const Json& entry : list_in(cluster, "members"))
-        if (entry.is_object()) seen.push_back(parse_member_seen(entry.get_object()));
-    return seen;
-}
-
 std::string Observed::leader() const {
-    for (const MemberSeen& member : members()) {
-        const JsonObject& own = answers_of(member.name).status;
-        const std::string role = text_in(own, "role");
-        if (member.leads() && text_in(own, "state") == "running" &&
-            (role == "primary" || role == "standby_leader"))
-            return member.name;
-    }
-    return {};
+    const api::ClusterMember* listed = cluster.leader();
+    return listed && answers_of(listed->name).status.runs_as_leader() ? listed->name : "";
 }
 
-bool Observed::is_well(const MemberSeen& member) const {
-    return rollout::is_well(member) && is_ready(find(Kind::pod, member.name)) &&
-           text_in(answers_of(member.name).status, "state") == "running";
+rolling::Facts Observed::rolling_facts() const {
+    rolling::Statuses statuses;
+    for (const auto& [member, told] : answers) statuses[member] = told.status;
+    rolling::Facts facts =
+        rolling::facts_of(cluster, parse_dynamic_config(config).value_or(DynamicConfig{}), statuses);
+    for (rolling::Member& member : facts.members)
+        member.ready = member.ready && is_ready(find(Kind::pod, member.name));
+    for (const auto& [member, told] : answers) facts.note_running(told.steward.operations(member));
+    facts.expected = static_cast<std::size_t>(replicas());
+    return facts;
 }
 
 bool Observed::is_whole() const {
-    const std::vector<MemberSeen> seen = members();
-    return !leader().empty() && std::cmp_equal(seen.size(), replicas()) &&
-           std::ranges::all_of(seen, [&](const MemberSeen& member) { return is_well(member); });
+    const rolling::Facts facts = rolling_facts();
+    return !leader().empty() && facts.members.size() == facts.expected &&
+           std::ranges::all_of(facts.members, &rolling::Member::ready);
 }
 
 bool Observed::is_upgrading() const {
-    return rollout::is_under_way(text_in(upgrade, "phase"));
+    return upgrade && upgrade->under_way();
 }
 
 bool Observed::primary_has_changed() const {
@@ -93,11 +87,11 @@ bool Observed::primary_has_changed() const {
     const JsonObject& announced = object_or_empty(status(), "announced");
     if (now_leading.empty() || announced.empty()) return false;
     return now_leading != text_in(announced, "primary") ||
-           number_in(answers_of(now_leading).status, "timeline") != number_in(announced, "timeline");
+           answers_of(now_leading).status.timeline != number_in(announced, "timeline");
 }
 
 int Observed::running_postgres() const {
-    const std::int64_t told = number_in(answers_of(leader()).status, "server_version") / 10000;
+    const std::int64_t told = major_of(answers_of(leader()).status.server_version);
     return static_cast<int>(told != 0 ? told : number_in(status(), "postgres"));
 }
 

@@ -10,7 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/patroni/member_seen.h"
+#include "cluster/api/events.h"
+#include "cluster/api/steward_report.h"
+#include "cluster/api/upgrade_status.h"
+#include "cluster/rolling/facts.h"
 #include "lib/base/time.h"
 #include "platform/kubernetes/object.h"
 
@@ -20,10 +23,10 @@ using kubernetes::JsonArray;
 using kubernetes::Kind;
 
 struct Answers {
-    std::string silence;  // why the member gave none; empty = it answered
-    JsonObject status;    // GET /patroni
-    JsonObject duties;    // GET /steward; empty = no steward has reported
-    JsonObject config;    // GET /config
+    std::string silence;         // why the member gave none; empty = it answered
+    api::MemberStatus status;    // GET /patroni
+    api::StewardReport steward;  // GET /steward
+    JsonObject config;           // GET /config
 };
 
 struct Observed {
@@ -34,11 +37,12 @@ struct Observed {
     JsonObject config;                  // the dynamic configuration in the store; empty = a new cluster
     std::set<std::string> lost_claims;  // whose volumes are bound to a node that no longer exists
 
-    std::map<std::string, Answers> answers;  // of each pod that has an address
-    JsonObject cluster;                      // GET /cluster
-    JsonObject upgrade;                      // GET /upgrade; empty = there was none
-    JsonObject history;                      // GET /why, if primary_has_changed()
-    std::optional<JsonArray> problems;       // from the members' events; none = these are not heard
+    std::map<std::string, Answers> answers;     // of each pod that has an address
+    api::ClusterStatus cluster;                 // GET /cluster
+    std::optional<api::UpgradeStatus> upgrade;  // GET /upgrade
+    JsonObject history;                         // GET /why, if primary_has_changed()
+    std::optional<std::vector<api::ClusterProblem>>
+        problems;  // from the members' events; none = these are not heard
 
     // The operator's only memory: the restarts that it has ordered, so that one which does not help is not
     // ordered for ever.
@@ -60,12 +64,11 @@ struct Observed {
     std::optional<int> ordinal_of(Kind kind, std::string_view object) const;
     int count_by_ordinals(Kind kind) const;  // one more than the highest of these numbers
 
-    std::vector<MemberSeen> members() const;
     // The member that holds the lock, and says itself that it runs in that role; empty = none.
     std::string leader() const;
-    // Its pod is ready, and it leads or streams with little lag.
-    bool is_well(const MemberSeen& member) const;
-    bool is_whole() const;  // there is a leader, and all members are there and well
+    // For the planner of rolling changes. A member is ready only if its pod is, too.
+    rolling::Facts rolling_facts() const;
+    bool is_whole() const;  // there is a leader, and all members are there and ready
     bool is_upgrading() const;
     bool primary_has_changed() const;  // since the last Event about it
     int running_postgres() const;      // the major version; 0 = not known

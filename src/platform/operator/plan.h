@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "cluster/api/request.h"
 #include "platform/operator/observed.h"
 
 namespace pgherd::kube_operator {
@@ -29,9 +30,7 @@ struct Write {
 // To a member's REST API.
 struct Call {
     std::string member;
-    std::string method;
-    std::string route;
-    JsonObject body;
+    api::Request request;
     std::string restart = {};  // for Observed::restarts, once it has succeeded
 };
 

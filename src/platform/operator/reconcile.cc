@@ -157,7 +157,7 @@ Plan reconcile(const Observed& observed) {
     Result<Resource> resource = read_resource(observed.resource);
     if (!resource) return refuse({"InvalidSpec", resource.error().message});
     // Members are stopped on purpose, and the agents convert the configuration.
-    if (observed.is_upgrading()) return refuse({"Upgrading", text_in(observed.upgrade, "text")});
+    if (observed.is_upgrading()) return refuse({"Upgrading", observed.upgrade->text});
     for (const auto check : {check_version, check_certificate, check_inheritance})
         if (Refusal refusal = check(observed, *resource)) return refuse(std::move(*refusal));
     return plan_changes(observed, std::move(*resource));

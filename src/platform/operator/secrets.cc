@@ -58,8 +58,8 @@ bool may_have_password(const Observed& observed, const std::string& user, const 
     const auto listed = live.users.find(user);
     if (listed == live.users.end() || listed->second.absent) return false;
     if (!listed->second.password.empty()) return true;
-    const JsonObject& duties = observed.answers_of(observed.leader()).duties;
-    const std::string told = text_in(kubernetes::section_at(duties, {"accounts", "passwords"}), user);
+    const auto& passwords = observed.answers_of(observed.leader()).steward.duty("accounts").passwords;
+    const std::string told = passwords && passwords->contains(user) ? passwords->at(user) : "";
     if (told.empty())
         plan.wait(
             "PasswordUnknown",

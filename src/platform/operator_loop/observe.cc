@@ -55,21 +55,26 @@ Async<void> read_named(World& world, std::set<std::pair<Kind, std::string>> ids,
     co_return Status{};
 }
 
-// An empty object where the member has nothing to tell.
-Async<JsonObject> fetch(World& world, std::string api_url, std::string route, Duration limit = kAnswerLimit) {
-    PGHERD_CO_TRY(const HttpClientResponse answer,
-                  co_await world.ask(std::move(api_url), "GET", std::move(route), "", limit));
-    co_return parse_json_object(answer.body).value_or(JsonObject());
+// Nothing where the member has nothing to tell.
+template <class T>
+Async<std::optional<T>> fetch(World& world, std::string api_url, std::string route,
+                              Duration limit = kAnswerLimit) {
+    PGHERD_CO_TRY(api::Reply reply,
+                  co_await world.ask(std::move(api_url), api::get(std::move(route), limit)));
+    auto body = api::accepted_as<T>(std::move(reply));
+    co_return body ? std::optional(std::move(*body)) : std::nullopt;
 }
 
 Async<Answers> ask_member(World& world, std::string api_url, std::string name) {
-    Answers answers;
-    PGHERD_CO_TRY(answers.status, co_await fetch(world, api_url, "patroni"));
-    if (text_in(object_or_empty(answers.status, "patroni"), "name") != name)
-        co_return fail("something else answers at its address");
-    PGHERD_CO_TRY(answers.duties, co_await fetch(world, api_url, "steward"));
-    PGHERD_CO_TRY(answers.config, co_await fetch(world, api_url, "config"));
-    co_return answers;
+    PGHERD_CO_TRY(auto status,
+                  api::status_in(co_await world.ask(api_url, api::get("patroni", kAnswerLimit))));
+    if (status.agent.name != name) co_return fail("something else answers at its address");
+    PGHERD_CO_TRY(auto steward,
+                  api::steward_report_in(co_await world.ask(api_url, api::get("steward", kAnswerLimit))));
+    PGHERD_CO_TRY(auto config, co_await fetch<JsonObject>(world, api_url, "config"));
+    co_return Answers{.status = std::move(status),
+                      .steward = std::move(steward),
+                      .config = std::move(config).value_or(JsonObject())};
 }
 
 Contact contact_of(const Observed& observed) {
@@ -93,13 +98,15 @@ Async<void> ask_members(World& world, Observed& observed) {
         if (url.empty()) continue;
         const Result<Answers> answers = co_await ask_member(world, url, name_of(*pod));
         observed.answers[name_of(*pod)] = answers ? *answers : Answers{.silence = answers.error().message};
-        if (answers && (speaker.empty() || text_in(answers->status, "role") == "primary")) speaker = url;
+        if (answers && (speaker.empty() || answers->status.role == Role::primary)) speaker = url;
     }
     if (speaker.empty()) co_return Status{};
-    PGHERD_CO_TRY(observed.cluster, co_await fetch(world, speaker, "cluster"));
-    PGHERD_CO_TRY(observed.upgrade, co_await fetch(world, speaker, "upgrade"));
+    PGHERD_CO_TRY(auto cluster, co_await fetch<api::ClusterStatus>(world, speaker, "cluster"));
+    observed.cluster = std::move(cluster).value_or(api::ClusterStatus{});
+    PGHERD_CO_TRY(observed.upgrade, co_await fetch<api::UpgradeStatus>(world, speaker, "upgrade"));
     if (observed.primary_has_changed()) {
-        PGHERD_CO_TRY(observed.history, co_await fetch(world, speaker, "why", kHistoryLimit));
+        PGHERD_CO_TRY(auto history, co_await fetch<JsonObject>(world, speaker, "why", kHistoryLimit));
+        observed.history = std::move(history).value_or(JsonObject());
     }
     observed.problems = world.problems();
     co_return Status{};

@@ -51,17 +51,18 @@ Async<void> carry_out(World& world, Write write, const Subject& subject, Log& lo
 
 Async<void> carry_out(World& world, Call call, const Observed& observed, Subject& subject, Log& log) {
     const std::string url = api_url_of(observed.find(Kind::pod, call.member));
-    const std::string what = fmt::format("{} /{}", call.method, call.route);
-    auto answer = co_await world.ask(url, call.method, call.route, to_text(call.body), kCallLimit);
+    const std::string what = fmt::format("{} /{}", call.request.method, call.request.path);
+    call.request.timeout = kCallLimit;
+    auto answer = co_await world.ask(url, call.request);
     if (!answer)
         co_return fail(fmt::format("{} does not answer {}: {}", call.member, what, answer.error().message));
-    if (answer->status == 400 && call.route.starts_with("config"))
+    if (answer->status == 400 && call.request.path.starts_with("config"))
         co_return invalid(std::string(trim(answer->body)));
-    if (answer->status / 100 != 2)
+    if (!answer->ok())
         co_return fail(
             fmt::format("{} answers {} to {}: {}", call.member, answer->status, what, trim(answer->body)));
     if (!call.restart.empty()) subject.restarts.insert(call.restart);
-    if (call.route != "config/check")
+    if (call.request.path != "config/check")
         log.info("changed",
                  fmt::format("{}/{}: {} at {}", subject.name_space, subject.name, what, call.member));
     co_return Status{};

@@ -41,23 +41,21 @@ void World::meet(Contact contact) {
     if (changed_) members_->follow(contact_.api_urls);
 }
 
-Async<HttpClientResponse> World::ask(std::string api_url, std::string method, std::string route,
-                                     std::string body, Duration limit) {
-    co_return co_await members_->call(std::move(method), std::move(api_url), std::move(route),
-                                      std::move(body), after(limit));
+Async<api::Reply> World::ask(std::string api_url, api::Request request) {
+    return members_->call(std::move(api_url), std::move(request));
 }
 
-std::optional<JsonArray> World::problems() {
+std::optional<std::vector<api::ClusterProblem>> World::problems() {
     return members_ && members_->events().connected() ? problems_ : std::nullopt;
 }
 
 void World::take(const ServerEvent& event) {
     if (event.type == "positions" || event.type == "decision" || event.type == "order") return;
-    const JsonObject data = parse_json_object(event.data).value_or(JsonObject());
-    const JsonObject& told = event.type == "cluster" ? object_or_empty(data, "cluster") : data;
-    if (event.type == "cluster" || event.type == "problems") problems_ = list_in(told, "problems");
+    api::ClusterSnapshot told;
+    api::apply_event(told, event.type, event.data);
+    if (event.type == "cluster" || event.type == "problems") problems_ = std::move(told.problems);
     // A member without the store may not know how things are.
-    if (flag_in(told, "stale")) members_->events().leave();
+    if (told.stale) members_->events().leave();
     changed_();
 }
 

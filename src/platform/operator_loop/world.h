@@ -40,9 +40,8 @@ class World {
 
     // Comes before ask(), for which any status is an answer.
     void meet(Contact contact);
-    Async<HttpClientResponse> ask(std::string api_url, std::string method, std::string route,
-                                  std::string body, Duration limit);
-    std::optional<JsonArray> problems();  // as in Observed
+    Async<api::Reply> ask(std::string api_url, api::Request request);
+    std::optional<std::vector<api::ClusterProblem>> problems();  // as in Observed
     // Whether a member's GET /mark differs from the last time. The events of one member do not tell of the
     // duties of the others. `plain`: a client that keeps no connections, since they would cost memory.
     asio::awaitable<bool> marks_have_changed(HttpClient& plain);
@@ -56,7 +55,7 @@ class World {
     std::set<std::string> secrets_;
     Contact contact_;
     std::unique_ptr<MemberClient> members_;
-    std::optional<JsonArray> problems_;
+    std::optional<std::vector<api::ClusterProblem>> problems_;
     std::string marks_;
 };
 

@@ -8,15 +8,23 @@
 // rollout that replaces the pods of an unfinished one counts as a rollback.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 
+#include "cluster/rolling/planner.h"
 #include "lib/json/json.h"
-#include "platform/rollout/rollout.h"
 
 namespace pgherd::rollout {
 
 inline constexpr const char* kSection = "rollout";
 inline constexpr const char* kPauseAfter = "pause_after";
+
+struct Facts {
+    rolling::Facts cluster;                        // with a member for each pod
+    std::string revision;                          // of the template that all pods are to have
+    std::map<std::string, std::string> revisions;  // that each pod was made from
+};
 
 struct Progress {
     std::string pause_after;    // "all", "first" or "none"
@@ -25,6 +33,8 @@ struct Progress {
     int waits_after = 0;  // so many pods are new and were well, and a person has to resume; 0 = nobody has to
     int resumed_after = 0;  // so many were new when a person last resumed
     bool operator==(const Progress&) const = default;
+
+    std::optional<api::Operation> operation() const;  // while a rollout is noted
 };
 
 Progress read_progress(const JsonObject& configuration);
@@ -35,7 +45,10 @@ JsonObject progress_patch(const Progress& before, const Progress& after);
 Progress advance(Progress noted, const Facts& facts);
 // What is to be noted when a person lets a waiting rollout go on.
 Progress resume(Progress noted);
-// The next step, unless a pause holds it back. `progress` is what advance() gives.
+struct Step : rolling::Step {
+    bool rests = false;  // nothing is to be done until something changes
+};
+// The planner's next step, unless a pause holds it back. `progress` is what advance() gives.
 Step next_step(const Facts& facts, const Progress& progress);
 
 }  // namespace pgherd::rollout

@@ -10,13 +10,11 @@
 #include <set>
 #include <string>
 
+#include "steward/backup/backup_ports.h"
 #include "steward/backup/repositories.h"
 #include "steward/backup/wal_queue.h"
 
 namespace pgherd::steward {
-
-// Between two looks. With the time that a look may take, trouble shows within a minute.
-inline constexpr Duration kBetweenArchiveLooks = std::chrono::seconds(40);
 
 class ArchiveWatch {
   public:

@@ -5,19 +5,17 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <fmt/format.h>
 
-#include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
-#include "lib/x509/certificate.h"
 #include "steward/backup/backup_report.h"
-#include "steward/backup/backup_run.h"
-#include "steward/backup/restore.h"
-#include "steward/backup/schedule.h"
+#include "steward/backup/repositories.h"
+#include "steward/backup/takeover.h"
 
 namespace pgherd::steward {
 namespace {
 
 using namespace std::chrono_literals;
+using api::OperationKind;
+using Access = Archive::Access;
 
 constexpr Duration kLookSoon = 10s;  // while something is wrong, or WAL waits
 constexpr Duration kOverdue = 15s;   // a look takes so much longer than the one before
@@ -26,67 +24,42 @@ constexpr Duration kLongestChange = 15s;  // for a promotion or a configuration 
 constexpr Duration kFirstPause = 2s;      // after a backup that has failed; doubles each time
 constexpr Duration kLongestPause = 1min;
 
-// The subjects of the members' certificates, who may read files here. That is the member's host or its name,
-// or all members have the same certificate.
-std::vector<std::string> subjects(const Situation& now, const std::string& own_certificate) {
-    std::vector<std::string> subjects{"localhost"};
-    for (const auto& [name, member] : now.members) subjects.insert(subjects.end(), {name, member.host});
-    const auto text = read_file(own_certificate);
-    const auto own = read_certificates(text.value_or(""), own_certificate);
-    if (own && !own->front().subject.empty()) subjects.push_back(own->front().subject);
-    std::ranges::sort(subjects);
-    const auto repeated = std::ranges::unique(subjects);
-    subjects.erase(repeated.begin(), repeated.end());
-    return subjects;
-}
-
-bool asks_for_restore(const JsonObject& wish) {
-    return text_in(wish, "do") == "restore";
-}
-
-bool is_committed(const JsonObject& wish) {
-    return wish.contains("committed");
-}
-
 }  // namespace
 
-BackupDuty::BackupDuty(const Tools& tools)
-    : tools_(tools),
-      pgbackrest_(tools),
-      agent_(tools.loop, tools.settings.agent),
-      source_(tools, agent_),
-      repositories_(tools, pgbackrest_),
-      watch_(tools, pgbackrest_, repositories_),
-      outlook_(tools.loop),
-      orders_(tools, "backup", [this] { on_change(); }),
-      tasks_(tools.loop.context()) {}
+BackupDuty::BackupDuty(Ports ports)
+    : clock_(ports.clock),
+      agent_(ports.agent),
+      archive_(std::move(ports.archive)),
+      work_(std::move(ports.work)),
+      orders_("backup", std::move(ports.orders), clock_, [this] { on_change(); }),
+      tasks_(ports.context) {}
 
 Async<Report> BackupDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     orders_.take(*now);
-    if (const auto id = orders_.next(is_committed); id && !job_)
-        spawn(news, {.order = id, .restores = true}, restore(news, *id));
-    if (takes_over()) co_return Report{job_->work, {}};
+    if (const auto order = orders_.next_committed(); order && !job_)
+        spawn(news, order->kind, order->id, restore(news, *order));
+    if (takes_over()) co_return Report{job_->operation.text, {}};
     // Before there is a primary, the same directory may be in use for the first data of a new cluster.
     if (!job_ && now->primary && !std::exchange(cleared_, true))
-        PGHERD_CO_CHECK(co_await Restore::clear(tools_));
+        PGHERD_CO_CHECK(co_await work_->clear_restore());
     const BackupWish& wish = now->care.backup;
-    const bool upgraded = notice_upgrade();
-    co_await outlook_.renew(news, major_, wish);
+    const bool upgraded = co_await archive_->follow_version(news, wish);
+    if (upgraded) waits_since_.reset();
     if (upgraded || wish.repositories.empty() || !now->beside_primary()) {
         end_job();
-        watch_.forget();
+        archive_->forget();
         window_.reset();
         wish_.reset();
         failed_.clear();
     }
     if (wish.repositories.empty()) co_return co_await attend_without_repository(*now);
-    const auto changed = repositories_.configure(wish, subjects(*now, tools_.settings.backup_tls.cert_file));
+    const auto changed = archive_->configure(*now);
     if (changed.value_or(false)) {
-        watch_.forget();
+        archive_->forget();
         failed_.clear();
     }
-    if (now->beside_primary()) PGHERD_CO_CHECK(co_await watch_.limit_queue(wish.queue));
+    if (now->beside_primary()) PGHERD_CO_CHECK(co_await archive_->limit_queue(wish.queue));
     if (!changed) {
         end_job();
         orders_.refuse(changed.error().message);
@@ -96,32 +69,21 @@ Async<Report> BackupDuty::attend(News& news) {
     }
     // The error above is withdrawn at once, because the repositories may take long to answer.
     if (std::exchange(unconfigured_, false)) co_return Report{"checking the repositories", 0s};
-    co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(*now);
-}
-
-bool BackupDuty::notice_upgrade() {
-    const int major = tools_.data_major();
-    if (major == 0) return false;
-    const int before = std::exchange(major_, major);
-    if (before == 0 || before == major) return false;
-    pgbackrest_.clear_spool();
-    repositories_.forget();
-    waits_since_.reset();
-    return true;
+    co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(now);
 }
 
 // A promotion or a configuration may be on its way, but not for long.
 bool BackupDuty::will_pass(const Error& why) {
     if (why.code != ErrorCode::conflict) return false;
-    waits_since_ = waits_since_.value_or(boottime_now());
-    return boottime_now() - *waits_since_ < kLongestChange;
+    waits_since_ = waits_since_.value_or(clock_.now());
+    return clock_.now() - *waits_since_ < kLongestChange;
 }
 
 Async<Report> BackupDuty::attend_without_repository(const Situation& now) {
-    PGHERD_CO_CHECK(permit_archiving(tools_, false));
-    PGHERD_CO_CHECK(co_await source_.keep());
-    repositories_.forget();
-    Report report{"there are no backups, as the configuration names no repository", {}};
+    PGHERD_CO_CHECK(co_await archive_->switch_off());
+    Report report{.text = "there are no backups, as the configuration names no repository",
+                  .warning = true,
+                  .hint = "Add a repository to the section `backup` of the cluster spec."};
     if (!orders_.next()) {
         waits_since_.reset();
         co_return report;
@@ -135,38 +97,32 @@ Async<Report> BackupDuty::attend_without_repository(const Situation& now) {
 
 // The first backup that somebody asks for begins with a repository, if this member knows a place for one.
 Async<void> BackupDuty::name_repository() {
-    const std::string& place = tools_.settings.backup_directory;
-    if (place.empty() || orders_.next(asks_for_restore))
-        co_return fail(ErrorCode::invalid,
-                       "the configuration names no repository for backups (pgherd.backup.repositories)");
-    PGHERD_CO_CHECK(co_await pgbackrest_.check_version(tools_.data_major(), {}));
-    PGHERD_CO_CHECK(co_await watch_.check_settings());
+    std::string place;
+    if (!orders_.next(OperationKind::restore)) {
+        PGHERD_CO_TRY(place, co_await archive_->place_for_repository());
+    }
+    if (place.empty())
+        co_return invalid("the configuration names no repository for backups (pgherd.backup.repositories)");
     const JsonObject repositories{{"local", JsonObject{{"path", place}}}};
     const JsonObject patch{{"pgherd", JsonObject{{"backup", JsonObject{{"repositories", repositories}}}}}};
-    PGHERD_CO_CHECK(co_await agent_.call("PATCH", "config", to_text(patch), 10s));
+    PGHERD_CO_CHECK(co_await agent_.demand({"PATCH", "config", to_text(patch)}));
     co_return Status{};
 }
 
-// A former primary may have WAL left to archive, and the next one shall not wait for its permit. What is
-// wrong with the repositories is for the primary's steward to report.
-Async<Report> BackupDuty::attend_to_standby(const Situation& now) {
+// What is wrong with the repositories is for the primary's steward to report.
+Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
     if (!orders_.next())
         waits_since_.reset();
-    else if (now.primary)
+    else if (now->primary)
         orders_.refuse("this member does not lead");
     else if (!will_pass({.code = ErrorCode::conflict}))
         orders_.refuse("no member is the primary");
-    PGHERD_CO_CHECK(co_await source_.lend());
-    Report report{now.config.standby_cluster ? "a standby cluster makes no backups and archives no WAL"
-                                             : "pgBackRest is ready to archive when this member leads",
-                  {}};
-    if (const MemberSeen* self = now.member(now.self);
-        !may_archive(tools_) && now.primary && self && self->state == "streaming") {
-        const Status renewed = co_await repositories_.renew(Survey::Depth::archive);
-        PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
-        if (!may_archive(tools_)) report.again = kLookSoon;
-    }
-    if (now.primary) repositories_.forget();
+    PGHERD_CO_TRY(const bool again_soon, co_await archive_->prepare_to_lead(now));
+    const bool standby_cluster = now->config.standby_cluster.has_value();
+    Report report{.text = standby_cluster ? "a standby cluster makes no backups and archives no WAL"
+                                          : "pgBackRest is ready to archive when this member leads",
+                  .elsewhere = !standby_cluster};
+    if (again_soon) report.again = kLookSoon;
     if (orders_.next()) report.again = 1s;
     co_return report;
 }
@@ -175,9 +131,9 @@ Async<Report> BackupDuty::attend_to_standby(const Situation& now) {
 Async<Report> BackupDuty::attend_to_primary(News& news) {
     const SituationPtr now = news.latest();
     const bool has_ended = job_ && job_->outcome;
-    const bool was_restarted = looked_ && repositories_.may_be_written() && !may_archive(tools_);
+    const bool was_restarted = looked_ && archive_->access() == Access::writable && !archive_->archives();
     if (has_ended || was_restarted || (!job_ && orders_.next()) || wish_ != now->care.backup ||
-        boottime_now() >= next_look_)
+        clock_.now() >= next_look_)
         looked_ = co_await look(*now, has_ended && job_->outcome->has_value());
     if (has_ended) end_job();
     if (looked_)
@@ -185,100 +141,96 @@ Async<Report> BackupDuty::attend_to_primary(News& news) {
     else if (!changing_)
         orders_.refuse(looked_.error().message);
     orders_.explain(job_ ? "waiting for another backup or restore to end"
-                         : care::trouble_of(repositories_.all()));
+                         : care::trouble_of(archive_->repositories()));
     co_return report();
 }
 
 Async<void> BackupDuty::look(const Situation& now, bool at_once) {
-    const Instant began = boottime_now();
-    overdue_ = tools_.loop.clock().call_at(after(look_took_ ? kOverdue + 2 * *look_took_ : 24h), [this] {
+    const Instant began = clock_.now();
+    overdue_ = clock_.call_at(began + (look_took_ ? kOverdue + 2 * *look_took_ : 24h), [this] {
         stuck_ = true;
         on_change();
     });
-    Status looked;
-    if (wish_ != now.care.backup || !looked_)
-        looked = co_await pgbackrest_.check_version(tools_.data_major(), now.care.backup);
-    wish_ = now.care.backup;
-    if (looked) looked = co_await watch_.look(now.care.backup, at_once);
-    const Status names = looked ? co_await check_database_names(tools_) : Status{};
-    wrong_name_ = !names && names.error().code == ErrorCode::invalid ? names.error().message : "";
+    const bool check_version = std::exchange(wish_, now.care.backup) != now.care.backup || !looked_;
+    const Status looked = co_await archive_->look(now.care.backup, check_version, at_once);
     overdue_ = {};
     stuck_ = false;
-    look_took_ = boottime_now() - began;
-    window_ = looked ? best_window(repositories_.all()) : std::nullopt;
+    look_took_ = clock_.now() - began;
+    window_ = looked ? best_window(archive_->repositories()) : std::nullopt;
     changing_ = !looked && will_pass(looked.error());
     if (looked) waits_since_.reset();
-    const bool well = looked && care::trouble_of(repositories_.all()).empty();
+    const bool well = looked && care::trouble_of(archive_->repositories()).empty();
     if (!well && !changing_) ++failures_;
-    const bool settled = well && watch_.behind() < 2s && (window_ || !has_backups(repositories_.all()));
-    next_look_ = changing_ ? after(kLookAtChange) : settled ? began + kBetweenArchiveLooks : after(kLookSoon);
+    const bool settled =
+        well && archive_->backlog().behind < 2s && (window_ || !has_backups(archive_->repositories()));
+    next_look_ = changing_ ? clock_.now() + kLookAtChange
+                 : settled ? began + kBetweenArchiveLooks
+                           : clock_.now() + kLookSoon;
     co_return looked;
 }
 
 // --- jobs
 
 bool BackupDuty::takes_over() const {
-    return job_ && !job_->outcome && job_->order && is_committed(orders_.wish(*job_->order));
+    return job_ && !job_->outcome && job_->ordered() && orders_.commitment(job_->operation.id);
 }
 
 // A restore can do with a repository that takes nothing more.
 Async<void> BackupDuty::begin_job(News& news) {
-    if (job_ || repositories_.waits_for_owner()) co_return Status{};
-    if (const auto id = orders_.next(asks_for_restore); id && !repositories_.has_conflict()) {
-        spawn(news, {.order = id, .restores = true}, restore(news, *id));
+    const Access access = archive_->access();
+    if (job_ || access == Access::waits_for_owner) co_return Status{};
+    if (const auto order = orders_.next(OperationKind::restore); order && access != Access::foreign) {
+        spawn(news, order->kind, order->id, restore(news, *order));
         co_return Status{};
     }
-    if (!repositories_.may_be_written()) {
-        orders_.refuse(care::trouble_of(repositories_.all()));
+    if (access != Access::writable) {
+        orders_.refuse(care::trouble_of(archive_->repositories()));
         co_return Status{};
     }
-    while (const auto id = orders_.next()) {
-        const JsonObject& wish = orders_.wish(*id);
-        if (text_in(wish, "do") != "backup") {
-            orders_.ended(*id, invalid("there is no such thing to do with backups"));
+    while (const auto order = orders_.next()) {
+        if (order->kind != OperationKind::backup) {
+            orders_.ended(order->id, invalid("there is no such thing to do with backups"));
             continue;
         }
-        const auto kind =
-            care::parse_backup_kind(text_in(wish, "type")).value_or(care::BackupKind::incremental);
+        const auto kind = care::parse_backup_kind(order->type).value_or(care::BackupKind::incremental);
         Backups backups;
-        for (const care::Repository& repository : repositories_.all())
+        for (const care::Repository& repository : archive_->repositories())
             if (repository.trouble.empty())
                 backups[repository.number] = {care::possible_kind(kind, repository), "it was asked for"};
-        spawn(news, {.order = id}, back_up(news, std::move(backups)));
+        spawn(news, order->kind, order->id, back_up(news, std::move(backups)));
         co_return Status{};
     }
     PGHERD_CO_TRY(Backups backups, co_await due_backups(news.latest()->care.backup));
-    if (!backups.empty()) spawn(news, {}, back_up(news, std::move(backups)));
+    if (!backups.empty()) spawn(news, OperationKind::backup, "", back_up(news, std::move(backups)));
     co_return Status{};
 }
 
 Async<BackupDuty::Backups> BackupDuty::due_backups(BackupWish wish) {
-    PGHERD_CO_TRY(const Duration shift, co_await schedule_shift(tools_, wish));
+    PGHERD_CO_TRY(const Duration shift, co_await archive_->schedule_shift(wish));
     Backups backups;
-    for (const care::Repository& repository : repositories_.all()) {
-        if (!repository.trouble.empty() || !wrong_name_.empty()) continue;
-        auto due =
-            care::due_backup(wish, repository, tools_.loop.clock().wall(), watch_.broken(repository), shift);
+    for (const care::Repository& repository : archive_->repositories()) {
+        if (!repository.trouble.empty() || !archive_->obstacle().empty()) continue;
+        auto due = care::due_backup(wish, repository, clock_.wall(), archive_->broken(repository), shift);
         const auto failure = failed_.find(repository.number);
-        if (due && (failure == failed_.end() || boottime_now() >= failure->second.next_attempt))
+        if (due && (failure == failed_.end() || clock_.now() >= failure->second.next_attempt))
             backups[repository.number] = std::move(*due);
     }
     co_return backups;
 }
 
-void BackupDuty::spawn(News& news, Job job, Async<std::string> work) {
-    job_ = std::move(job);
-    if (job_->order) orders_.running(*job_->order, "");
+void BackupDuty::spawn(News& news, OperationKind kind, const std::string& id, Async<Achievement> work) {
+    job_ = {{.id = id, .kind = kind, .state = api::OperationState::running, .began = to_iso(clock_.wall())}};
+    if (job_->ordered()) orders_.running(id, "");
     tasks_.spawn(run_job(news, std::move(work)));
 }
 
-asio::awaitable<void> BackupDuty::run_job(News& news, Async<std::string> work) {
+asio::awaitable<void> BackupDuty::run_job(News& news, Async<Achievement> work) {
     using namespace asio::experimental::awaitable_operators;
     auto ended = co_await (std::move(work) || await_reason_to_stop(news));
-    Result<std::string> outcome =
+    Result<Achievement> outcome =
         ended.index() == 0 ? std::move(std::get<0>(ended)) : fail(ErrorCode::cancelled, std::get<1>(ended));
-    if (job_->restores && !outcome)
-        if (const Status cleared = co_await Restore::clear(tools_); !cleared)
+    if (job_->restores() && !outcome)
+        if (const Status cleared = co_await work_->clear_restore(); !cleared)
             outcome = fail(outcome.error().message + "; " + cleared.error().message);
     job_->outcome = std::move(outcome);
     news.look_again();
@@ -286,64 +238,73 @@ asio::awaitable<void> BackupDuty::run_job(News& news, Async<std::string> work) {
 
 asio::awaitable<std::string> BackupDuty::await_reason_to_stop(News& news) {
     const auto repositories = news.latest()->care.backup.repositories;
-    const int major = tools_.data_major();
+    const int major = archive_->data_major();
+    const OperationKind kind = job_->operation.kind;
     for (;; co_await news.wait(Instant::max())) {
         const SituationPtr now = news.latest();
         orders_.take(*now);
         if (takes_over()) continue;
-        if (job_->order && orders_.is_cancelled(*job_->order)) co_return kCancelled;
+        if (job_->ordered() && orders_.is_cancelled(job_->operation.id)) co_return kCancelled;
         if (now->primary && !now->beside_primary()) co_return "it was ended, as another member leads now";
-        if (tools_.is_upgraded_from(major)) co_return "it was ended, as PostgreSQL was upgraded";
+        if (major != 0 && archive_->data_major() > major)
+            co_return "it was ended, as PostgreSQL was upgraded";
         if (!are_same_places(now->care.backup.repositories, repositories))
             co_return "it was ended, as the repositories were changed";
-        if (!job_->restores && orders_.next(asks_for_restore))
-            co_return "the backup was ended, as a restore was asked for";
+        if (const auto other = orders_.preempting(kind))
+            co_return fmt::format("the {} was ended, as a {} was asked for", to_string(kind),
+                                  to_string(*other));
     }
 }
 
 void BackupDuty::end_job() {
     if (!job_ || !job_->outcome) return;
     Job job = *std::exchange(job_, std::nullopt);
-    if (const std::string trouble = care::trouble_of(repositories_.all());
-        !job.restores && *job.outcome && !trouble.empty())
-        **job.outcome += "; " + trouble;
-    if (job.order) orders_.ended(*job.order, *job.outcome);
+    if (const std::string trouble = care::trouble_of(archive_->repositories());
+        !job.restores() && *job.outcome && !trouble.empty())
+        (*job.outcome)->text += "; " + trouble;
+    if (job.ordered()) orders_.ended(job.operation.id, *job.outcome);
 }
 
 // A repository that takes none, as it is full, say, does not hold up the others.
-Async<std::string> BackupDuty::back_up(News& news, Backups backups) {
-    Result<std::string> outcome;
+Async<Achievement> BackupDuty::back_up(News& news, Backups backups) {
+    Result<Achievement> outcome;
     for (const auto& [number, backup] : backups) {
-        BackupRun run(tools_, pgbackrest_, source_, [this](std::string text) { progress(std::move(text)); });
-        const auto made = co_await run.run(number, backup, news.latest());
+        const auto made = co_await work_->back_up(number, backup, news.latest(),
+                                                  [this](std::string text) { progress(std::move(text)); });
         if (outcome) outcome = made;
         if (made) {
             failed_.erase(number);
             continue;
         }
         ++failures_;
-        if (job_->order) continue;  // whoever has asked for it is told
+        if (job_->ordered()) continue;  // whoever has asked for it is told
         Failure& failure = failed_[number];
         failure.text = made.error().message;
         failure.pause = std::clamp(2 * failure.pause, kFirstPause, kLongestPause);
-        failure.next_attempt = after(failure.pause);
+        failure.next_attempt = clock_.now() + failure.pause;
     }
     co_return outcome;
 }
 
-Async<std::string> BackupDuty::restore(News& news, std::string id) {
-    const auto commit = [&](JsonObject note) {
+// The order can be cancelled until it is committed. After that, a restarted steward only repeats the
+// takeover.
+Async<Achievement> BackupDuty::restore(News& news, api::Order order) {
+    const bool resumed = orders_.commitment(order.id).has_value();
+    Restored restored = from_json_as<Restored>(orders_.commitment(order.id).value_or(JsonObject()));
+    if (!resumed) {
+        PGHERD_CO_TRY(restored, co_await work_->restore(
+                                    order, news, [this](std::string text) { progress(std::move(text)); }));
         orders_.take(*news.latest());
-        return orders_.commit(id, std::move(note));
-    };
-    Restore restore(tools_, pgbackrest_, agent_, news,
-                    [this](std::string text) { progress(std::move(text)); });
-    co_return co_await restore.run(orders_.wish(id), repositories_, commit);
+        PGHERD_CO_CHECK(orders_.commit(order.id, to_object(restored)));
+    }
+    progress("the restored data takes over");
+    Takeover takeover{clock_, agent_, *work_, news};
+    co_return co_await takeover.run(std::move(restored), resumed);
 }
 
 void BackupDuty::progress(std::string text) {
-    job_->work = text;
-    if (job_->order) orders_.running(*job_->order, std::move(text));
+    job_->operation.text = text;
+    if (job_->ordered()) orders_.running(job_->operation.id, std::move(text));
     on_change();
 }
 
@@ -353,24 +314,29 @@ Report BackupDuty::report() const {
     Instant again = next_look_;
     if (!looked_)
         return {.text = changing_ ? "PostgreSQL is about to archive its WAL" : looked_.error().message,
-                .again = left_until(again),
+                .again = std::max<Duration>(again - clock_.now(), {}),
                 .trouble = !changing_};
-    std::vector<std::string> troubles{care::trouble_of(repositories_.all()), watch_.backlog(), wrong_name_};
-    for (const care::Repository& repository : repositories_.all())
-        if (const std::string broken = watch_.broken(repository); !broken.empty())
+    std::vector<std::string> troubles{care::trouble_of(archive_->repositories()), archive_->backlog().trouble,
+                                      archive_->obstacle()};
+    for (const care::Repository& repository : archive_->repositories())
+        if (const std::string broken = archive_->broken(repository); !broken.empty())
             troubles.push_back(
                 fmt::format("repository {} needs a new backup: {}", repository.number, broken));
     for (const auto& [number, failure] : failed_) {
         troubles.push_back("the last backup has failed: " + failure.text);
-        if (failure.next_attempt > boottime_now()) again = std::min(again, failure.next_attempt);
+        if (failure.next_attempt > clock_.now()) again = std::min(again, failure.next_attempt);
     }
     std::erase(troubles, "");
-    const std::string state = summary(repositories_.all(), window_);
-    Report report{.again = left_until(again),
+    const std::string state = summary(archive_->repositories(), window_);
+    Report report{.again = std::max<Duration>(again - clock_.now(), {}),
                   .trouble = !troubles.empty(),
                   .gist = state.substr(0, state.find(", up to")) + join(troubles, "; ")};
-    if (care::any_is_usable(repositories_.all()) || window_) troubles.insert(troubles.begin(), state);
-    for (const std::string& former : former_summaries(repositories_.all())) troubles.push_back(former);
+    if (troubles.empty() && !has_backups(archive_->repositories())) {
+        report.warning = true;
+        report.hint = "Wait for the first backup; `pgherd ctl operations` shows its progress.";
+    }
+    if (care::any_is_usable(archive_->repositories()) || window_) troubles.insert(troubles.begin(), state);
+    for (const std::string& former : former_summaries(archive_->repositories())) troubles.push_back(former);
     report.text = join(troubles, "; ");
     return report;
 }
@@ -379,21 +345,23 @@ std::string BackupDuty::stuck() const {
     return stuck_ ? "PostgreSQL or a repository does not answer" : "";
 }
 
-void BackupDuty::show(JsonObject& shown) const {
-    source_.show(shown);
-    outlook_.show(shown);
-    if (job_ && !job_->outcome) shown["work"] = job_->work;
+void BackupDuty::show(api::DutyReport& shown) const {
+    archive_->show(shown);
     orders_.show(shown);
+    if (job_ && !job_->outcome) {
+        shown.work = job_->operation.text;
+        if (!job_->ordered()) shown.automatic = job_->operation;
+    }
     if (!wish_) return;
-    show_backups(repositories_.all(), window_, shown);
-    shown["archive"] = JsonObject{{"waiting", watch_.waiting()}, {"behind", watch_.behind() / 1s}};
+    show_backups(archive_->repositories(), window_, shown);
+    shown.archive = {archive_->backlog().bytes, archive_->backlog().behind / 1s};
 }
 
 void BackupDuty::show_metrics(Exposition& metrics) const {
     if (!wish_) return;
-    show_backups(repositories_.all(), window_, metrics);
-    metrics.single("pgherd_steward_backup_archive_waiting_bytes", watch_.waiting());
-    metrics.single("pgherd_steward_backup_archive_behind_seconds", watch_.behind() / 1s);
+    show_backups(archive_->repositories(), window_, metrics);
+    metrics.single("pgherd_steward_backup_archive_waiting_bytes", archive_->backlog().bytes);
+    metrics.single("pgherd_steward_backup_archive_behind_seconds", archive_->backlog().behind / 1s);
     metrics.single("pgherd_steward_backup_failures_total", failures_);
 }
 

@@ -6,37 +6,42 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
-#include "postgres/backups/schedule.h"
 #include "postgres/backups/window.h"
-#include "steward/backup/archive_watch.h"
-#include "steward/backup/backup_source.h"
-#include "steward/backup/upgrade_outlook.h"
+#include "steward/backup/backup_ports.h"
 #include "steward/core/agent_api.h"
-#include "steward/core/duty.h"
-#include "steward/core/orders.h"
 
 namespace pgherd::steward {
 
 class BackupDuty : public Duty {
   public:
-    explicit BackupDuty(const Tools& tools);
+    struct Ports {
+        asio::io_context& context;
+        Clock& clock;
+        AgentApi& agent;
+        std::shared_ptr<Archive> archive;
+        std::shared_ptr<BackupWork> work;
+        std::unique_ptr<OrderFile> orders;
+    };
+    explicit BackupDuty(Ports ports);
 
     std::string_view name() const override { return "backup"; }
     Async<Report> attend(News& news) override;
     std::string stuck() const override;
     void show_metrics(Exposition& metrics) const override;
-    void show(JsonObject& shown) const override;
+    void show(api::DutyReport& shown) const override;
 
   private:
     using Backups = std::map<int, care::DueBackup>;  // by their repositories
     struct Job {
-        std::optional<std::string> order;
-        bool restores = false;
-        std::string work;  // what it does now
-        std::optional<Result<std::string>> outcome;
+        api::Operation operation;  // without an id if nobody has ordered it; its text is what it does now
+        std::optional<Result<Achievement>> outcome;
+
+        bool ordered() const { return !operation.id.empty(); }
+        bool restores() const { return operation.kind == api::OperationKind::restore; }
     };
     struct Failure {
         std::string text;
@@ -45,31 +50,27 @@ class BackupDuty : public Duty {
     };
 
     Async<Report> attend_without_repository(const Situation& now);
-    Async<Report> attend_to_standby(const Situation& now);
+    Async<Report> attend_to_standby(SituationPtr now);
     Async<Report> attend_to_primary(News& news);
     Async<void> look(const Situation& now, bool at_once);
     Async<void> name_repository();
     bool will_pass(const Error& why);
-    bool notice_upgrade();
     void end_job();
     Async<void> begin_job(News& news);
     Async<Backups> due_backups(BackupWish wish);
-    void spawn(News& news, Job job, Async<std::string> work);
-    asio::awaitable<void> run_job(News& news, Async<std::string> work);
+    void spawn(News& news, api::OperationKind kind, const std::string& id, Async<Achievement> work);
+    asio::awaitable<void> run_job(News& news, Async<Achievement> work);
     asio::awaitable<std::string> await_reason_to_stop(News& news);
-    Async<std::string> back_up(News& news, Backups backups);
-    Async<std::string> restore(News& news, std::string id);
+    Async<Achievement> back_up(News& news, Backups backups);
+    Async<Achievement> restore(News& news, api::Order order);
     bool takes_over() const;
     void progress(std::string text);
     Report report() const;
 
-    const Tools& tools_;
-    PgBackRest pgbackrest_;
-    AgentApi agent_;
-    BackupSource source_;
-    Repositories repositories_;
-    ArchiveWatch watch_;
-    UpgradeOutlook outlook_;
+    Clock& clock_;
+    AgentApi& agent_;
+    std::shared_ptr<Archive> archive_;
+    std::shared_ptr<BackupWork> work_;
     Orders orders_;
     Tasks tasks_;
     std::optional<Job> job_;
@@ -78,13 +79,11 @@ class BackupDuty : public Duty {
     bool changing_ = false;  // that look has failed, but only for a moment
     std::optional<care::Window> window_;
     std::optional<BackupWish> wish_;  // at the last look
-    std::string wrong_name_;          // of a database, and what to do about it
     Instant next_look_;
     std::optional<Duration> look_took_;
     Timer overdue_;
     bool stuck_ = false;
     std::optional<Instant> waits_since_;  // for a promotion or a configuration
-    int major_ = 0;                       // of the data that was last seen here
     std::uint64_t failures_ = 0;
     bool cleared_ = false;
     bool unconfigured_ = false;  // the last report said why pgBackRest cannot be configured

@@ -103,32 +103,27 @@ std::vector<std::string> former_summaries(const std::vector<care::Repository>& r
 }
 
 void show_backups(const std::vector<care::Repository>& repositories,
-                  const std::optional<care::Window>& window, JsonObject& shown) {
-    boost::json::array backups;
+                  const std::optional<care::Window>& window, api::DutyReport& shown) {
+    auto& backups = shown.backups.emplace();
     for (const auto& [repository, major, backup] : all_backups(repositories, true))
-        backups.push_back(JsonObject{{"label", backup->label},
-                                     {"repository", repository},
-                                     {"postgres", major},
-                                     {"type", Json(care::to_string(backup->kind))},
-                                     {"began", to_iso(backup->began)},
-                                     {"ended", to_iso(backup->ended)},
-                                     {"timeline", backup->end.timeline.value},
-                                     {"lsn", to_string(backup->end.lsn)},
-                                     {"size", backup->size},
-                                     {"stored", backup->stored},
-                                     {"damaged", !backup->good()}});
-    shown["backups"] = std::move(backups);
-    if (window)
-        shown["window"] = JsonObject{{"begins", to_iso(window->begins)}, {"ends", to_iso(window->ends)}};
+        backups.push_back({.label = backup->label,
+                           .repository = repository,
+                           .postgres = major,
+                           .type = std::string(care::to_string(backup->kind)),
+                           .began = to_iso(backup->began),
+                           .ended = to_iso(backup->ended),
+                           .timeline = backup->end.timeline.value,
+                           .lsn = to_string(backup->end.lsn),
+                           .size = backup->size,
+                           .stored = backup->stored,
+                           .damaged = !backup->good()});
+    if (window) shown.window = {.begins = to_iso(window->begins), .ends = to_iso(window->ends)};
     for (const Placed& placed : all_backups(repositories))
-        if (placed.backup->good()) shown["newest_backup"] = to_iso(placed.backup->ended);
-    boost::json::array former;
+        if (placed.backup->good()) shown.newest_backup = to_iso(placed.backup->ended);
     for (const auto& [major, version] : former_versions(repositories))
         if (version.window)
-            former.push_back(JsonObject{{"postgres", major},
-                                        {"begins", to_iso(version.window->begins)},
-                                        {"ends", to_iso(version.window->ends)}});
-    if (!former.empty()) shown["former_windows"] = std::move(former);
+            shown.former_windows.push_back(
+                {major, to_iso(version.window->begins), to_iso(version.window->ends)});
 }
 
 void show_backups(const std::vector<care::Repository>& repositories,

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/json/json.h"
+#include "cluster/api/steward_report.h"
 #include "lib/metrics/exposition.h"
 #include "postgres/backups/window.h"
 
@@ -21,7 +21,7 @@ std::string summary(const std::vector<care::Repository>& repositories,
 // One text for each version from before a major upgrade.
 std::vector<std::string> former_summaries(const std::vector<care::Repository>& repositories);
 void show_backups(const std::vector<care::Repository>& repositories,
-                  const std::optional<care::Window>& window, JsonObject& shown);
+                  const std::optional<care::Window>& window, api::DutyReport& shown);
 void show_backups(const std::vector<care::Repository>& repositories,
                   const std::optional<care::Window>& window, Exposition& metrics);
 

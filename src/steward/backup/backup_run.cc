@@ -23,7 +23,7 @@ std::optional<std::string> percentage(std::string_view output) {
 
 }  // namespace
 
-Async<std::string> BackupRun::run(int repository, care::DueBackup backup, SituationPtr now) {
+Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, SituationPtr now) {
     PGHERD_CO_CHECK(co_await check_database_names(tools_));
     PGHERD_CO_CHECK(co_await read_somebodys_files(repository, backup, *now));
     PGHERD_CO_TRY(care::BackupSeen made, co_await newest(repository));
@@ -33,7 +33,8 @@ Async<std::string> BackupRun::run(int repository, care::DueBackup backup, Situat
         co_await pgbackrest_.run({"expire", fmt::format("--repo={}", repository)}, kLongestBackup));
     // The recovery window must have begun when people are told.
     co_await pause_for(std::clamp<Duration>(made.restorable_from() - tools_.loop.clock().wall(), 0s, 1s));
-    co_return fmt::format("{} backup {} is complete", care::to_string(made.kind), made.label);
+    co_return Achievement{fmt::format("{} backup {} is complete", care::to_string(made.kind), made.label),
+                          made.label};
 }
 
 // pgBackRest writes the name of each database into a line of the manifest, as it is.
@@ -63,7 +64,7 @@ Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBacku
         co_await read_files(repository, backup.kind, standby ? standby->options : std::vector<std::string>{});
     if (made) co_return made;
     // Whose files are read makes no difference to the archive.
-    if (made.error().message.contains("was not archived")) {
+    if (is_archive_timeout(made.error())) {
         const std::string trouble = pgbackrest_.archive_trouble();
         co_return trouble.empty() ? made
                                   : fail("the WAL of the backup does not reach the repository: " + trouble);

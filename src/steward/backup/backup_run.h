@@ -8,6 +8,7 @@
 #include "postgres/backups/schedule.h"
 #include "steward/backup/backup_source.h"
 #include "steward/backup/pgbackrest.h"
+#include "steward/core/orders.h"
 
 namespace pgherd::steward {
 
@@ -18,8 +19,7 @@ class BackupRun {
               std::function<void(std::string)> progress)
         : tools_(tools), pgbackrest_(pgbackrest), source_(source), progress_(std::move(progress)) {}
 
-    // Gives what has become of it, for people.
-    Async<std::string> run(int repository, care::DueBackup backup, SituationPtr now);
+    Async<Achievement> run(int repository, care::DueBackup backup, SituationPtr now);
 
   private:
     Async<void> read_somebodys_files(int repository, const care::DueBackup& backup, const Situation& now);

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "lib/base/command_words.h"
-#include "lib/json/fields.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
 
@@ -48,13 +47,14 @@ supervise::Service service(const Settings& settings) {
 }
 
 // Synchronous standbys come last: commits wait for them.
-std::vector<MemberSeen> candidates(const Situation& now) {
-    std::vector<MemberSeen> standbys;
+std::vector<api::ClusterMember> candidates(const Situation& now) {
+    std::vector<api::ClusterMember> standbys;
     for (const auto& [name, member] : now.members)
-        if (name != now.self && member.state == "streaming" && member.lag.value_or(kMostLag) < kMostLag)
+        if (name != now.self && member.streams() && member.replay_lag().value_or(kMostLag) < kMostLag)
             standbys.push_back(member);
-    std::ranges::sort(standbys, {},
-                      [](const MemberSeen& member) { return std::pair(member.synchronous(), member.name); });
+    std::ranges::sort(standbys, {}, [](const api::ClusterMember& member) {
+        return std::pair(member.synchronous(), member.name);
+    });
     return standbys;
 }
 
@@ -79,22 +79,18 @@ Async<void> BackupSource::keep() {
     co_return Status{};
 }
 
-void BackupSource::show(JsonObject& shown) const {
+void BackupSource::show(api::DutyReport& shown) const {
     if (!lent_) return;
     const Settings& settings = tools_.settings;
-    shown["files"] = JsonObject{{"port", settings.backup_server.port},
-                                {"config", PgBackRest::configuration_file(settings)},
-                                {"data_dir", settings.agent.postgres.data_dir},
-                                {"socket_dir", PgBackRest::socket_directory(settings.agent.postgres)}};
+    shown.files = {settings.backup_server.port, PgBackRest::configuration_file(settings),
+                   settings.agent.postgres.data_dir, PgBackRest::socket_directory(settings.agent.postgres)};
 }
 
 Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& now) {
     const Settings& settings = tools_.settings;
     if (settings.backup_tls.cert_file.empty()) co_return std::nullopt;
-    for (const MemberSeen& member : candidates(now)) {
-        const auto answer = co_await agent_.call_member("GET", member.api_url, "steward", "", 5s);
-        const auto duties = answer ? parse_json_object(*answer) : std::unexpected(answer.error());
-        const JsonObject* files = duties ? object_in(object_or_empty(*duties, "backup"), "files") : nullptr;
+    for (const api::ClusterMember& member : candidates(now)) {
+        const auto files = (co_await tools_.agent.steward_of(member.api_url)).duty("backup").files;
         if (!files) continue;
         // Certificates name hosts. pgBackRest does not look for addresses in them.
         const std::string host = member.host == "127.0.0.1" ? "localhost" : member.host;
@@ -104,14 +100,14 @@ Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& 
         };
         add("host", host);
         add("host-type", "tls");
-        add("host-port", number_in(*files, "port"));
+        add("host-port", files->port);
         add("host-ca-file", settings.backup_tls.ca_file);
         add("host-cert-file", settings.backup_tls.cert_file);
         add("host-key-file", settings.backup_tls.key_file);
-        add("host-config", text_in(*files, "config"));
-        add("path", text_in(*files, "data_dir"));
+        add("host-config", files->config);
+        add("path", files->data_dir);
         add("port", member.port);
-        add("socket-path", text_in(*files, "socket_dir"));
+        add("socket-path", files->socket_dir);
         add("user", settings.agent.postgres.superuser.username);
         co_return standby;
     }

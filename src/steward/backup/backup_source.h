@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "steward/core/agent_api.h"
 #include "steward/core/services.h"
 #include "steward/core/situation.h"
 #include "steward/core/tools.h"
@@ -18,15 +17,15 @@ namespace pgherd::steward {
 
 class BackupSource {
   public:
-    BackupSource(const Tools& tools, AgentApi& agent)
-        : tools_(tools), agent_(agent), services_(tools.loop, tools.settings.outermost_supervisor()) {}
+    explicit BackupSource(const Tools& tools)
+        : tools_(tools), services_(tools.loop, tools.settings.outermost_supervisor()) {}
 
     // Afterwards this member lends its files, if it has a certificate and a port for that.
     Async<void> lend();
     // Afterwards it does not.
     Async<void> keep();
     // For other members: where to ask, and what is where here.
-    void show(JsonObject& shown) const;
+    void show(api::DutyReport& shown) const;
 
     struct Standby {
         std::string name;
@@ -36,7 +35,6 @@ class BackupSource {
 
   private:
     const Tools& tools_;
-    AgentApi& agent_;
     Services services_;
     std::optional<supervise::Service> lent_;  // as it runs
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member

@@ -170,7 +170,8 @@ int first_data_main(const std::vector<std::string>& args) {
     const auto care = read_care(settings->agent.bootstrap.dcs);
     EventLoop loop;
     LogWriter log(settings->agent.name.text() + " first data", LogLevel::info, LogFormat::plain);
-    const Tools tools{loop, log, *settings};
+    const auto agent = make_agent_api(loop, settings->agent);
+    const Tools tools{loop, log, *settings, *agent};
     const Status done =
         care ? run_to_end(loop, fetch_first_data(tools, *care)) : std::unexpected(care.error());
     if (!done) fmt::print(stderr, "cannot begin with data from a backup: {}\n", done.error().message);

@@ -68,4 +68,9 @@ class PgBackRest {
 // What `pgbackrest version` prints. Error: not_found, if it is not installed.
 Async<std::string> pgbackrest_version();
 
+// Whether a backup has failed because its WAL did not reach the repository in time.
+inline bool is_archive_timeout(const Error& error) {
+    return error.message.contains("was not archived");
+}
+
 }  // namespace pgherd::steward

@@ -6,7 +6,6 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/json/fields.h"
 #include "postgres/backups/former_versions.h"
 #include "postgres/host/datadir.h"
 #include "steward/backup/wal_queue.h"
@@ -16,8 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kLook = 50ms;
-constexpr Duration kTakeover = 5min;
 constexpr Duration kArchived = 2min;
 // WAL counts as archived when all repositories have it. What one of them lacks, the others have soon.
 constexpr Duration kArchivedElsewhere = 10s;
@@ -70,10 +67,8 @@ Error explain_absence(const Tools& tools, const care::Target& target,
 
 }  // namespace
 
-Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, AgentApi& agent, const News& news,
-                 std::function<void(std::string)> progress)
+Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, const News& news, Progress progress)
     : tools_(tools),
-      agent_(agent),
       news_(news),
       progress_(std::move(progress)),
       draft_(tools, pgbackrest, place_of_draft(tools), configuration_file(tools)) {}
@@ -94,25 +89,10 @@ Async<void> Restore::clear(const Tools& tools) {
     co_return Status{};
 }
 
-Async<std::string> Restore::run(JsonObject order, Repositories repositories, Commit commit) {
-    const std::string& data = tools_.settings.agent.postgres.data_dir;
+Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     PGHERD_CO_TRY(identity_, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    JsonObject note = object_or_empty(order, "committed");
-    if (note.empty()) {
-        PGHERD_CO_TRY(const care::Target target, co_await prepare(order, repositories));
-        note = {{"timeline", claimed_.value}, {"target", target.text}};
-        PGHERD_CO_CHECK(commit(note));
-    }
-    claimed_ = {static_cast<std::uint32_t>(number_in(note, "timeline"))};
-    PGHERD_CO_CHECK(co_await take_over());
-    co_return fmt::format("the cluster is back at {}; the data from before is kept in {}",
-                          text_in(note, "target"), postgres::newest_former_data(data));
-}
-
-// Afterwards the restored instance waits where the agent looks for it. Gives the target that it has reached.
-Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repositories) {
     const WallTime now = tools_.loop.clock().wall();
-    PGHERD_CO_TRY(const care::Target target, co_await read_target(text_in(order, "to"), now));
+    PGHERD_CO_TRY(const care::Target target, co_await read_target(order.to, now));
     const Duration patience = care::trouble_of(repositories.all()).empty() ? kArchived : kArchivedElsewhere;
     PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(patience));
     PGHERD_CO_CHECK(co_await repositories.renew(Survey::Depth::whole));
@@ -129,7 +109,7 @@ Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repo
     // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto work = [&](sql::Connection& session) -> Async<void> {
         Care care = news_.latest()->care;
-        if (flag_in(order, "remove_absent_users")) care.users.clear();
+        if (order.remove_absent_users) care.users.clear();
         PGHERD_CO_CHECK(co_await check_absent(session, std::move(care)));
         PGHERD_CO_TRY(next, co_await next_transaction(session));
         const PostgresConfig& server = tools_.settings.agent.postgres;
@@ -160,7 +140,7 @@ Async<care::Target> Restore::prepare(const JsonObject& order, Repositories& repo
     std::filesystem::rename(draft_.place(), place, error);
     if (error)
         co_return fail(fmt::format("cannot rename {} to {}: {}", draft_.place(), place, error.message()));
-    co_return reached;
+    co_return Restored{claimed_.value, reached->text};
 }
 
 // Standbys ask their primary for the history of each number. The promotion takes the first number that has
@@ -172,35 +152,6 @@ Status Restore::copy_histories(Timeline from, Timeline present) const {
             PGHERD_CHECK(
                 postgres::write_file(identity_, postgres::history_path(draft_.place(), timeline), *text));
     return postgres::pass_over_timelines(identity_, draft_.place(), from, claimed_);
-}
-
-// When the restored data runs, the agent moves the former data away.
-bool Restore::has_taken_over() const {
-    const std::string& data = tools_.settings.agent.postgres.data_dir;
-    const auto history = postgres::read_history(data, claimed_);
-    return history && !history->empty() && !postgres::exists(postgres::restored_path(data));
-}
-
-// A steward before this one may have asked the agent already.
-Async<void> Restore::take_over() {
-    progress_("the restored data takes over");
-    const std::string restored = postgres::restored_path(tools_.settings.agent.postgres.data_dir);
-    const JsonObject request{{"restored_timeline", claimed_.value}, {"timeout", 120}};
-    for (const Instant deadline = after(kTakeover); !has_taken_over();) {
-        if (tools_.is_upgraded_from(postgres::data_version(restored).value_or(0).value_or(0)))
-            co_return fail("nothing was restored, as PostgreSQL was upgraded meanwhile");
-        const auto answer = co_await agent_.call("POST", "restart", to_text(request), kTakeover);
-        if (answer) break;
-        // PostgreSQL is stopped for the exchange, so the agent may also say that it does not lead.
-        const std::string& why = answer.error().message;
-        const SituationPtr now = news_.latest();
-        const bool under_way =
-            why.contains("already in progress") ||
-            (why.contains("does not lead") && now->primary.value_or(now->self) == now->self);
-        if (!under_way || boottime_now() > deadline) co_return std::unexpected(answer.error());
-        co_await pause_for(kLook);
-    }
-    co_return Status{};
 }
 
 // The newest moments can be restored only if the WAL until now is in the repository. A transaction ends each
@@ -220,7 +171,7 @@ Async<WalPosition> Restore::archive_the_present(Duration patience) {
 }
 
 Async<Timeline> Restore::claim_timeline() {
-    PGHERD_CO_TRY(const std::string answer, co_await agent_.call("POST", "timeline", "", 10s));
+    PGHERD_CO_TRY(const std::string answer, co_await tools_.agent.demand({"POST", "timeline"}));
     PGHERD_CO_TRY(const std::uint64_t number, parse_uint(answer));
     co_return Timeline{static_cast<std::uint32_t>(number)};
 }

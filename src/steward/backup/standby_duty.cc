@@ -14,27 +14,27 @@ using namespace std::chrono_literals;
 constexpr Duration kLookAtStandby = 2s;
 constexpr Duration kAsksAgain = 30s;  // PostgreSQL asks every second or every five, if it has time
 
-bool runs(const MemberSeen& member) {
-    return member.state == "running" || member.state == "starting" || member.state == "streaming";
+bool runs(const api::ClusterMember& member) {
+    return member.is(MemberState::running) || member.is(MemberState::starting) || member.streams();
 }
 
 }  // namespace
 
 Async<Report> StandbyDuty::attend(News& news) {
     const SituationPtr now = news.latest();
-    const MemberSeen* self = now->member(now->self);
-    const MemberSeen* primary = now->primary_member();
+    const api::ClusterMember* self = now->member(now->self);
+    const api::ClusterMember* primary = now->primary_member();
     // In a paused cluster, and for a member that keeps commits of its own, an operator decides what is
     // copied.
-    const bool may_help =
-        primary && !now->beside_primary() && self && runs(*self) && !now->config.pause && !self->diverged;
+    const bool may_help = primary && !now->beside_primary() && self && runs(*self) && !now->config.pause &&
+                          self->ailment != "diverged";
     if (may_help) {
         PGHERD_CO_CHECK(make_place());
         look_for_missed();
     }
     // A standby says that it streams until the primary has refused to send what it asks for. So that counts
     // only when PostgreSQL misses nothing.
-    const bool streams = may_help && self->state == "streaming" && missed_.file.empty();
+    const bool streams = may_help && self->streams() && missed_.file.empty();
     care::StandbyFacts facts{.follows = !may_help || streams,
                              .has_repository = !now->care.backup.repositories.empty()};
     if (!facts.follows) {
@@ -53,7 +53,7 @@ Async<Report> StandbyDuty::attend(News& news) {
     if (step.order == care::StandbyOrder::fetch) PGHERD_CO_CHECK(permit(true));
     if (step.order == care::StandbyOrder::copy) {
         tools_.log.warning("standby", std::string(step.rule));
-        PGHERD_CO_CHECK(co_await agent_.call("POST", "reinitialize", "{}", 10s));
+        PGHERD_CO_CHECK(co_await tools_.agent.demand({"POST", "reinitialize", "{}"}));
         missed_ = {};
     }
     const bool waits = step.order == care::StandbyOrder::wait;
@@ -82,7 +82,7 @@ void StandbyDuty::look_for_missed() {
 }
 
 // The users who rewind may read the names of files.
-Async<std::string> StandbyDuty::oldest_wal(const MemberSeen& primary) const {
+Async<std::string> StandbyDuty::oldest_wal(const api::ClusterMember& primary) const {
     const PostgresConfig& server = tools_.settings.agent.postgres;
     const Credentials& user = server.rewind.username.empty() ? server.superuser : server.rewind;
     auto parameters =

@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <string>
 
-#include "steward/core/agent_api.h"
 #include "steward/core/duty.h"
 #include "steward/core/tools.h"
 #include "steward/policy/standby.h"
@@ -13,7 +12,7 @@ namespace pgherd::steward {
 
 class StandbyDuty : public Duty {
   public:
-    explicit StandbyDuty(const Tools& tools) : tools_(tools), agent_(tools.loop, tools.settings.agent) {}
+    explicit StandbyDuty(const Tools& tools) : tools_(tools) {}
 
     std::string_view name() const override { return "standby"; }
     Async<Report> attend(News& news) override;
@@ -27,11 +26,10 @@ class StandbyDuty : public Duty {
 
     Status make_place() const;
     void look_for_missed();
-    Async<std::string> oldest_wal(const MemberSeen& primary) const;
+    Async<std::string> oldest_wal(const api::ClusterMember& primary) const;
     Status permit(bool fetch) const;
 
     const Tools& tools_;
-    AgentApi agent_;
     Missed missed_;
 };
 

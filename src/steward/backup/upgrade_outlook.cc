@@ -18,7 +18,7 @@ asio::awaitable<void> UpgradeOutlook::renew(News& news, int major, BackupWish wi
         stamp_ = std::move(stamp);
         version_ = co_await pgbackrest_version();
     }
-    JsonObject obstacles;
+    std::map<std::string, std::string> obstacles;
     for (int newer = major + 1; newer <= care::newest_known_postgres(); ++newer) {
         const Status usable =
             version_ ? care::check_pgbackrest(*version_, newer, wish) : std::unexpected(version_.error());
@@ -27,8 +27,8 @@ asio::awaitable<void> UpgradeOutlook::renew(News& news, int major, BackupWish wi
     obstacles_ = std::move(obstacles);
 }
 
-void UpgradeOutlook::show(JsonObject& shown) const {
-    if (obstacles_) shown["upgrade_to"] = *obstacles_;
+void UpgradeOutlook::show(api::DutyReport& shown) const {
+    shown.upgrade_to = obstacles_;
 }
 
 }  // namespace pgherd::steward

@@ -14,6 +14,7 @@
 #include "steward/backup/backup_report.h"
 #include "steward/backup/recovery.h"
 #include "steward/backup/schedule.h"
+#include "steward/core/order_file.h"
 
 namespace pgherd::steward {
 namespace {
@@ -27,11 +28,21 @@ std::string outcome_file(const Settings& settings) {
     return settings.directory + "/verified.json";
 }
 
+// What that file holds.
+struct Kept {
+    api::Verification latest;
+    std::string served;
+};
+void fields(Codec& codec, Kept& kept) {
+    api::fields(codec, kept.latest);
+    codec.always("served", kept.served);
+}
+
 // Commits wait for synchronous standbys, so those come last.
 std::string who_verifies(const Situation& now) {
-    const MemberSeen* chosen = nullptr;
+    const api::ClusterMember* chosen = nullptr;
     for (const auto& [name, member] : now.members)
-        if (member.state == "streaming" && (!chosen || (chosen->synchronous() && !member.synchronous())))
+        if (member.streams() && (!chosen || (chosen->synchronous() && !member.synchronous())))
             chosen = &member;
     return chosen ? chosen->name : now.primary.value_or("");
 }
@@ -54,8 +65,8 @@ VerifyDuty::VerifyDuty(const Tools& tools)
       draft_(tools, pgbackrest_, tools.settings.agent.postgres.data_dir + ".verifying",
              tools.settings.directory + "/verify.conf", true),
       repositories_(tools, pgbackrest_),
-      agent_(tools.loop, tools.settings.agent),
-      orders_(tools, "verify", [this] { on_change(); }),
+      orders_("verify", make_order_file(tools.settings, "verify"), tools.loop.clock(),
+              [this] { on_change(); }),
       served_(tools.loop.clock().wall()) {}
 
 Async<Report> VerifyDuty::attend(News& news) {
@@ -72,7 +83,7 @@ Async<Report> VerifyDuty::attend(News& news) {
     }
     PGHERD_CO_CHECK(keep_outcome());
     if (const auto order = orders_.next()) {
-        PGHERD_CO_CHECK(co_await carry_out(news, order));
+        PGHERD_CO_CHECK(co_await carry_out(news, order->id));
     } else if (const std::string verifier = who_verifies(*now); verifier != now->self) {
         alone_since_.reset();
         co_return co_await attend_elsewhere(now->member(verifier));
@@ -95,12 +106,10 @@ bool VerifyDuty::expects_standbys(const Situation& now) {
 }
 
 // A verification that has failed here counts until a later one has been made elsewhere.
-Async<Report> VerifyDuty::attend_elsewhere(const MemberSeen* verifier) {
+Async<Report> VerifyDuty::attend_elsewhere(const api::ClusterMember* verifier) {
     if (latest_ && !latest_->good && verifier) {
-        const auto answer = co_await agent_.call_member("GET", verifier->api_url, "steward", "", 5s);
-        const JsonObject duties = parse_json_object(answer.value_or("{}")).value_or(JsonObject());
-        const JsonObject& other = object_or_empty(object_or_empty(duties, "verify"), "latest");
-        if (parse_iso(text_in(other, "at")).value_or(WallTime{}) > latest_->at) {
+        const auto other = (co_await tools_.agent.steward_of(verifier->api_url)).duty("verify").latest;
+        if (other && parse_iso(other->at).value_or(WallTime{}) > latest_->at) {
             latest_.reset();
             PGHERD_CO_CHECK(keep_outcome());
         }
@@ -131,6 +140,7 @@ void VerifyDuty::progress(std::string text) {
 Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) {
     using namespace asio::experimental::awaitable_operators;
     order_ = std::move(order);
+    began_ = tools_.loop.clock().wall();
     Outcome attempt{.backup = {}, .at = std::chrono::floor<std::chrono::seconds>(tools_.loop.clock().wall())};
     auto ended = co_await (verify(attempt) || await_reason_to_stop(news));
     work_.clear();
@@ -163,7 +173,7 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     }
     latest_ = std::move(attempt);
     if (const auto id = std::exchange(order_, std::nullopt))
-        orders_.ended(*id, done ? Result<std::string>(latest_->text) : fail(latest_->text));
+        orders_.ended(*id, done ? Result<Achievement>({latest_->text}) : fail(latest_->text));
     PGHERD_CO_CHECK(cleared);
     co_return keep_outcome();
 }
@@ -210,38 +220,35 @@ Async<void> VerifyDuty::clear() const {
 }
 
 void VerifyDuty::read_outcome() {
-    const auto text = read_file(outcome_file(tools_.settings));
-    const auto kept = text ? parse_json_object(*text) : std::unexpected(text.error());
+    const auto kept = parse_as<Kept>(read_file(outcome_file(tools_.settings)).value_or(""));
     if (!kept) return;  // nothing was verified here, or the file is damaged
-    served_ = parse_iso(text_in(*kept, "served")).value_or(served_);
-    const auto at = parse_iso(text_in(*kept, "at"));
-    if (!at) return;
-    latest_ = Outcome{.backup = text_in(*kept, "backup"),
-                      .at = *at,
-                      .took = std::chrono::seconds(number_in(*kept, "restore_seconds")),
-                      .good = flag_in(*kept, "good"),
-                      .text = text_in(*kept, "text")};
+    served_ = parse_iso(kept->served).value_or(served_);
+    const api::Verification& latest = kept->latest;
+    if (const auto at = parse_iso(latest.at))
+        latest_ = {latest.backup, *at, std::chrono::seconds(latest.restore_seconds), latest.good,
+                   latest.text};
 }
 
 Status VerifyDuty::keep_outcome() const {
-    JsonObject shown;
+    api::DutyReport shown;
     show(shown);
-    JsonObject kept = object_or_empty(shown, "latest");
-    kept["served"] = to_iso(served_);
+    const Kept kept{shown.latest.value_or(api::Verification{}), to_iso(served_)};
     PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CHECK(postgres::make_directory(identity, tools_.settings.directory));
-    return postgres::write_file(identity, outcome_file(tools_.settings), to_text(kept));
+    return postgres::write_file(identity, outcome_file(tools_.settings), write_json(kept));
 }
 
-void VerifyDuty::show(JsonObject& shown) const {
+void VerifyDuty::show(api::DutyReport& shown) const {
     orders_.show(shown);
-    if (!work_.empty()) shown["work"] = work_;
+    shown.work = work_;
+    if (!work_.empty() && !order_)
+        shown.automatic = {.kind = api::OperationKind::verify,
+                           .state = api::OperationState::running,
+                           .text = work_,
+                           .began = to_iso(began_)};
     if (latest_)
-        shown["latest"] = JsonObject{{"backup", latest_->backup},
-                                     {"at", to_iso(latest_->at)},
-                                     {"restore_seconds", latest_->took / 1s},
-                                     {"good", latest_->good},
-                                     {"text", latest_->text}};
+        shown.latest = {latest_->backup, to_iso(latest_->at), latest_->took / 1s, latest_->good,
+                        latest_->text};
 }
 
 void VerifyDuty::show_metrics(Exposition& metrics) const {

@@ -11,7 +11,6 @@
 
 #include "steward/backup/draft.h"
 #include "steward/backup/repositories.h"
-#include "steward/core/agent_api.h"
 #include "steward/core/duty.h"
 #include "steward/core/orders.h"
 #include "steward/core/tools.h"
@@ -25,7 +24,7 @@ class VerifyDuty : public Duty {
     std::string_view name() const override { return "verify"; }
     Async<Report> attend(News& news) override;
     void show_metrics(Exposition& metrics) const override;
-    void show(JsonObject& shown) const override;
+    void show(api::DutyReport& shown) const override;
 
   private:
     // What has become of an attempt. The latest one is kept in a file.
@@ -40,7 +39,7 @@ class VerifyDuty : public Duty {
     void read_outcome();
     Status keep_outcome() const;
     bool expects_standbys(const Situation& now);
-    Async<Report> attend_elsewhere(const MemberSeen* verifier);
+    Async<Report> attend_elsewhere(const api::ClusterMember* verifier);
     Async<void> carry_out(News& news, std::optional<std::string> order);
     asio::awaitable<std::string> await_reason_to_stop(News& news);
     Async<void> verify(Outcome& attempt);
@@ -51,10 +50,10 @@ class VerifyDuty : public Duty {
     PgBackRest pgbackrest_;
     Draft draft_;
     Repositories repositories_;
-    AgentApi agent_;
     Orders orders_;
     std::optional<std::string> order_;  // that is being carried out
     std::string work_;
+    WallTime began_;  // of that work
     std::optional<Outcome> latest_;
     WallTime served_;       // the moments of the schedule until then are not made up for
     std::string left_out_;  // why the last attempt has not tried a backup

@@ -1,29 +1,44 @@
 #include "steward/core/agent_api.h"
 
-#include <fmt/format.h>
+#include "cluster/client/member_client.h"
 
 namespace pgherd::steward {
+namespace {
 
-Async<std::string> AgentApi::call(std::string method, std::string endpoint, std::string body,
-                                  Duration limit) {
-    client_.use_credentials(agent_.ctl);
-    auto answer = co_await client_.call(std::move(method), agent_.restapi.url(), std::move(endpoint),
-                                        std::move(body), after(limit));
-    if (!answer) co_return std::unexpected(with_context(std::move(answer).error(), "cannot ask the agent"));
-    if (answer->status / 100 != 2)
-        co_return fail(fmt::format("the agent refuses: {}", answer->body.empty()
-                                                                ? fmt::format("status {}", answer->status)
-                                                                : answer->body));
-    co_return std::move(answer->body);
+class HttpAgentApi final : public AgentApi {
+  public:
+    HttpAgentApi(EventLoop& loop, const AgentConfig& agent) : agent_(agent), client_(loop, agent.ctl) {}
+
+    Async<api::Reply> call(api::Request request) override {
+        return call_member(agent_.restapi.url(), std::move(request));
+    }
+    Async<api::Reply> call_member(std::string api_url, api::Request request) override {
+        client_.use_credentials(agent_.ctl);
+        return client_.call(std::move(api_url), std::move(request));
+    }
+
+  private:
+    const AgentConfig& agent_;
+    MemberClient client_;
+};
+
+}  // namespace
+
+Async<std::string> AgentApi::demand(api::Request request) {
+    auto reply = co_await call(std::move(request));
+    if (!reply) co_return std::unexpected(with_context(std::move(reply).error(), "cannot ask the agent"));
+    auto body = api::accepted(std::move(reply));
+    if (!body) co_return fail("the agent refuses: " + body.error().message);
+    co_return body;
 }
 
-Async<std::string> AgentApi::call_member(std::string method, std::string api_url, std::string endpoint,
-                                         std::string body, Duration limit) {
-    client_.use_credentials(agent_.ctl);
-    PGHERD_CO_TRY(auto answer, co_await client_.call(std::move(method), std::move(api_url),
-                                                     std::move(endpoint), std::move(body), after(limit)));
-    if (answer.status != 200) co_return fail(std::move(answer.body));
-    co_return std::move(answer.body);
+asio::awaitable<api::StewardReport> AgentApi::steward_of(std::string api_url) {
+    auto reply = co_await call_member(std::move(api_url), api::get("steward", std::chrono::seconds(5)));
+    co_return api::steward_report_in(std::move(reply)).value_or(api::StewardReport{});
+}
+
+std::unique_ptr<AgentApi> make_agent_api(EventLoop& loop, const AgentConfig& agent) {
+    return std::make_unique<HttpAgentApi>(loop, agent);
 }
 
 }  // namespace pgherd::steward

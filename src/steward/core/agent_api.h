@@ -1,28 +1,31 @@
-// Orders to the agent that this steward is beside.
+// The REST API of the agent that this steward is beside, and of the other members.
 #pragma once
 
+#include <memory>
 #include <string>
-#include <string_view>
 
-#include "cluster/client/member_client.h"
+#include "cluster/api/request.h"
+#include "cluster/model/agent_config.h"
+#include "lib/eventloop/async.h"
+#include "lib/eventloop/loop.h"
 
 namespace pgherd::steward {
 
+// A port. Any HTTP status is a reply.
 class AgentApi {
   public:
-    AgentApi(EventLoop& loop, const AgentConfig& agent) : agent_(agent), client_(loop, agent.ctl) {}
-
-    // Calls an endpoint ("restart") and gives the body of the answer. An answer that is no success is an
-    // error with the agent's words.
-    Async<std::string> call(std::string method, std::string endpoint, std::string body, Duration limit);
-
+    virtual ~AgentApi() = default;
+    virtual Async<api::Reply> call(api::Request request) = 0;
     // The same of the member that has published `api_url`.
-    Async<std::string> call_member(std::string method, std::string api_url, std::string endpoint,
-                                   std::string body, Duration limit);
+    virtual Async<api::Reply> call_member(std::string api_url, api::Request request) = 0;
 
-  private:
-    const AgentConfig& agent_;
-    MemberClient client_;
+    // Gives the body of a success. Anything else is an error with the agent's words.
+    Async<std::string> demand(api::Request request);
+    // The report has no duties if the member does not answer.
+    asio::awaitable<api::StewardReport> steward_of(std::string api_url);
 };
+
+// `agent` outlives it, and may be replaced by a newer configuration.
+std::unique_ptr<AgentApi> make_agent_api(EventLoop& loop, const AgentConfig& agent);
 
 }  // namespace pgherd::steward

@@ -11,8 +11,10 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/api/steward_report.h"
 #include "lib/eventloop/async.h"
 #include "lib/metrics/exposition.h"
+#include "lib/ports/log.h"
 #include "steward/core/situation.h"
 
 namespace pgherd::steward {
@@ -20,11 +22,13 @@ namespace pgherd::steward {
 // The latest situation, and a way to wait for the next one.
 class News {
   public:
+    explicit News(Clock& clock) : clock_(clock) {}
+
     SituationPtr latest() const { return latest_; }
     // Grows with each change that is worth a look.
     std::uint64_t number() const { return number_; }
     // Until there is such a change, or the deadline has passed.
-    asio::awaitable<void> wait(Instant deadline) { return changed_.wait(deadline); }
+    asio::awaitable<void> wait(Instant deadline) { return changed_.wait(clock_, deadline); }
 
     void tell(SituationPtr situation) {
         latest_ = std::move(situation);
@@ -37,6 +41,7 @@ class News {
     void tell_quietly(SituationPtr situation) { latest_ = std::move(situation); }
 
   private:
+    Clock& clock_;
     SituationPtr latest_;
     std::uint64_t number_ = 0;
     Notifier changed_;
@@ -49,6 +54,8 @@ struct Report {
     bool elsewhere = false;         // the steward of another member does it
     // The part of the text that is worth a line in the log, if the rest changes all the time.
     std::string gist = {};
+    bool warning = false;   // people should know, but nothing fails
+    std::string hint = {};  // the next step for trouble or a warning; empty = the usual one of this duty
 };
 
 class Duty {
@@ -64,7 +71,7 @@ class Duty {
     // Families whose names begin with pgherd_<name>_.
     virtual void show_metrics(Exposition&) const {}
     // What `GET /steward` shows of it beside the latest report.
-    virtual void show(JsonObject&) const {}
+    virtual void show(api::DutyReport&) const {}
     // To be called when that has changed while the duty is being attended to. Whoever runs the duty sets it.
     std::function<void()> on_change = [] {};
 };

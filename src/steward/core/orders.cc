@@ -1,138 +1,173 @@
 #include "steward/core/orders.h"
 
+#include <algorithm>
 #include <ranges>
+#include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
-#include "lib/base/files.h"
-#include "lib/base/text.h"
-#include "lib/json/fields.h"
-#include "postgres/host/identity.h"
-
 namespace pgherd::steward {
 namespace {
+
+using api::OperationState;
 
 constexpr std::size_t kKeptEnded = 16;
 constexpr std::int64_t kMostRestarts = 3;
 
 }  // namespace
 
-Orders::Orders(const Tools& tools, std::string_view duty, std::function<void()> changed)
-    : tools_(tools), duty_(duty), changed_(std::move(changed)) {
-    const JsonObject kept = parse_json_object(read_file(file()).value_or("{}")).value_or(JsonObject());
-    for (const auto& [id, value] : kept) {
-        const JsonObject& entry = object_or_empty(kept, id);
-        Order order{.wish = object_or_empty(entry, "wish"),
-                    .state = text_in(entry, "state"),
-                    .text = text_in(entry, "text"),
-                    .server = text_in(entry, "server"),
-                    .restarts = number_in(entry, "restarts"),
-                    .cancelled = flag_in(entry, "cancelled")};
-        if (order.is_open()) resume(order);
-        orders_.emplace(id, std::move(order));
+static void fields(Codec& codec, Orders::Wish& wish) {
+    api::fields(codec, static_cast<api::Order&>(wish));
+    codec.field("committed", wish.committed);
+}
+
+static void fields(Codec& codec, Orders::Entry& entry) {
+    codec.always("wish", entry.wish);
+    api::fields(codec, entry.operation);
+    codec.always("server", entry.server);
+    codec.always("restarts", entry.restarts);
+    codec.always("cancelled", entry.cancelled);
+}
+
+Orders::Orders(std::string_view duty, std::unique_ptr<OrderFile> file, const Clock& clock,
+               std::function<void()> changed)
+    : duty_(duty),
+      file_(std::move(file)),
+      clock_(clock),
+      changed_(std::move(changed)),
+      entries_(parse_as<decltype(entries_)>(file_->read()).value_or(decltype(entries_){})) {
+    bool resumed = false;
+    for (auto& [id, entry] : entries_) {
+        entry.wish.id = id;
+        entry.operation.kind = entry.wish.kind;
+        if (!entry.operation.open()) continue;
+        resume(entry);
+        resumed = true;
     }
+    if (resumed) static_cast<void>(keep());
 }
 
-void Orders::resume(Order& order) const {
+void Orders::resume(Entry& entry) const {
     std::string why_not;
-    if (order.cancelled)
+    if (entry.cancelled)
         why_not = kCancelled;
-    else if (order.server != server())
+    else if (entry.server != file_->server())
         why_not = "it was not finished, because PostgreSQL was restarted meanwhile";
-    else if (++order.restarts > kMostRestarts)
-        why_not = fmt::format("it was given up, because the steward was restarted {} times", order.restarts);
-    const bool goes_on = why_not.empty() || order.is_committed();
-    order.state = goes_on ? "waiting" : "failed";
-    order.text = goes_on ? "the steward was restarted, and goes on with it" : why_not;
+    else if (++entry.restarts > kMostRestarts)
+        why_not = fmt::format("it was given up, because the steward was restarted {} times", entry.restarts);
+    const bool goes_on = why_not.empty() || entry.wish.committed;
+    entry.operation.state = goes_on ? OperationState::waiting : OperationState::failed;
+    entry.operation.text = goes_on ? "the steward was restarted, and goes on with it" : why_not;
 }
 
-// The first lines of its lock file have its number and the time of its start.
-std::string Orders::server() const {
-    const std::string lock = tools_.settings.agent.postgres.data_dir + "/postmaster.pid";
-    const auto lines = split(read_file(lock).value_or(""), '\n');
-    return lines.size() > 2 ? lines[0] + " " + lines[2] : "";
-}
-
-std::string Orders::file() const {
-    return fmt::format("{}/{}-orders.json", tools_.settings.directory, duty_);
+std::vector<const Orders::Entry*> Orders::oldest_first() const {
+    std::vector<const Entry*> all;
+    for (const auto& [id, entry] : entries_) all.push_back(&entry);
+    std::ranges::sort(all, {},
+                      [](const Entry* entry) { return std::tie(entry->operation.began, entry->wish.id); });
+    return all;
 }
 
 Status Orders::keep() const {
     JsonObject kept;
     std::size_t ended = 0;
-    for (const auto& [id, order] : orders_ | std::views::reverse)
-        if (order.is_open() || ++ended <= kKeptEnded)
-            kept[id] = JsonObject{{"wish", order.wish},         {"state", order.state},
-                                  {"text", order.text},         {"server", order.server},
-                                  {"restarts", order.restarts}, {"cancelled", order.cancelled}};
-    PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    PGHERD_CHECK(postgres::make_directory(identity, tools_.settings.directory));
-    return postgres::write_file(identity, file(), to_text(kept), 0600, Sync::later);
+    const std::vector<const Entry*> all = oldest_first();
+    for (const Entry* entry : all | std::views::reverse)
+        if (entry->operation.open() || ++ended <= kKeptEnded) kept[entry->wish.id] = to_object(*entry);
+    return file_->write(to_text(kept));
+}
+
+Orders::Entry& Orders::add(const api::Order& order) {
+    return entries_[order.id] = {.wish = {order},
+                                 .operation = {.kind = order.kind, .began = to_iso(clock_.wall())}};
 }
 
 void Orders::take(const Situation& now) {
-    for (JsonObject wish : now.orders) {
-        const std::string id = text_in(wish, "id");
-        if (text_in(wish, "duty") != duty_ || id.empty()) continue;
-        wish.erase("committed");
-        if (text_in(wish, "do") == "cancel")
-            cancel(id);
-        else if (orders_.try_emplace(id, Order{.wish = std::move(wish)}).second)
-            tell(id, "waiting", "");
+    for (const api::Order& order : now.orders) {
+        if (order.duty != duty_ || order.id.empty()) continue;
+        if (order.cancels) {
+            cancel(order);
+        } else if (!entries_.contains(order.id)) {
+            add(order).server = file_->server();
+            static_cast<void>(keep());
+            changed_();
+        }
     }
 }
 
 // The order itself may have been lost on its way, and may still be repeated.
-void Orders::cancel(const std::string& id) {
-    Order& order = orders_.try_emplace(id, Order{.state = "waiting"}).first->second;
-    if (!order.is_open() || order.is_committed() || std::exchange(order.cancelled, true)) return;
-    if (order.state == "waiting") return tell(id, "failed", std::string(kCancelled));
+void Orders::cancel(const api::Order& order) {
+    Entry& entry = entries_.contains(order.id) ? entries_.at(order.id) : add(order);
+    if (!entry.operation.open() || entry.wish.committed || std::exchange(entry.cancelled, true)) return;
+    if (entry.operation.state == OperationState::waiting)
+        return tell(order.id, OperationState::failed, std::string(kCancelled));
     static_cast<void>(keep());
 }
 
-std::optional<std::string> Orders::next(const std::function<bool(const JsonObject&)>& wanted) const {
-    for (const auto& [id, order] : orders_)
-        if (order.state == "waiting" && (!wanted || wanted(order.wish))) return id;
+std::optional<api::Order> Orders::next(std::optional<api::OperationKind> kind) const {
+    const Entry* oldest = nullptr;
+    for (const auto& [id, entry] : entries_)
+        if (entry.operation.state == OperationState::waiting &&
+            kind.value_or(entry.wish.kind) == entry.wish.kind &&
+            (!oldest || entry.operation.began < oldest->operation.began))
+            oldest = &entry;
+    return oldest ? std::optional<api::Order>(oldest->wish) : std::nullopt;
+}
+
+std::optional<api::Order> Orders::next_committed() const {
+    for (const auto& [id, entry] : entries_)
+        if (entry.operation.state == OperationState::waiting && entry.wish.committed) return entry.wish;
+    return std::nullopt;
+}
+
+std::optional<api::OperationKind> Orders::preempting(api::OperationKind running) const {
+    for (const auto& [id, entry] : entries_)
+        if (entry.operation.state == OperationState::waiting &&
+            api::conflict(running, entry.wish.kind) == api::Conflict::preempts)
+            return entry.wish.kind;
     return std::nullopt;
 }
 
 // A full disk shall not keep anybody from a backup. The order is then lost with the steward.
-void Orders::tell(const std::string& id, std::string_view state, std::string text) {
-    Order& order = orders_.at(id);
-    order.text = std::move(text);
-    if (std::exchange(order.state, state) != state) {
-        order.server = server();
+void Orders::tell(const std::string& id, OperationState state, std::string text) {
+    Entry& entry = entries_.at(id);
+    entry.operation.text = std::move(text);
+    if (std::exchange(entry.operation.state, state) != state) {
+        entry.server = file_->server();
         static_cast<void>(keep());
     }
     changed_();
 }
 
+void Orders::running(const std::string& id, std::string text) {
+    tell(id, OperationState::running, std::move(text));
+}
+
 Status Orders::commit(const std::string& id, JsonObject note) {
     if (is_cancelled(id)) return fail(ErrorCode::cancelled, std::string(kCancelled));
-    orders_.at(id).wish["committed"] = std::move(note);
+    entries_.at(id).wish.committed = std::move(note);
     return keep();
 }
 
-void Orders::ended(const std::string& id, const Result<std::string>& how) {
-    tell(id, how ? "done" : "failed", how ? *how : how.error().message);
+void Orders::ended(const std::string& id, const Result<Achievement>& how) {
+    if (how) entries_.at(id).operation.backup = how->backup;
+    tell(id, how ? OperationState::done : OperationState::failed, how ? how->text : how.error().message);
 }
 
 void Orders::explain(const std::string& why) {
-    for (auto& [id, order] : orders_)
-        if (order.state == "waiting" && !why.empty()) order.text = why;
+    for (auto& [id, entry] : entries_)
+        if (entry.operation.state == OperationState::waiting && !why.empty()) entry.operation.text = why;
 }
 
 void Orders::refuse(const std::string& why) {
-    const auto is_free = [](const JsonObject& wish) { return !wish.contains("committed"); };
-    while (const auto id = next(is_free)) tell(*id, "failed", why);
+    for (const auto& [id, entry] : entries_)
+        if (entry.operation.state == OperationState::waiting && !entry.wish.committed)
+            tell(id, OperationState::failed, why);
 }
 
-void Orders::show(JsonObject& shown) const {
-    JsonObject orders;
-    for (const auto& [id, order] : orders_)
-        orders[id] =
-            JsonObject{{"state", order.state}, {"text", order.text}, {"do", text_in(order.wish, "do")}};
-    if (!orders.empty()) shown["orders"] = std::move(orders);
+void Orders::show(api::DutyReport& report) const {
+    for (const auto& [id, entry] : entries_) report.orders[id] = entry.operation;
 }
 
 }  // namespace pgherd::steward

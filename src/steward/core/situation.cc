@@ -1,27 +1,23 @@
 #include "steward/core/situation.h"
 
 #include <algorithm>
+#include <array>
 
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
-#include "lib/json/fields.h"
 
 namespace pgherd::steward {
 namespace {
 
-std::optional<std::string> name_in(const JsonObject& object, std::string_view key) {
-    std::string name = text_in(object, key);
-    return name.empty() ? std::nullopt : std::optional(std::move(name));
-}
+constexpr auto kEventsOfNoConcern =
+    std::to_array<std::string_view>({"leader", "problems", "scheduled_switchover", "troubles"});
 
-// An event about a member tells no positions.
-void take_member(Situation& situation, const JsonObject& object) {
-    MemberSeen seen = parse_member_seen(object);
-    if (seen.name.empty()) return;
-    MemberSeen& member = situation.members[seen.name];
-    if (!seen.lag) seen.lag = member.lag;
-    member = std::move(seen);
+struct OrderEvent {
+    api::Order order;
+};
+void fields(Codec& codec, OrderEvent& event) {
+    codec.always("order", event.order);
 }
 
 void take_config(Situation& situation, const JsonObject& config) {
@@ -35,24 +31,8 @@ void take_config(Situation& situation, const JsonObject& config) {
     if (auto dynamic = parse_dynamic_config(config)) situation.config = std::move(*dynamic);
 }
 
-void take_positions(Situation& situation, const JsonObject& positions) {
-    for (auto& [name, member] : situation.members)
-        if (const JsonObject* at = object_in(positions, name)) member.lag = parse_lag(*at);
-}
-
-void take_snapshot(Situation& situation, const JsonObject& cluster) {
-    situation.members.clear();
-    for (const Json& entry : list_in(cluster, "members"))
-        if (entry.is_object()) take_member(situation, entry.get_object());
-    situation.primary = name_in(cluster, "primary");
-    situation.handing_over = name_in(cluster, "handing_over");
-    situation.upgrading = flag_in(cluster, "upgrading");
-    situation.stale = flag_in(cluster, "stale");
-    take_config(situation, object_or_empty(cluster, "config"));
-}
-
 // Whoever asks repeats an order that seems to have been lost.
-void take_order(Situation& situation, const JsonObject& order) {
+void take_order(Situation& situation, const api::Order& order) {
     constexpr std::size_t kKept = 16;
     if (std::ranges::find(situation.orders, order) != situation.orders.end()) return;
     if (situation.orders.size() == kKept) situation.orders.erase(situation.orders.begin());
@@ -61,38 +41,28 @@ void take_order(Situation& situation, const JsonObject& order) {
 
 }  // namespace
 
-const MemberSeen* Situation::member(const std::string& name) const {
+const api::ClusterMember* Situation::member(const std::string& name) const {
     const auto found = members.find(name);
     return found == members.end() ? nullptr : &found->second;
 }
 
-bool apply_event(Situation& situation, std::string_view type, std::string_view data) {
-    const auto event = parse_json_object(data);
-    if (!event) return false;
-    const JsonObject& value = object_or_empty(*event, type);
-    if (type == "cluster")
-        take_snapshot(situation, value);
-    else if (type == "member")
-        take_member(situation, value);
-    else if (type == "member_gone")
-        situation.members.erase(text_in(*event, type));
-    else if (type == "positions")
-        take_positions(situation, value);
-    else if (type == "config")
-        take_config(situation, value);
-    else if (type == "primary")
-        situation.primary = name_in(*event, type);
-    else if (type == "handing_over")
-        situation.handing_over = name_in(*event, type);
-    else if (type == "upgrading")
-        situation.upgrading = flag_in(*event, type);
-    else if (type == "order")
-        take_order(situation, value);
-    else if (type == "stale")
-        situation.stale = flag_in(*event, type);
-    else
-        return false;
-    return true;
+api::Change SituationReader::apply(std::string_view type, std::string_view data) {
+    if (type == "order") {
+        const auto event = parse_as<OrderEvent>(data);
+        if (event) take_order(situation_, event->order);
+        return event ? api::Change::other : api::Change::none;
+    }
+    if (std::ranges::count(kEventsOfNoConcern, type) > 0) return api::Change::none;
+    const api::Change change = api::apply_event(snapshot_, type, data);
+    if (change == api::Change::none) return change;
+    if (change == api::Change::config) take_config(situation_, snapshot_.config);
+    situation_.members.clear();
+    for (const api::ClusterMember& member : snapshot_.members) situation_.members[member.name] = member;
+    situation_.primary = snapshot_.primary;
+    situation_.handing_over = snapshot_.handing_over;
+    situation_.upgrading = snapshot_.upgrading;
+    situation_.stale = snapshot_.stale;
+    return change;
 }
 
 }  // namespace pgherd::steward

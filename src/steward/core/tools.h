@@ -4,6 +4,7 @@
 #include "lib/eventloop/loop.h"
 #include "lib/ports/log.h"
 #include "postgres/sql/connection.h"
+#include "steward/core/agent_api.h"
 #include "steward/core/settings.h"
 
 namespace pgherd::steward {
@@ -12,6 +13,7 @@ struct Tools {
     EventLoop& loop;
     Log& log;
     const Settings& settings;
+    AgentApi& agent;
 
     // The major version of this member's data, which an upgrade changes while the steward runs. 0 while there
     // is no data.

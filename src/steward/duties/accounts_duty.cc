@@ -211,9 +211,9 @@ Async<void> AccountsDuty::run(sql::Connection& session, const care::Statement& s
     co_return Status{};
 }
 
-void AccountsDuty::show(JsonObject& shown) const {
-    shown["users"] = boost::json::array(users_.begin(), users_.end());
-    shown["passwords"] = passwords_;
+void AccountsDuty::show(api::DutyReport& shown) const {
+    shown.users = users_;
+    shown.passwords = passwords_;
 }
 
 void AccountsDuty::show_metrics(Exposition& out) const {

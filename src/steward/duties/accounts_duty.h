@@ -25,7 +25,7 @@ class AccountsDuty : public Duty {
     std::string_view name() const override { return "accounts"; }
     Async<Report> attend(News& news) override;
     void show_metrics(Exposition& out) const override;
-    void show(JsonObject& shown) const override;
+    void show(api::DutyReport& shown) const override;
 
   private:
     using Planner = care::AccountPlan(const care::AccountWishes&, const care::ServerSeen&);
@@ -42,13 +42,13 @@ class AccountsDuty : public Duty {
     void find_who_can_work(const care::AccountWishes& wishes, const care::ServerSeen& seen);
 
     const Tools& tools_;
-    std::vector<std::string> problems_;           // of the pass that runs, or the last one
-    std::set<std::string> unfinished_;            // databases in which it could not do something
-    std::set<std::string> refused_;               // users that it must not change
-    std::optional<care::AccountWishes> settled_;  // what the server has had since the last pass
-    std::vector<std::string> users_;              // who can log in by now, so that others need not try
-    JsonObject passwords_;                        // of these: "none", "own", or the salt of the wished one
-    std::map<std::string, care::Visit> visited_;  // the databases that had no problem
+    std::vector<std::string> problems_;             // of the pass that runs, or the last one
+    std::set<std::string> unfinished_;              // databases in which it could not do something
+    std::set<std::string> refused_;                 // users that it must not change
+    std::optional<care::AccountWishes> settled_;    // what the server has had since the last pass
+    std::vector<std::string> users_;                // who can log in by now, so that others need not try
+    std::map<std::string, std::string> passwords_;  // of these: "none", "own", or the salt of the wished one
+    std::map<std::string, care::Visit> visited_;    // the databases that had no problem
     Instant look_again_;
 };
 

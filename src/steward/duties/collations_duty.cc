@@ -29,9 +29,8 @@ constexpr std::string_view kDatabasesQuery =
     "current_setting('server_version_num') AS version FROM pg_database d "
     "WHERE datallowconn AND datconnlimit <> -2";
 
-bool serves_sessions(const MemberSeen* member) {
-    return member && (member->state == "running" || member->state == "streaming" ||
-                      member->state == "in archive recovery");
+bool serves_sessions(const api::ClusterMember* member) {
+    return member && member->runs();
 }
 
 }  // namespace
@@ -160,9 +159,9 @@ std::string CollationsDuty::file(std::string_view ending) const {
     return fmt::format("{}/collations.{}", tools_.settings.directory, ending);
 }
 
-void CollationsDuty::show(JsonObject& shown) const {
-    if (look_again_ != Instant{}) shown["databases"] = databases_.size();
-    if (!verdict_.script.empty()) shown["script"] = file("sql");
+void CollationsDuty::show(api::DutyReport& shown) const {
+    if (look_again_ != Instant{}) shown.databases = databases_.size();
+    if (!verdict_.script.empty()) shown.script = file("sql");
 }
 
 void CollationsDuty::show_metrics(Exposition& out) const {

@@ -21,7 +21,7 @@ class CollationsDuty : public Duty {
 
     std::string_view name() const override { return "collations"; }
     Async<Report> attend(News& news) override;
-    void show(JsonObject& shown) const override;
+    void show(api::DutyReport& shown) const override;
     void show_metrics(Exposition& out) const override;
 
   private:

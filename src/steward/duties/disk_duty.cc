@@ -26,7 +26,7 @@ asio::awaitable<std::invoke_result_t<Work&>> run_on(Worker& worker, Work work) {
 bool others_run(const Situation& situation) {
     return std::ranges::any_of(situation.members, [&](const auto& member) {
         return member.first != situation.self &&
-               (member.second.state == "running" || member.second.state == "streaming");
+               (member.second.is(MemberState::running) || member.second.streams());
     });
 }
 
@@ -95,7 +95,10 @@ Report DiskDuty::report(std::int64_t wished) const {
     if (!seen_.reserve_fits && wished > 0)
         parts.push_back(fmt::format("no reserve, as {} is on another volume", tools_.settings.directory));
     if (used_up) parts.push_back("no room for the reserve: delete files or enlarge the volume");
-    return {.text = join(parts, "; "), .again = care::next_look(seen_.volumes), .trouble = full || used_up};
+    return {.text = join(parts, "; "),
+            .again = care::next_look(seen_.volumes),
+            .trouble = full || used_up,
+            .warning = std::ranges::any_of(seen_.volumes, care::runs_low)};
 }
 
 void DiskDuty::show_metrics(Exposition& out) const {

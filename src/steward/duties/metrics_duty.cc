@@ -64,9 +64,8 @@ std::string user_of_exporters(const AgentConfig& agent) {
 }
 
 bool takes_logins(const Situation& now) {
-    const MemberSeen* self = now.member(now.self);
-    return self &&
-           (self->state == "running" || self->state == "streaming" || self->state == "in archive recovery");
+    const api::ClusterMember* self = now.member(now.self);
+    return self && self->runs();
 }
 
 // The certificate need not be good for the address at which a member reaches itself.

@@ -1,129 +1,144 @@
 #include "steward/duties/restart_duty.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
-#include "lib/json/json.h"
-#include "steward/policy/restarts.h"
+#include "cluster/patroni/dynamic_config.h"
 
 namespace pgherd::steward {
 namespace {
 
 using namespace std::chrono_literals;
+using Action = rolling::Step::Action;
+using api::OperationState;
 
-constexpr Duration kLongestRestart = 10min;  // the checkpoint before it, and recovery
-constexpr Duration kSettles = 5s;
-constexpr std::string_view kRestartFailed = "restart failed";  // the answer of an agent that has tried it
-constexpr std::string_view kSwitchoverFailed = "Switchover ";  // the same
+constexpr Duration kMemberPatience = 5s;
 constexpr Duration kInstallationEnds = 30s;  // libraries and extensions may arrive later than the server
+constexpr Duration kSettles = 5s;            // until the members have published what a restart has changed
+constexpr Duration kShortestLook = 250ms;
+constexpr Duration kLongestLook = 30s;
+constexpr Duration kLongWait = 1min;
 
-// A standby cluster has no primary. Its leader counts while it runs, which it shows by how it gets WAL.
+constexpr const char* kByHand =
+    "See the member's log, and then continue with `pgherd ctl restart --rolling`.";
+
+// A standby cluster has no primary, and its leader counts while it runs.
 bool is_beside_leader(const Situation& now) {
-    const MemberSeen* self = now.member(now.self);
-    if (!self || self->role != "standby_leader") return now.beside_primary();
-    return self->state == "running" || self->state == "streaming" || self->state == "in archive recovery";
+    const api::ClusterMember* self = now.member(now.self);
+    return self && self->role == api::ListedRole::standby_leader ? self->runs() : now.beside_primary();
+}
+
+bool has_pending_restart(const Situation& now) {
+    return std::ranges::any_of(now.members, [](const auto& entry) { return entry.second.pending_restart; });
 }
 
 }  // namespace
 
 Async<Report> RestartDuty::attend(News& news) {
     const SituationPtr now = news.latest();
-    if (!is_beside_leader(*now) || now->upgrading) {
-        restarted_.clear();
-        upgrade_ = {};
-        co_return Report{.text = "", .again = {}, .elsewhere = true};
+    const bool responsible = is_beside_leader(*now) && !now->upgrading;
+    if (!responsible || !now->care.restart_when_needed || !has_pending_restart(*now)) {
+        // A member that has just restarted may report the same pending restart again.
+        const bool settles = roll_ && clock_.now() < roll_->progressed + kSettles;
+        if (!settles) roll_.reset();
+        co_return Report{.again = settles ? std::optional(kSettles) : std::nullopt,
+                         .elsewhere = !responsible};
     }
-    if (const Instant time = boottime_now(); time < settled_)
-        co_return Report{.text = "", .again = settled_ - time};
-    const auto pending = [](const auto& entry) { return entry.second.pending_restart; };
-    if (now->care.restart_when_needed && std::ranges::any_of(now->members, pending)) {
-        PGHERD_CO_TRY(care::MinorFacts versions, co_await ask_members(now));
-        if (versions.pending()) co_return co_await upgrade(now, std::move(versions));
-    }
-    upgrade_ = {};
-    care::RestartFacts facts{.wished = now->care.restart_when_needed, .paused = now->config.pause};
-    for (const auto& [name, member] : now->members) {
-        if (!member.pending_restart) restarted_.erase(name);
-        facts.members.push_back({.name = name,
-                                 .leads = name == now->self,
-                                 .well = name == now->self || member.state == "streaming",
-                                 .pending = member.pending_restart,
-                                 .tried = restarted_.contains(name)});
-    }
-    const care::RestartStep step = care::next_restart(facts);
-    if (step.member.empty()) co_return Report{std::string(step.rule)};
-    // The next member would not start either.
-    if (failure_.parameters == now->config.parameters && !failure_.text.empty())
-        co_return Report{.text = failure_.text, .again = {}, .trouble = true};
-    tools_.log.info("restarts", fmt::format("{} restarts: {}", step.member, step.rule));
-    const auto done = co_await agent_.call_member("POST", now->member(step.member)->api_url, "restart",
-                                                  R"({"restart_pending":true})", kLongestRestart);
-    // A member that was busy, or did not answer, has not tried the parameters. It is asked again.
-    if (!done && !done.error().message.starts_with(kRestartFailed))
-        co_return fail(fmt::format("cannot restart {} now: {}", step.member, done.error().message));
-    if (!done) {
-        failure_ = {now->config.parameters, fmt::format("{} cannot restart with the changed parameters: {}",
-                                                        step.member, done.error().message)};
-        co_return Report{.text = failure_.text, .again = {}, .trouble = true};
-    }
-    // What standbys could not take over before the primary had it, they can now.
-    if (step.member == now->self) restarted_.clear();
-    restarted_.insert(step.member);
-    settled_ = after(kSettles);
-    co_return Report{fmt::format("{} has restarted", step.member), kSettles};
+    if (!roll_)
+        roll_ = {.operation = {.kind = api::OperationKind::rolling_restart, .began = to_iso(clock_.wall())},
+                 .progressed = clock_.now()};
+    Roll& roll = *roll_;
+    rolling::Facts facts = co_await gather(now);
+    note_goal(roll, *now, facts);
+    if (!roll.failure.empty()) co_return Report{.text = roll.failure, .trouble = true, .hint = kByHand};
+    if (clock_.now() < roll.not_before)
+        co_return Report{"a rolling restart continues in a moment", roll.not_before - clock_.now()};
+    facts.attempts = roll.attempts;
+    rolling::Step step = rolling::next_step(facts);
+    if (step.acts()) co_return co_await take(roll, std::move(step), now);
+    // No event says that a standby has caught up.
+    const Duration waited = clock_.now() - roll.progressed;
+    const Duration again = std::clamp<Duration>(waited / 4, kShortestLook, kLongestLook);
+    if (step.action == Action::none) co_return Report{.again = again};
+    describe(roll, OperationState::waiting, step.text);
+    co_return Report{
+        .text = "a rolling restart is waiting: " + step.text,
+        .again = again,
+        .warning = waited >= kLongWait,
+        .hint = step.action == Action::stuck ? kByHand : "It continues by itself once that is resolved."};
 }
 
-// The situation does not tell the members' versions.
-Async<care::MinorFacts> RestartDuty::ask_members(SituationPtr now) {
-    care::MinorFacts facts{.paused = now->config.pause, .members = {}};
+// A member's configuration is read before its status, so that the status is about that configuration.
+asio::awaitable<rolling::Facts> RestartDuty::gather(SituationPtr now) {
+    api::ClusterStatus cluster{.pause = now->config.pause};
+    rolling::Statuses statuses;
     for (const auto& [name, member] : now->members) {
-        const auto answer = co_await agent_.call_member("GET", member.api_url, "patroni", "", kSettles);
-        const JsonObject status = parse_json_object(answer.value_or("")).value_or(JsonObject());
-        facts.members.push_back(care::read_minor_member(name, status, now->config));
-        // It would be restarted as if for a parameter.
-        if (member.pending_restart && !answer && (member.state == "streaming" || name == now->self))
-            co_return std::unexpected(with_context(answer.error(), "cannot ask " + name));
+        cluster.members.push_back(member);
+        const auto document = api::accepted_as<JsonObject>(
+            co_await agent_.call_member(member.api_url, api::get("config", kMemberPatience)));
+        if (!document) continue;
+        auto status =
+            api::status_in(co_await agent_.call_member(member.api_url, api::get("patroni", kMemberPatience)));
+        if (!status) continue;
+        const auto config = parse_dynamic_config(*document);
+        if (!config || config->parameters != now->config.parameters) status->settings_due = true;
+        statuses[name] = std::move(*status);
     }
+    rolling::Facts facts = rolling::facts_of(cluster, now->config, statuses);
+    rolling::want_restarts(facts);
+    if (const api::ClusterMember* self = now->member(now->self))
+        facts.note_running((co_await agent_.steward_of(self->api_url)).operations(now->self));
     co_return facts;
 }
 
-Async<Report> RestartDuty::upgrade(SituationPtr now, care::MinorFacts facts) {
-    using Action = care::MinorStep::Action;
-    for (const care::MinorMember& member : facts.members) {
-        if (!member.pending() ||
-            std::exchange(upgrade_.installed[member.name], member.installed) == member.installed)
+void RestartDuty::note_goal(Roll& roll, const Situation& now, const rolling::Facts& facts) const {
+    bool changed = std::exchange(roll.goal.parameters, now.config.parameters) != now.config.parameters;
+    for (const rolling::Member& member : facts.members) {
+        const int installed = rolling::installed_version(member);
+        if (installed == member.version ||
+            std::exchange(roll.goal.versions[member.name], installed) == installed)
             continue;
-        upgrade_.begins = after(kInstallationEnds);
-        upgrade_.restarted.erase(member.name);
-        upgrade_.failure.clear();
+        roll.not_before = clock_.now() + kInstallationEnds;
+        changed = true;
     }
-    if (!upgrade_.failure.empty()) co_return Report{.text = upgrade_.failure, .again = {}, .trouble = true};
-    for (care::MinorMember& member : facts.members) member.tried = upgrade_.restarted.contains(member.name);
-    const care::MinorStep step = care::next_minor_step(facts);
-    if (step.action == Action::wait)
-        co_return Report{"a minor upgrade waits, because " + step.text, kInstallationEnds};
-    if (boottime_now() < upgrade_.begins)
-        co_return Report{"a minor upgrade begins in a moment", left_until(upgrade_.begins)};
-    tools_.log.info("restarts", step.text);
-    const bool restarts = step.action == Action::restart;
-    const JsonObject body =
-        restarts ? JsonObject{{"restart_pending", true}} : JsonObject{{"leader", step.member}};
-    const auto done =
-        co_await agent_.call_member("POST", now->member(step.member)->api_url,
-                                    restarts ? "restart" : "switchover", to_text(body), kLongestRestart);
-    if (!done) {
-        const std::string text =
-            fmt::format("the minor upgrade has stopped at {}: {}", step.member, done.error().message);
-        if (!done.error().message.starts_with(restarts ? kRestartFailed : kSwitchoverFailed))
-            co_return fail(text);
-        // Each further attempt would hold up the clients.
-        upgrade_.failure = text + "; `pgherd ctl upgrade` continues it";
-        co_return Report{.text = upgrade_.failure, .again = {}, .trouble = true};
+    if (!changed) return;
+    roll.failure.clear();
+    roll.attempts.clear();
+    roll.progressed = clock_.now();
+}
+
+Async<Report> RestartDuty::take(Roll& roll, rolling::Step step, SituationPtr now) {
+    log_.info("restarts", step.text);
+    describe(roll, OperationState::running, step.text);
+    auto reply = co_await agent_.call_member(now->member(step.member)->api_url, rolling::request_for(step));
+    const bool attempted = reply && reply->reason == api::Reason::attempt_failed;
+    if (const auto done = api::accepted(std::move(reply)); !done) {
+        const std::string text = fmt::format("could not {}: {}", step.text, done.error().message);
+        describe(roll, attempted ? OperationState::failed : OperationState::waiting, text);
+        // A member that was busy, or did not answer, is asked again.
+        if (!attempted) co_return fail(text);
+        // The next member would not start either, and each further switchover would hold up the clients.
+        roll.failure = text;
+        co_return Report{.text = text, .trouble = true, .hint = kByHand};
     }
-    upgrade_.restarted.insert(step.member);
-    settled_ = after(kSettles);
-    co_return Report{fmt::format("{} has restarted", step.member), kSettles};
+    roll.attempts.insert(step.attempt);
+    roll.progressed = clock_.now();
+    describe(roll, OperationState::done, step.text);
+    // Standbys learn of lower limits from the WAL of the restarted primary.
+    if (step.member == now->self) roll.not_before = clock_.now() + kSettles;
+    co_return Report{fmt::format("{} has restarted", step.member), kShortestLook};
+}
+
+void RestartDuty::describe(Roll& roll, OperationState state, std::string text) {
+    roll.operation.state = state;
+    roll.operation.text = std::move(text);
+    on_change();
+}
+
+void RestartDuty::show(api::DutyReport& report) const {
+    if (roll_ && roll_->operation.state != OperationState::done) report.automatic = roll_->operation;
 }
 
 }  // namespace pgherd::steward

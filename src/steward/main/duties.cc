@@ -1,8 +1,10 @@
 #include "steward/main/duties.h"
 
 #include "steward/backup/backup_duty.h"
+#include "steward/backup/pgbackrest_ports.h"
 #include "steward/backup/standby_duty.h"
 #include "steward/backup/verify_duty.h"
+#include "steward/core/order_file.h"
 #include "steward/duties/accounts_duty.h"
 #include "steward/duties/certificates_duty.h"
 #include "steward/duties/collations_duty.h"
@@ -27,10 +29,13 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(std::make_unique<DiskDuty>(tools));
     duties.push_back(std::make_unique<CollationsDuty>(tools));
     duties.push_back(std::make_unique<MetricsDuty>(tools));
-    duties.push_back(std::make_unique<BackupDuty>(tools));
+    const auto pgbackrest = std::make_shared<PgBackRestPorts>(tools);
+    duties.push_back(std::make_unique<BackupDuty>(
+        BackupDuty::Ports{tools.loop.context(), tools.loop.clock(), tools.agent, pgbackrest, pgbackrest,
+                          make_order_file(tools.settings, "backup")}));
     duties.push_back(std::make_unique<VerifyDuty>(tools));
     duties.push_back(std::make_unique<StandbyDuty>(tools));
-    duties.push_back(std::make_unique<RestartDuty>(tools));
+    duties.push_back(std::make_unique<RestartDuty>(tools.loop.clock(), tools.log, tools.agent));
     duties.push_back(std::make_unique<ServerLogDuty>(tools));
     duties.push_back(std::make_unique<UpgradeDuty>(tools));
     return duties;

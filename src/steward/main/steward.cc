@@ -12,7 +12,6 @@
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/watched_files.h"
-#include "lib/json/json.h"
 #include "steward/core/duty_loop.h"
 #include "steward/core/tools.h"
 #include "steward/main/duties.h"
@@ -39,9 +38,8 @@ class Steward {
                parse_log_level(settings_.agent.log.level).value_or(LogLevel::info),
                settings_.agent.log.json ? LogFormat::json : LogFormat::plain),
           agent_(loop_, settings_.agent.ctl, [this](const ServerEvent& event) { heard(event); }),
-          tasks_(loop_.context()) {
-        situation_.self = settings_.agent.name.text();
-    }
+          reader_(settings_.agent.name.text()),
+          tasks_(loop_.context()) {}
 
     int run() {
         const Signals signals(loop_, {SIGTERM, SIGINT, SIGHUP}, [this](int number) {
@@ -51,8 +49,8 @@ class Steward {
         files_.watch(files_of(settings_.agent));
         reload();  // They may have changed before anybody has watched them.
         for (std::unique_ptr<Duty>& duty : make_duties(tools_))
-            duties_.push_back(
-                std::make_unique<DutyLoop>(std::move(duty), news_, log_, [this] { report_soon(); }));
+            duties_.push_back(std::make_unique<DutyLoop>(std::move(duty), news_, loop_.clock(), log_,
+                                                         [this] { report_soon(); }));
         agent_.follow({settings_.agent.restapi.url()});
         loop_.run();
         tasks_.close();
@@ -61,10 +59,11 @@ class Steward {
 
   private:
     void heard(const ServerEvent& event) {
-        if (!apply_event(situation_, event.type, event.data)) return;
-        if (event.type == "cluster" || event.type == "config") choose_certificate();
-        auto now = std::make_shared<const Situation>(situation_);
-        if (event.type == "positions") return news_.tell_quietly(std::move(now));
+        const api::Change change = reader_.apply(event.type, event.data);
+        if (change == api::Change::none) return;
+        if (change == api::Change::config) choose_certificate();
+        auto now = std::make_shared<const Situation>(reader_.situation());
+        if (change == api::Change::positions) return news_.tell_quietly(std::move(now));
         news_.tell(std::move(now));
         if (std::exchange(begun_, true)) return;
         for (const auto& duty : duties_) tasks_.spawn(duty->run());
@@ -73,7 +72,7 @@ class Steward {
     // As the agent does.
     void choose_certificate() {
         AgentConfig agent = configured_;
-        yield_to_users_certificate(agent, situation_.config);
+        yield_to_users_certificate(agent, reader_.situation().config);
         // Duties in mid-work may refer to the settings, so these are replaced only when they differ.
         if (agent.postgres.parameters != settings_.agent.postgres.parameters)
             settings_.agent.postgres = std::move(agent.postgres);
@@ -90,29 +89,8 @@ class Steward {
     void report() {
         // Whoever reads this may hand us an order, which comes as an event.
         if (!agent_.events().connected()) return report_in(1s);
-        JsonObject duties;
-        Exposition metrics({{"scope", settings_.agent.scope}, {"name", situation_.self}});
-        metrics.family("pgherd_steward_duty_failures");
-        for (const auto& loop : duties_) {
-            const DutyLoop::State state = loop->state();
-            JsonObject shown;
-            loop->duty().show(shown);
-            if (state.attended) {
-                shown["state"] = state.failures > 0 ? "failing" : "well";
-                shown["text"] = state.text;
-                shown["since"] = to_iso(state.since);
-                shown["mark"] = state.mark;
-                if (state.elsewhere) shown["elsewhere"] = true;
-            }
-            if (!shown.empty()) duties[loop->duty().name()] = std::move(shown);
-            if (!state.attended) continue;
-            metrics.sample(state.failures, {{"duty", loop->duty().name()}});
-        }
-        for (const auto& loop : duties_) loop->duty().show_metrics(metrics);
-        if (!situation_.care_mistake.empty())
-            duties["configuration"] = JsonObject{{"state", "failing"}, {"text", situation_.care_mistake}};
-        const JsonObject body{{"duties", std::move(duties)}, {"metrics", metrics.take()}};
-        agent_.call("PUT", settings_.agent.restapi.url(), "steward", to_text(body), loop_.clock().now() + 5s,
+        const std::string body = write_json(update_of(duties_, reader_.situation(), settings_.agent.scope));
+        agent_.call("PUT", settings_.agent.restapi.url(), "steward", body, loop_.clock().now() + 5s,
                     [this](const Result<HttpClientResponse>& answer) {
                         // An agent that was restarted knows nothing of us.
                         const bool taken = answer && answer->status == 200;
@@ -142,7 +120,7 @@ class Steward {
         choose_certificate();
         agent_.use_credentials(settings_.agent.ctl);
         agent_.follow({settings_.agent.restapi.url()});
-        if (begun_) news_.tell(std::make_shared<const Situation>(situation_));
+        if (begun_) news_.tell(std::make_shared<const Situation>(reader_.situation()));
     }
 
     Settings settings_;
@@ -151,9 +129,10 @@ class Steward {
     EventLoop loop_;
     LogWriter log_;
     MemberClient agent_;
-    Situation situation_;
-    News news_;
-    Tools tools_{loop_, log_, settings_};
+    SituationReader reader_;
+    News news_{loop_.clock()};
+    std::unique_ptr<AgentApi> agent_api_ = make_agent_api(loop_, settings_.agent);
+    Tools tools_{loop_, log_, settings_, *agent_api_};
     std::vector<std::unique_ptr<DutyLoop>> duties_;
     WatchedFiles files_{loop_, [this] { reload(); }};
     Tasks tasks_;

@@ -14,7 +14,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kMostReadings = 16;
-constexpr Duration kMemory = 6h;  // of readings
+constexpr Duration kMemory = 6h;           // of readings
+constexpr Duration kShortestTrend = 2min;  // longer than the burst of a new cluster
 // The past tells nothing about a future that is longer by more than this.
 constexpr double kForesight = 100;
 constexpr double kFastestWriter = 200e6;  // bytes a second
@@ -82,7 +83,7 @@ void add_reading(std::vector<Reading>& readings, Reading now) {
 }
 
 std::optional<Duration> full_in(std::span<const Reading> readings) {
-    if (readings.size() < 3) return std::nullopt;
+    if (readings.size() < 3 || readings.back().at - readings.front().at < kShortestTrend) return std::nullopt;
     // A burst that is over, and a file that came just now, say nothing about the future.
     const Reading& middle = readings[readings.size() / 2];
     const double fills = std::min(speed(readings.front(), middle), speed(middle, readings.back()));
@@ -99,6 +100,10 @@ std::string describe(const Volume& volume) {
     text += fmt::format("{} % of {} free", percent >= 20 ? percent / 10 * 10 : percent, rounded(volume.size));
     if (volume.full_in && *volume.full_in <= 24h) text += fmt::format(", full {}", soon(*volume.full_in));
     return text;
+}
+
+bool runs_low(const Volume& volume) {
+    return volume.free < volume.size / 10 || volume.full_in.value_or(Duration::max()) <= 24h;
 }
 
 Duration next_look(std::span<const Volume> volumes) {

@@ -39,6 +39,8 @@ struct Volume {
 };
 // For people. It changes seldom, as each new text is logged.
 std::string describe(const Volume& volume);
+// Less than a tenth is free, or it will be full within a day.
+bool runs_low(const Volume& volume);
 // When to look again: before a fast writer can have filled the volume.
 Duration next_look(std::span<const Volume> volumes);
 

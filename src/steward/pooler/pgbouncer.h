@@ -15,13 +15,12 @@
 #include "steward/core/services.h"
 #include "steward/core/tools.h"
 #include "steward/policy/pgbouncer_versions.h"
-#include "steward/policy/pooler.h"
+#include "steward/pooler/client_hold.h"
 
 namespace pgherd::steward {
 
-class PgBouncer {
+class PgBouncer final : public HeldPooler {
   public:
-    using State = care::PoolerFacts::State;
     struct Identity {
         std::string name;              // of its file
         std::string service;           // at the supervisor
@@ -35,7 +34,7 @@ class PgBouncer {
     };
     // `changed` is called when all transactions have ended after pause().
     PgBouncer(const Tools& tools, Identity identity, std::function<void()> changed);
-    ~PgBouncer() {
+    ~PgBouncer() override {
         pausing_.close();
         abandoning_.close();
     }
@@ -45,31 +44,20 @@ class PgBouncer {
     Async<void> run(Setup setup);
     Async<void> stop();
 
-    // What is in force, once it runs.
-    const std::string& configuration() const { return configuration_; }
-    Async<void> configure(std::string ini);
+    State state() const override { return state_; }
+    bool surprised() const override { return surprised_; }
+    const std::string& configuration() const override { return configuration_; }
+    Async<void> configure(std::string ini) override;
+    Async<void> expect_servers_of(int major) override;
+    void pause(bool in_order) override;
+    Async<void> resume(bool first_those_who_wait, const std::string& login) override;
+    void abandon_sessions() override;
+    bool abandons() const override { return abandoned_at_ == pauses_; }
 
-    // PgBouncer greets clients with the version that its first server has told it, and drivers choose their
-    // SQL by that. Afterwards it has forgotten that greeting if the servers have another version by now.
-    Async<void> expect_servers_of(int major);  // 0 = not known
-
-    // From now on no transaction begins. Does not wait for those that are under way. `in_order`: the server
-    // still lets clients in.
-    void pause(bool in_order);
-    // `first_those_who_wait`: until it has logged in for them it hears nobody else, if that does not take
-    // long. `login`: with which it looks up passwords, if it does.
-    Async<void> resume(bool first_those_who_wait, const std::string& login);
-    // Called while it is pausing. Clients whose transactions are under way get an error; it takes up to a
-    // third of a second, and goes on after resume(). See stranded_sessions.cc.
-    void abandon_sessions();
-    bool abandons() const { return abandoned_at_ == pauses_; }
-    State state() const { return state_; }
     // Its process pauses at this signal, too. Whoever has it sent says so afterwards.
     static constexpr int kPauseSignal = SIGUSR1;
     pid_t process() const { return console_ ? console_->peer_process() : 0; }
     void was_signalled();
-    // A login may have failed, or was broken off, since it was open.
-    bool surprised() const { return surprised_; }
 
   private:
     std::string file() const;

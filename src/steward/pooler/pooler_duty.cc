@@ -16,11 +16,9 @@ namespace pgherd::steward {
 namespace {
 
 using namespace std::chrono_literals;
-using care::PoolerOrder;
 
 constexpr Duration kUsualLook = 10s;
 constexpr Duration kLookForLogin = 1s;  // nothing tells when the primary has made it
-constexpr Duration kHandOver = 15s;     // beyond the time for transactions: then it has failed
 
 constexpr Duration kLongHold = 20s;  // beside a primary that takes writes
 
@@ -46,7 +44,7 @@ class PoolerDuty : public Duty {
     Async<Report> attend(News& news) override {
         news_ = &news;
         const SituationPtr now = news.latest();
-        note_hand_over(*now);
+        hold_.note(*now);
         if (tools_.settings.pooler.port == 0) co_return Report{.text = "this member has none"};
         if (!now->care.pooler.enabled) co_return co_await stand_down(*now);
         const std::string& program = tools_.settings.pgbouncer;
@@ -59,25 +57,24 @@ class PoolerDuty : public Duty {
         const std::optional<Endpoint> primary = address_of(now->primary_member());
         session_.follow(primary, files_->session_on(*now, primary.value_or(Endpoint{}), kPoolerSession));
         if (!files_->knows_users()) {
-            if (handing_over() && !announced_) announce(*now);
+            hold_.stand_aside(*now);
             co_return report(*now, "waits for the users' passwords", false);
         }
         PGHERD_CO_CHECK(co_await pooler_.run(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
-        PGHERD_CO_TRY(const std::string_view rule, co_await lead_clients(*now, primary));
+        ClientHold::Route route{primary.has_value(), setup(*now, primary).ini, files_->login().role};
+        PGHERD_CO_TRY(const std::string_view rule, co_await hold_.steer(now, std::move(route)));
         const bool open = pooler_.state() == PgBouncer::State::open;
         probe_.repeat(open ? files_->visit_of(tools_.settings.pooler) : PoolerProbe::Visit{});
         co_return report(*now, describe(*now, rule), open);
     }
 
     // The field is there once a client has been served.
-    void show(JsonObject& shown) const override {
-        if (prepared_statements_) shown["prepared_statements"] = *prepared_statements_;
-    }
+    void show(api::DutyReport& shown) const override { shown.prepared_statements = prepared_statements_; }
 
     void show_metrics(Exposition& metrics) const override {
         metrics.flag("pgherd_steward_pooler_holds_clients", pooler_.state() != PgBouncer::State::open);
-        metrics.single("pgherd_steward_pooler_holds_total", holds_);
+        metrics.single("pgherd_steward_pooler_holds_total", hold_.holds());
     }
 
   private:
@@ -85,68 +82,15 @@ class PoolerDuty : public Duty {
         if (news_) news_->look_again();
     }
 
-    // --- facts ---
-
-    void note_hand_over(const Situation& now) {
-        if (now.handing_over == hands_over_) return;
-        hands_over_ = now.handing_over;
-        announced_ = false;
-        hand_over_ends_ = after(now.care.pooler.drain + kHandOver);
-    }
-    bool handing_over() const { return hands_over_ && boottime_now() < hand_over_ends_; }
-
-    care::PoolerFacts facts(const Situation& now, const std::optional<Endpoint>& primary) const {
-        const std::string ini = setup(now, primary).ini;
-        return {.has_primary = primary.has_value(),
-                .leads_there = pooler_.configuration() == ini,
-                .on_former_primary = pgbouncer_servers(pooler_.configuration()) != pgbouncer_servers(ini) &&
-                                     !pooler_.abandons(),
-                .handing_over = handing_over(),
-                .announced = announced_,
-                .session = session_.state(),
-                .state = pooler_.state(),
-                .surprised = pooler_.surprised()};
-    }
-
-    // --- acts ---
-
-    // Gives the rule for which nothing more is to be done now.
-    Async<std::string_view> lead_clients(const Situation& now, const std::optional<Endpoint>& primary) {
-        while (true) {
-            PGHERD_CO_CHECK(co_await pooler_.expect_servers_of(session_.major()));
-            const care::PoolerStep step = care::next_step(facts(now, primary));
-            switch (step.order) {
-                case PoolerOrder::wait: co_return step.rule;
-                case PoolerOrder::pause:
-                    ++holds_;
-                    pooler_.pause(handing_over());
-                    break;
-                case PoolerOrder::announce: announce(now); break;
-                case PoolerOrder::abandon: pooler_.abandon_sessions(); break;
-                case PoolerOrder::lead:
-                    PGHERD_CO_CHECK(co_await pooler_.configure(setup(now, primary).ini));
-                    break;
-                case PoolerOrder::resume:
-                case PoolerOrder::readmit:
-                    PGHERD_CO_CHECK(
-                        co_await pooler_.resume(step.order == PoolerOrder::readmit, files_->login().role));
-                    break;
-            }
-        }
-    }
-
     // The primary's agent waits for this, but not for long; so nobody waits for its answer.
-    void announce(const Situation& now) {
-        announced_ = true;
-        const MemberSeen* leader = hands_over_ ? now.member(*hands_over_) : nullptr;
-        if (!leader) return;
+    void announce(const api::ClusterMember& leader, const std::string& self) {
         agents_.use_credentials(tools_.settings.agent.ctl);
-        agents_.call("POST", leader->api_url, "switchover/ready", to_text(JsonObject{{"pooler", now.self}}),
+        agents_.call("POST", leader.api_url, "switchover/ready", to_text(JsonObject{{"pooler", self}}),
                      after(2s), [](const Result<HttpClientResponse>&) {});
     }
 
     Async<Report> stand_down(const Situation& now) {
-        if (handing_over() && !announced_) announce(now);
+        hold_.stand_aside(now);
         if (tools_.settings.supervisor_socket.empty()) co_return Report{.text = "off"};
         session_.follow(std::nullopt, {});
         probe_.repeat({});
@@ -167,8 +111,8 @@ class PoolerDuty : public Duty {
 
     Report report(const Situation& now, std::string text, bool open) {
         if (probe_.has_passed()) prepared_statements_ = files_->keeps_prepared_statements(now);
-        held_since_ =
-            open || !now.primary || handing_over() ? Instant::max() : std::min(held_since_, boottime_now());
+        held_since_ = open || !now.primary || hold_.handing_over() ? Instant::max()
+                                                                   : std::min(held_since_, boottime_now());
         std::vector<std::string> parts = files_->troubles();
         if (open && !probe_.trouble().empty()) parts.push_back("it serves no client: " + probe_.trouble());
         const bool trouble = !parts.empty() || boottime_now() - kLongHold > held_since_;
@@ -195,8 +139,7 @@ class PoolerDuty : public Duty {
     Duration next_look() const {
         const bool awaits_login =
             files_->login_is_former() || session_.state() == care::PoolerFacts::Session::refused;
-        const Duration usual = awaits_login ? kLookForLogin : kUsualLook;
-        return handing_over() ? std::min(usual, hand_over_ends_ - boottime_now()) : usual;
+        return hold_.next_look(awaits_login ? kLookForLogin : kUsualLook);
     }
 
     const Tools& tools_;
@@ -208,10 +151,8 @@ class PoolerDuty : public Duty {
     PoolerProbe probe_{tools_.loop, [this] { look_again(); }};
     std::optional<bool> prepared_statements_;
     Instant held_since_ = Instant::max();
-    std::optional<std::string> hands_over_;
-    Instant hand_over_ends_{};
-    bool announced_ = false;
-    std::uint64_t holds_ = 0;
+    ClientHold hold_{tools_.loop.clock(), pooler_, session_,
+                     [this](const auto& leader, const auto& self) { announce(leader, self); }};
 };
 
 }  // namespace

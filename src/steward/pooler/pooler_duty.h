@@ -24,7 +24,7 @@ std::unique_ptr<Duty> make_pooler_login_duty(const Tools& tools);
 inline constexpr std::string_view kPoolerSession = "pooler of";
 
 // Where a member's server listens, if it is there and says so.
-inline std::optional<Endpoint> address_of(const MemberSeen* member) {
+inline std::optional<Endpoint> address_of(const api::ClusterMember* member) {
     if (!member || member->host.empty()) return std::nullopt;
     return Endpoint{member->host, member->port};
 }

@@ -55,7 +55,7 @@ bool is_own_login(const PoolerLogin& login) {
 std::optional<Endpoint> leader_of(const Situation& now) {
     if (now.primary) return address_of(now.primary_member());
     for (const auto& [name, member] : now.members)
-        if (member.role == "standby_leader") return address_of(&member);
+        if (member.role == api::ListedRole::standby_leader) return address_of(&member);
     return std::nullopt;
 }
 
@@ -148,8 +148,8 @@ sql::ConnectionParameters PoolerFiles::login_options(const Situation& now,
                                                      const std::vector<Endpoint>& servers) const {
     sql::ConnectionParameters options = tools_.settings.agent.postgres.replication.options;
     const bool all_offer_tls = std::ranges::none_of(now.members, [&](const auto& entry) {
-        const MemberSeen& member = entry.second;
-        return !member.offers_tls &&
+        const api::ClusterMember& member = entry.second;
+        return member.tls == false &&
                std::ranges::find(servers, Endpoint{member.host, member.port}) != servers.end();
     });
     if (!all_offer_tls) options = {{"sslmode", "prefer"}};

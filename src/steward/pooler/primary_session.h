@@ -16,26 +16,24 @@
 #include "lib/eventloop/async.h"
 #include "lib/eventloop/loop.h"
 #include "postgres/sql/connection.h"
-#include "steward/policy/pooler.h"
+#include "steward/pooler/client_hold.h"
 
 namespace pgherd::steward {
 
-class PrimarySession {
+class PrimarySession final : public PrimaryWatch {
   public:
-    using State = care::PoolerFacts::Session;
     // `changed` is called when the state is another one, `signalled` when the signal was sent.
     PrimarySession(EventLoop& loop, std::function<void()> changed, std::function<void()> signalled)
         : changed_(std::move(changed)), signalled_(std::move(signalled)), tasks_(loop.context()) {}
-    ~PrimarySession() { tasks_.close(); }
+    ~PrimarySession() override { tasks_.close(); }
 
     // From now on with this server, and with these parameters of libpq. Nothing happens if it is with it
     // already.
     void follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters);
     // Who gets which signal from the kernel when the server says something or is gone. 0 = nobody.
     void signal(pid_t process, int signal);
-    State state() const { return state_; }
-    // The major version of the last server that has answered; 0 = none has.
-    int major() const { return major_; }
+    State state() const override { return state_; }
+    int major() const override { return major_; }
     const std::string& trouble() const { return trouble_; }
 
   private:

@@ -82,8 +82,8 @@ class StandbyPoolerDuty : public Duty {
     // They are not held while the store is away, because the end of the upgrade could not be seen then.
     bool must_hold(const Situation& now) const {
         const bool has_server = std::ranges::any_of(now.members, [&](const auto& entry) {
-            const MemberSeen& member = entry.second;
-            return (member.state == "running" || member.state == "streaming") &&
+            const api::ClusterMember& member = entry.second;
+            return (member.is(MemberState::running) || member.streams()) &&
                    std::ranges::count(places_, address_of(&member)) > 0;
         });
         return !now.stale && (now.upgrading || (holds() && !has_server));
@@ -94,7 +94,7 @@ class StandbyPoolerDuty : public Duty {
         for (const auto& [name, member] : now.members)
             if (const auto address = address_of(&member); address && now.primary != name)
                 standbys.push_back(
-                    {name, *address, member.state == "streaming", member.lag, member.no_load_balance});
+                    {name, *address, member.streams(), member.replay_lag(), !member.takes_readers()});
         return standbys;
     }
 

@@ -1,7 +1,7 @@
 // Bodies of the read endpoints, checked as Patroni's peers and patronictl read them.
 #include <gtest/gtest.h>
 
-#include "cluster/patroni/peer.h"
+#include "cluster/api/member_status.h"
 #include "rest_state.h"
 
 namespace pgherd::agent {
@@ -38,13 +38,13 @@ TEST(RestBodies, AnotherMemberUnderstandsTheBodyInALeaderRace) {
     AgentState state = replica();
     state.config.tags.all = {{"nofailover", true}};
     state.seen.watchdog_usable = false;
-    auto peer = parse_peer_status(Api(state).ask("GET", "/patroni").body);
+    auto peer = api::parse_peer_status(Api(state).ask("GET", "/patroni").body);
     ASSERT_TRUE(peer) << peer.error().message;
     EXPECT_TRUE(peer->in_recovery);
     EXPECT_EQ(peer->position, (WalPosition{Timeline{3}, Lsn{0x3000100}}));
     EXPECT_TRUE(peer->nofailover);
     EXPECT_TRUE(peer->watchdog_failed);
-    peer = parse_peer_status(Api(primary()).ask("GET", "/patroni").body);
+    peer = api::parse_peer_status(Api(primary()).ask("GET", "/patroni").body);
     ASSERT_TRUE(peer);
     EXPECT_FALSE(peer->in_recovery);
 }

@@ -3,7 +3,7 @@
 
 #include "agent/brain/publisher.h"
 #include "agent/brain/rest_bodies.h"
-#include "cluster/patroni/member_seen.h"
+#include "cluster/api/cluster_status.h"
 #include "cluster/patroni/records.h"
 #include "lib/json/fields.h"
 #include "rest_state.h"
@@ -175,8 +175,8 @@ TEST(RestHealth, PoolersLearnFromTheRecordThatAStandbyIsUnfitForReaders) {
         view.members[name] = *parse_member(name, write_member(describe_member(standby, {})));
         Api api(primary());
         show(api.state, view);
-        const JsonObject cluster = api.json("/cluster");
-        EXPECT_EQ(parse_member_seen(list_in(cluster, "members").at(1).as_object()).no_load_balance, held);
+        const auto cluster = from_json_as<pgherd::api::ClusterStatus>(Json(api.json("/cluster")));
+        EXPECT_EQ(cluster.members.at(1).takes_readers(), !held);
         EXPECT_TRUE(api.ask("GET", "/metrics").body.contains(held ? "\"replay\"} 1" : "\"replay\"} 0"));
     }
 }
@@ -250,11 +250,11 @@ TEST(RestHealth, TagsInTheQueryMustMatchExceptForLeaders) {
 
 TEST(RestHealth, ASilentStewardIsShownAsFailing) {
     Api api(primary());
-    api.state.steward_duties = {{"backup", JsonObject{{"state", "well"}}}};
+    api.state.steward.report = {{{.name = "backup", .state = pgherd::api::DutyState::well}}};
     api.state.steward_reported = api.state.seen.now - std::chrono::seconds(30);
-    EXPECT_FALSE(steward_body(api.state).contains("steward"));
+    EXPECT_FALSE(steward_report(api.state).duty("steward").fails());
     api.state.seen.now += std::chrono::seconds(11);
-    EXPECT_EQ(text_in(object_or_empty(steward_body(api.state), "steward"), "state"), "failing");
+    EXPECT_TRUE(steward_report(api.state).duty("steward").fails());
 }
 
 TEST(RestHealth, TheMarkChangesWithWhatPeopleAreShown) {
@@ -266,7 +266,8 @@ TEST(RestHealth, TheMarkChangesWithWhatPeopleAreShown) {
         return changed;
     };
     const auto report = [&](const char* state, const char* text) {
-        api.state.steward_duties = {{"backup", JsonObject{{"state", state}, {"text", text}}}};
+        from_json(JsonObject{{"backup", JsonObject{{"state", state}, {"text", text}}}},
+                  api.state.steward.report);
     };
     const auto change_cluster = [&](const auto& change) {
         ClusterView view = *api.state.seen.cluster;

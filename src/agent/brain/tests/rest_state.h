@@ -141,8 +141,8 @@ class NotedCommands : public Commands, public UpgradeCommands {
         calls.push_back("failsafe " + message.name.text());
         return failsafe_answer;
     }
-    void take_steward_report(JsonObject duties, std::string metrics) override {
-        calls.push_back("steward " + to_text(duties) + " " + metrics);
+    void take_steward_report(api::StewardUpdate update) override {
+        calls.push_back("steward " + write_json(update.report) + " " + update.metrics);
     }
     void claim_timeline(Answer answer) override { note("claim a timeline", answer); }
     void order(JsonObject order, Answer answer) override { note("order " + to_text(order), answer); }

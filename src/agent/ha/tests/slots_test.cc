@@ -22,12 +22,14 @@ class WantedSlots : public ::testing::Test {
                              .config = &config_,
                              .positions = cluster_.status.slots,
                              .last_seen = last_seen_,
-                             .now = Instant(std::chrono::hours(1))});
+                             .now = Instant(std::chrono::hours(1)),
+                             .reached = reached_});
     }
 
     ClusterView cluster_;
     DynamicConfig config_;
     std::map<std::string, Instant> last_seen_;
+    std::map<MemberName, Lsn> reached_;
 };
 
 TEST_F(WantedSlots, APrimaryKeepsOneForEveryOtherMember) {
@@ -100,6 +102,13 @@ TEST_F(WantedSlots, TheLeaderAdvancesTheSlotOfAMemberThatStreamsFromAnotherOne) 
     EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{0x6000}}}));
     config_.member_slots_ttl = {};
     EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}}));
+}
+
+TEST_F(WantedSlots, WithoutTheStoreTheSlotOfACascadingStandbyFollowsItsConfirmations) {
+    member("c").tags.replicatefrom = MemberName("b");
+    member("c").xlog_location = Lsn{0x6000};
+    reached_[MemberName("c")] = Lsn{0x9000};
+    EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{0x9000}}}));
 }
 
 TEST_F(WantedSlots, WhoDoesNotStreamNeedsNone) {

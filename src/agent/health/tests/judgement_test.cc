@@ -35,7 +35,7 @@ struct World {
     DynamicConfig& config() { return *view.config; }
     void ails(const char* name, Ailment ailment) { note_ailment(member(name), ailment); }
     void says(const char* name, const std::string& fields) {
-        reports.insert_or_assign(named(name), read_report(*parse_json_object("{" + fields + "}")));
+        reports.insert_or_assign(named(name), api::parse_member_status("{" + fields + "}"));
     }
     // Its lease has ended, and the leader has taken it out of the synchronous set.
     void lose(const char* name) {
@@ -181,10 +181,10 @@ TEST(Judgement, NamesEveryProblemAndNoOther) {
         std::vector<std::string> found;
         for (const Problem& each : problems) {
             found.push_back(fmt::format("{}:{}", to_string(each.kind), each.member.text()));
-            EXPECT_TRUE(each.text.ends_with('.')) << each.text;
+            EXPECT_TRUE(each.text.ends_with('.') && each.hint.ends_with('.')) << each.with_hint();
         }
         EXPECT_EQ(join(found, " "), one.problems) << one.name;
-        if (!problems.empty()) EXPECT_TRUE(problems[0].text.contains(one.text)) << problems[0].text;
+        if (!problems.empty()) EXPECT_TRUE(problems[0].with_hint().contains(one.text)) << problems[0].text;
     }
 }
 

@@ -56,7 +56,7 @@ class FakeRemote final : public Remote {
             records.erase(swap.key);
         return revision;
     }
-    Result<HttpResponse> call(const Member& member, const RestCall& call) override {
+    Result<api::Reply> call(const Member& member, const api::Request& call) override {
         calls.push_back(member.name.text() + ": " + call.method + " " + call.path +
                         (call.body.empty() ? "" : " " + call.body));
         return answer(member, call);
@@ -82,8 +82,8 @@ class FakeRemote final : public Remote {
 
     Revision revision{1};
     std::map<std::string, Record> records;
-    std::function<Result<HttpResponse>(const Member&, const RestCall&)> answer =
-        [](const Member&, const RestCall&) { return HttpResponse{}; };
+    std::function<Result<api::Reply>(const Member&, const api::Request&)> answer =
+        [](const Member&, const api::Request&) { return api::Reply{}; };
     std::vector<std::string> calls;
     int sleeps = 0;
     std::function<void()> slept = [] {};

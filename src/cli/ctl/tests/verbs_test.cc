@@ -10,8 +10,8 @@
 namespace pgherd::ctl {
 namespace {
 
-Result<HttpResponse> answer(int status, const std::string& body) {
-    return HttpResponse{.status = status, .body = body};
+Result<api::Reply> answer(int status, const std::string& body) {
+    return api::read_reply(status, {}, body);
 }
 
 class Verbs : public testing::Test {
@@ -37,10 +37,10 @@ class Verbs : public testing::Test {
             "b", R"("state":"running","role":"primary","conn_url":"postgres://10.0.0.2:5432/postgres")");
     }
     // Only the primary a and its standby b are left. `others` answers what is not GET /patroni.
-    void make_whole(const std::function<Result<HttpResponse>(const Member&)>& others) {
+    void make_whole(const std::function<Result<api::Reply>(const Member&)>& others) {
         remote.records.erase("members/c");
         remote.records.erase("members/d");
-        remote.answer = [this, others](const Member& member, const RestCall& call) {
+        remote.answer = [this, others](const Member& member, const api::Request& call) {
             if (call.path != "patroni") return others(member);
             if (member.name == MemberName("b")) return answer(200, "{" + standby_says + "}");
             return answer(200,
@@ -54,7 +54,7 @@ class Verbs : public testing::Test {
 };
 
 TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
-    remote.answer = [&](const Member&, const RestCall&) {
+    remote.answer = [&](const Member&, const api::Request&) {
         promote_b();
         return answer(200, R"(Successfully switched over to "b")");
     };
@@ -66,7 +66,7 @@ TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
 }
 
 TEST_F(Verbs, SwitchoverShowsTheListWhenTheOldLeaderIsBack) {
-    remote.answer = [&](const Member&, const RestCall&) {
+    remote.answer = [&](const Member&, const api::Request&) {
         promote_b();
         remote.put_member("a", R"("state":"stopped","role":"replica")");
         return answer(200, R"(Successfully switched over to "b")");
@@ -111,7 +111,8 @@ TEST_F(Verbs, StatusShowsWhatStewardsSayAndFailsUnlessAllIsWell) {
 TEST_F(Verbs, StatusMissesNoStewardWhereThereIsNothingToLookAfter) {
     make_whole([](const Member&) { return answer(404, "not found"); });
     EXPECT_EQ(run({"status"}), 0) << terminal.complaints;
-    EXPECT_EQ(terminal.printed, "  cluster  a takes writes, with 1 standby\n");
+    EXPECT_EQ(terminal.printed,
+              "Check    Result   Detail\ncluster  OK       a accepts writes, with 1 standby\n");
     remote.put("config", R"({"pgherd":{"failover":"lease"}})");
     EXPECT_EQ(run({"status"}), 0) << terminal.complaints;
     remote.put("config", R"({"pgherd":{"pooler":{"enabled":true}}})");
@@ -122,8 +123,8 @@ TEST_F(Verbs, StatusFailsWhileAMemberIsDownUnlessOnlyOthersAreAskedFor) {
     make_whole([](const Member&) { return answer(404, "not found"); });
     standby_says = R"("state":"stopped","role":"replica")";
     EXPECT_EQ(run({"status"}), 1);
-    EXPECT_TRUE(printed("! cluster  b does not run")) << terminal.printed;
-    EXPECT_TRUE(printed("!          Nobody could take over from a")) << terminal.printed;
+    EXPECT_TRUE(printed("cluster  FAILED   b does not run")) << terminal.printed;
+    EXPECT_TRUE(printed("cluster  FAILED   Nobody could take over from a")) << terminal.printed;
     EXPECT_EQ(run({"status", "b"}), 1);
     EXPECT_EQ(run({"status", "a"}), 0) << terminal.printed;
 }
@@ -149,16 +150,17 @@ TEST_F(Verbs, StatusShowsWhatNeedsAPersonByItsTopic) {
     make_whole([](const Member&) { return answer(404, "not found"); });
     standby_says += R"(,"needs_operator":"Do this. Do that.")";
     EXPECT_EQ(run({"status"}), 1);
-    EXPECT_TRUE(printed("! agent    Do this. Do that.")) << terminal.printed;
+    EXPECT_TRUE(printed("agent    FAILED   b: Do this. Do that.")) << terminal.printed;
     terminal.printed.clear();
     standby_says += R"(,"troubles":{"slots":"Do this.","store":"Do that."})";
     EXPECT_EQ(run({"status"}), 1);
-    EXPECT_TRUE(printed("! slots    Do this.\n! store    Do that.\n")) << terminal.printed;
-    EXPECT_FALSE(printed("agent"));
+    EXPECT_TRUE(printed("slots    FAILED   b: Do this.\n") && printed("store    FAILED   b: Do that.\n"))
+        << terminal.printed;
+    EXPECT_FALSE(printed("\nagent "));
 }
 
 TEST_F(Verbs, SwitchoverSaysSuccessfullyOnlyWhenTheNewLeaderIsPromoted) {
-    remote.answer = [&](const Member&, const RestCall&) {
+    remote.answer = [&](const Member&, const api::Request&) {
         remote.put("leader", "b");
         return answer(200, R"(Successfully switched over to "b")");
     };
@@ -173,7 +175,7 @@ TEST_F(Verbs, SwitchoverSaysSuccessfullyOnlyWhenTheNewLeaderIsPromoted) {
 
 TEST_F(Verbs, AnOrderThatNoStewardHasTakenIsGivenAgainAndOneThatWasTakenIsNot) {
     std::vector<std::string> orders;
-    remote.answer = [&](const Member&, const RestCall& call) {
+    remote.answer = [&](const Member&, const api::Request& call) {
         if (call.method == "POST") {
             orders.push_back(call.body);
             return answer(202, "");
@@ -193,18 +195,18 @@ TEST_F(Verbs, AnOrderThatNoStewardHasTakenIsGivenAgainAndOneThatWasTakenIsNot) {
 
 TEST_F(Verbs, ASecondInterruptStopsWaitingAndSaysThatTheOrderMayGoOn) {
     std::vector<std::string> orders;
-    remote.answer = [&](const Member&, const RestCall& call) {
+    remote.answer = [&](const Member&, const api::Request& call) {
         if (call.method == "POST") orders.push_back(text_in(*parse_json_object(call.body), "do"));
         remote.interrupted = static_cast<int>(orders.size());
         return answer(call.method == "POST" ? 202 : 200, "{}");
     };
     EXPECT_EQ(run({"restore", "--to", "latest", "--force"}), 1);
     EXPECT_EQ(orders, (std::vector<std::string>{"restore", "cancel"}));
-    EXPECT_TRUE(terminal.complaints.contains("it may go on")) << terminal.complaints;
+    EXPECT_TRUE(terminal.complaints.contains("may still be running")) << terminal.complaints;
 }
 
 TEST_F(Verbs, SwitchoverTellsFailureByItsExitCode) {
-    remote.answer = [](const Member&, const RestCall&) {
+    remote.answer = [](const Member&, const api::Request&) {
         return answer(412, "switchover is not possible: no good candidates have been found");
     };
     EXPECT_EQ(run({"switchover", "--force"}), 1);
@@ -220,7 +222,7 @@ TEST_F(Verbs, SwitchoverRefusesToAskWhenNobodyCanAnswer) {
 TEST_F(Verbs, SwitchoverAsksWhatIsMissing) {
     terminal.somebody = true;
     terminal.answers = {"", "b", "", "y"};
-    remote.answer = [](const Member&, const RestCall&) { return answer(200, "ok"); };
+    remote.answer = [](const Member&, const api::Request&) { return answer(200, "ok"); };
     EXPECT_EQ(run({"switchover"}), 0) << terminal.complaints;
     EXPECT_EQ(remote.calls,
               (std::vector<std::string>{R"(a: POST switchover {"candidate":"b","leader":"a"})"}));
@@ -235,7 +237,7 @@ TEST_F(Verbs, SwitchoverIsAbortedByANo) {
 }
 
 TEST_F(Verbs, SwitchoverGoesThroughTheStoreWhenTheLeaderDoesNotAnswer) {
-    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+    remote.answer = [](const Member&, const api::Request&) -> Result<api::Reply> {
         return fail("connection refused");
     };
     EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
@@ -243,7 +245,7 @@ TEST_F(Verbs, SwitchoverGoesThroughTheStoreWhenTheLeaderDoesNotAnswer) {
 }
 
 TEST_F(Verbs, SwitchoverIsNotRepeatedWhenTheLeaderMayHaveHeardOfIt) {
-    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+    remote.answer = [](const Member&, const api::Request&) -> Result<api::Reply> {
         return fail(ErrorCode::failed, "no answer within 30 s", Certainty::maybe_done);
     };
     EXPECT_EQ(run({"switchover", "--force"}), 1);
@@ -252,7 +254,7 @@ TEST_F(Verbs, SwitchoverIsNotRepeatedWhenTheLeaderMayHaveHeardOfIt) {
 }
 
 TEST_F(Verbs, SwitchoverSchedulesWithAZoneOnly) {
-    remote.answer = [](const Member&, const RestCall&) { return answer(202, "Switchover scheduled"); };
+    remote.answer = [](const Member&, const api::Request&) { return answer(202, "Switchover scheduled"); };
     EXPECT_EQ(run({"switchover", "--force", "--scheduled", "2030-01-01T04:00"}), 2);
     EXPECT_EQ(run({"switchover", "--force", "--scheduled", "2030-01-01T04:00+01:00"}), 0);
     EXPECT_EQ(remote.calls,
@@ -269,13 +271,16 @@ TEST_F(Verbs, FailoverNeedsACandidateThatMayLead) {
 
 TEST_F(Verbs, FailoverWithoutALeaderAsksTheCandidate) {
     remote.records.erase("leader");
-    remote.answer = [](const Member&, const RestCall&) { return answer(200, "ok"); };
+    remote.answer = [&](const Member&, const api::Request&) {
+        promote_b();
+        return answer(200, "ok");
+    };
     EXPECT_EQ(run({"failover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
     EXPECT_EQ(remote.calls, (std::vector<std::string>{R"(b: POST failover {"candidate":"b"})"}));
 }
 
 TEST_F(Verbs, RestartSaysForEachMemberHowItWentAndFailsIfOneDid) {
-    remote.answer = [](const Member& member, const RestCall&) {
+    remote.answer = [](const Member& member, const api::Request&) {
         return member.name.text() == "b" ? answer(503, "postgres is still starting") : answer(200, "");
     };
     EXPECT_EQ(run({"restart", "demo", "a", "b", "--force"}), 1);
@@ -286,20 +291,20 @@ TEST_F(Verbs, RestartSaysForEachMemberHowItWentAndFailsIfOneDid) {
 }
 
 TEST_F(Verbs, RestartTakesTheLeaderLast) {
-    remote.answer = [](const Member&, const RestCall&) { return answer(200, ""); };
+    remote.answer = [](const Member&, const api::Request&) { return answer(200, ""); };
     EXPECT_EQ(run({"restart", "demo", "a", "b", "--force"}), 0) << terminal.complaints;
     EXPECT_EQ(remote.calls, (std::vector<std::string>{"b: POST restart {}", "a: POST restart {}"}));
 }
 
 TEST_F(Verbs, RestartPendingWaitsUntilMembersKnowWhetherTheyNeedOneAndLeavesTheOthersAlone) {
     std::vector<std::string> restarted;
-    remote.answer = [&](const Member& member, const RestCall& call) {
+    remote.answer = [&](const Member& member, const api::Request& call) {
         const bool is_a = member.name == MemberName("a");
         if (call.path == "config") return answer(200, remote.sleeps < 2 ? R"({"ttl":1})" : record("config"));
         if (call.path == "patroni")
-            return answer(200, remote.sleeps < 4 ? R"({"settings_due":true})"
-                               : is_a            ? R"({"pending_restart":true})"
-                                                 : "{}");
+            return answer(200, remote.sleeps < 4 ? R"({"state":"running","settings_due":true})"
+                               : is_a            ? R"({"state":"running","pending_restart":true})"
+                                                 : R"({"state":"running"})");
         restarted.push_back(member.name.text());
         return answer(200, "");
     };
@@ -308,7 +313,7 @@ TEST_F(Verbs, RestartPendingWaitsUntilMembersKnowWhetherTheyNeedOneAndLeavesTheO
 }
 
 TEST_F(Verbs, RestartPendingFailsWhenAMemberCannotBeAsked) {
-    remote.answer = [](const Member& member, const RestCall& call) -> Result<HttpResponse> {
+    remote.answer = [](const Member& member, const api::Request& call) -> Result<api::Reply> {
         if (member.name == MemberName("b")) return fail("connection refused");
         return answer(200, call.path == "config" ? R"({"ttl":30,"loop_wait":10})" : "{}");
     };
@@ -336,7 +341,7 @@ TEST_F(Verbs, ReinitWaitsUntilPostgresRunsWithTheNewCopy) {
                                     R"({"state":"creating replica"})",
                                     R"({"state":"running","postmaster_start_time":"2"})"};
     std::size_t looks = 0;
-    remote.answer = [&](const Member&, const RestCall& call) {
+    remote.answer = [&](const Member&, const api::Request& call) {
         if (call.method == "POST") return answer(200, "reinitialize started");
         return answer(200, states.at(looks++));
     };
@@ -346,7 +351,7 @@ TEST_F(Verbs, ReinitWaitsUntilPostgresRunsWithTheNewCopy) {
 }
 
 TEST_F(Verbs, ReinitFailsWhenTheMemberKeepsItsData) {
-    remote.answer = [](const Member&, const RestCall&) {
+    remote.answer = [](const Member&, const api::Request&) {
         return answer(200, R"({"state":"running","postmaster_start_time":"1"})");
     };
     EXPECT_EQ(run({"reinit", "c", "--force", "--wait"}), 1);
@@ -354,9 +359,9 @@ TEST_F(Verbs, ReinitFailsWhenTheMemberKeepsItsData) {
 }
 
 TEST_F(Verbs, PauseAsksTheNextMemberWhenTheLeaderDoesNotAnswer) {
-    remote.answer = [](const Member& member, const RestCall&) -> Result<HttpResponse> {
+    remote.answer = [](const Member& member, const api::Request&) -> Result<api::Reply> {
         if (member.name.text() == "a") return fail("connection refused");
-        return HttpResponse{};
+        return api::Reply{};
     };
     EXPECT_EQ(run({"pause"}), 0);
     EXPECT_EQ(remote.calls, (std::vector<std::string>{R"(a: PATCH config {"pause":true})",
@@ -386,9 +391,9 @@ TEST_F(Verbs, EditConfigRefusesWhatMembersWouldNotUnderstand) {
 }
 
 TEST_F(Verbs, EditConfigRefusesParametersThatAMemberRefuses) {
-    remote.answer = [](const Member&, const RestCall& call) -> Result<HttpResponse> {
+    remote.answer = [](const Member&, const api::Request& call) -> Result<api::Reply> {
         EXPECT_EQ(call.path, "config/check");
-        return HttpResponse{.status = 400, .body = "work_mem: wrong"};
+        return api::Reply{.status = 400, .body = "work_mem: wrong"};
     };
     EXPECT_EQ(run({"edit-config", "-p", "work_mem=4 MiB", "--force"}), 2);
     EXPECT_NE(terminal.complaints.find("work_mem: wrong"), std::string::npos) << terminal.complaints;
@@ -452,8 +457,8 @@ TEST_F(Verbs, ApplyTellsWhatTheConfigurationCannotChange) {
 
 TEST_F(Verbs, ApplyRefusesAnotherVersionOfPostgresThanTheClusters) {
     const std::string before = record("config");
-    remote.answer = [](const Member&, const RestCall&) {
-        return answer(200, R"({"server_version":150008})");
+    remote.answer = [](const Member&, const api::Request&) {
+        return answer(200, R"({"state":"running","server_version":150008})");
     };
     EXPECT_EQ(run({"apply", DocumentFile("postgres: 16").path(), "--force"}), 2);
     EXPECT_TRUE(terminal.complaints.contains("runs PostgreSQL 15. Run `pgherd ctl upgrade --to 16`"))
@@ -509,7 +514,7 @@ TEST_F(Verbs, FlushTakesBackAScheduledSwitchoverAnywhere) {
     EXPECT_EQ(run({"flush", "demo", "switchover"}), 0);
     EXPECT_TRUE(printed("No pending scheduled switchover"));
     fill(remote, {.scheduled = true});
-    remote.answer = [](const Member&, const RestCall&) -> Result<HttpResponse> {
+    remote.answer = [](const Member&, const api::Request&) -> Result<api::Reply> {
         return fail("connection refused");
     };
     EXPECT_EQ(run({"flush", "switchover"}), 0) << terminal.complaints;
@@ -529,7 +534,7 @@ TEST_F(Verbs, RemoveNeedsThreeAnswers) {
 }
 
 TEST_F(Verbs, VersionAsksEveryMember) {
-    remote.answer = [](const Member&, const RestCall&) {
+    remote.answer = [](const Member&, const api::Request&) {
         return answer(503,
                       R"({"server_version":150020,"patroni":{"version":"4.1.0","scope":"demo","name":"a"}})");
     };

@@ -364,8 +364,8 @@ class Double {
                 if (!unit.has_member) continue;
                 std::string member = name;
                 std::ranges::replace(member, '/', '-');
-                seen.members.push_back(
-                    {member, first ? "leader" : "replica", first ? "running" : "streaming"});
+                seen.members.push_back({member, first ? api::ListedRole::leader : api::ListedRole::replica,
+                                        first ? "running" : "streaming"});
                 first = false;
             }
             return seen;

@@ -80,7 +80,7 @@ TEST(BackupTable, HasTheFormThatScriptsRead) {
         "timeline":1,"lsn":"0/3000100"}])")
             .value();
     EXPECT_EQ(
-        backup_table({{"bucket", "b"}, {"path", "/pg"}}, backups.as_array()),
+        backup_table({{"bucket", "b"}, {"path", "/pg"}}, from_json_as<std::vector<api::Backup>>(backups)),
         std::string("Storage bucket name: b\n"
                     "Backups base path: /pg/backup/\n"
                     "\n"

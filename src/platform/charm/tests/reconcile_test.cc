@@ -43,11 +43,15 @@ Cluster read_cluster(const JsonObject& entry) {
     Cluster cluster{.configuration = object_or_empty(entry, "configuration"), .version = "15.18"};
     for (const auto& [name, role_and_state] : object_or_empty(entry, "members")) {
         const auto words = split(std::string_view(role_and_state.as_string()), ' ');
-        cluster.members.push_back({std::string(name), words.at(0), words.at(1)});
+        cluster.members.push_back(
+            from_json_as<Member>(JsonObject{{"name", name}, {"role", words.at(0)}, {"state", words.at(1)}}));
     }
     for (const Json& user : list_in(entry, "ready_users")) cluster.ready_users.emplace(user.as_string());
-    for (const auto& [duty, text] : bag_in(entry, "troubles")) cluster.troubles[duty] = text;
-    cluster.needs_operator = text_in(entry, "needs_operator");
+    api::StewardReport steward;
+    for (const auto& [duty, text] : bag_in(entry, "troubles"))
+        steward.duties.push_back({.name = duty, .state = api::DutyState::failing, .text = text});
+    const api::MemberStatus status{.needs_operator = text_in(entry, "needs_operator")};
+    cluster.checks = health::check_member("", {status, steward}, flag_in(entry, "no_steward"));
     cluster.ailment = text_in(entry, "ailment");
     cluster.upgrade = text_in(entry, "upgrade");
     cluster.serves = !flag_in(entry, "demoted");

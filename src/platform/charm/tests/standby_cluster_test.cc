@@ -12,7 +12,8 @@ Facts unit_of_standby_cluster(const char* unit, const char* state_of_leader) {
     facts.units = 2;
     facts.mark = "";
     facts.cluster.emplace();
-    facts.cluster->members = {{"pg-0", "standby_leader", state_of_leader}, {"pg-1", "replica", "streaming"}};
+    facts.cluster->members = {{"pg-0", api::ListedRole::standby_leader, state_of_leader},
+                              {"pg-1", api::ListedRole::replica, "streaming"}};
     facts.cluster->serves = true;
     return facts;
 }

@@ -45,6 +45,18 @@ TEST(Leaving, ALeaderThatLeavesSwitchesOverToASynchronousStandbyThatStays) {
     EXPECT_EQ(with_leader_c("b", {"b"}).missing, "");
 }
 
+TEST(Leaving, ALeaderThatLeavesPassesOverAStandbyThatMayNotBePromoted) {
+    const ClusterView cluster = stored(
+        {{"leader", "c"},
+         {"members/a",
+          R"({"state":"running","role":"replica","replication_state":"streaming","tags":{"nofailover":true}})"},
+         {"members/b", R"({"state":"running","role":"replica","replication_state":"streaming"})"},
+         {"members/c", R"({"state":"running","role":"primary"})"}});
+    const Handover next =
+        next_handover(cluster, describe_members({.members = {{"a"}, {"b"}, {"c"}}}, cluster, {}), {"c"});
+    EXPECT_EQ(next.request.value_or(FailoverRequest{}).candidate, MemberName("b"));
+}
+
 TEST(Leaving, ASynchronousStandbyThatLeavesMakesRoomFirst) {
     const Handover next = with_leader_c("b", {"b", "c"});
     EXPECT_FALSE(next.request);

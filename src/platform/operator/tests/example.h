@@ -36,8 +36,9 @@ inline Texts changes_of(const Plan& plan) {
     for (const Change& change : plan.changes) {
         const auto* write = std::get_if<Write>(&change);
         const auto* call = std::get_if<Call>(&change);
-        if (call && call->route != "config/check")
-            texts.push_back(fmt::format("{} {} at {}", call->method, call->route, call->member));
+        if (call && call->request.path != "config/check")
+            texts.push_back(
+                fmt::format("{} {} at {}", call->request.method, call->request.path, call->member));
         if (!write || write->verb == Write::Verb::validate ||
             (write->verb == Write::Verb::patch && write->kind == Kind::pod))
             continue;
@@ -100,7 +101,7 @@ struct Example : Observed {
     void run(const std::string& primary) {
         std::erase_if(objects, [](const auto& entry) { return entry.first.first == Kind::pod; });
         answers.clear();
-        JsonArray listed;
+        cluster.members.clear();
         for (int ordinal = 0; ordinal < replicas(); ++ordinal) {
             const std::string member = member_name(ordinal);
             const bool leads = member == primary;
@@ -112,47 +113,54 @@ struct Example : Observed {
             make_section(object(Kind::pod, member), {"spec"})["volumes"].as_array().push_back(
                 yaml("name: data"));
             object(Kind::claim, "data-" + member);
-            answers[member].status = {{"state", "running"},
-                                      {"role", leads ? "primary" : "replica"},
-                                      {"server_version", 150010},
-                                      {"timeline", 1}};
+            api::MemberStatus& status =
+                answers[member].status = {.state = MemberState::running,
+                                          .role = leads ? Role::primary : Role::replica,
+                                          .server_version = 150010,
+                                          .timeline = 1,
+                                          .replication_state = leads ? "" : "streaming"};
             if (leads)
-                answers[member].status["replication"] =
-                    JsonArray(replicas() - 1, yaml("{state: streaming, sync_state: quorum}"));
-            else
-                answers[member].status["replication_state"] = "streaming";
+                status.replication.assign(replicas() - 1, {.state = "streaming", .sync_state = "quorum"});
             make_section(object(Kind::pod, member), {"metadata", "annotations"})["status"] =
-                to_text(answers[member].status);
-            listed.push_back(JsonObject{{"name", member},
-                                        {"role", leads ? "leader" : "quorum_standby"},
-                                        {"state", leads ? "running" : "streaming"},
-                                        {"lag", 0}});
+                write_json(status);
+            cluster.members.push_back(
+                {.name = member,
+                 .role = leads ? api::ListedRole::leader : api::ListedRole::quorum_standby,
+                 .state = leads ? "running" : "streaming",
+                 .positions = {.furthest = {.lag = 0}}});
         }
-        cluster["members"] = listed;
-        problems = JsonArray();
+        problems.emplace();
         tell_members();
     }
 
     void tell_members() {
-        JsonObject accounts = yaml("{state: well, users: [], passwords: {}}");
+        api::StewardReport report;
+        for (const char* duty : {"accounts", "backup", "certificates", "metrics", "pooler", "standby_pooler"})
+            report.duties.push_back({.name = duty, .state = api::DutyState::well, .mark = care_mark(config)});
+        auto& users = report.duties.front().users.emplace();
+        auto& passwords = report.duties.front().passwords.emplace();
         for (const auto& [user, keys] : section_at(config, {"pgherd", "users"})) {
-            accounts["users"].as_array().emplace_back(user);
-            const std::string stored = verifier(std::string(user));
-            accounts["passwords"].as_object()[user] = stored.empty() ? "none" : scram_salt(stored);
+            const std::string stored = verifier(users.emplace_back(user));
+            passwords[users.back()] = stored.empty() ? "none" : scram_salt(stored);
         }
         for (auto& [member, told] : answers) {
             told.config = config;
-            told.duties["accounts"] = accounts;
-            for (const char* duty :
-                 {"accounts", "backup", "certificates", "metrics", "pooler", "standby_pooler"})
-                merge_patch(make_section(told.duties, {duty}),
-                            {{"state", "well"}, {"mark", care_mark(config)}});
+            told.steward = report;
         }
+    }
+
+    // Changes what a member's steward reports of one duty. `fields`: as in GET /steward.
+    void report(const std::string& member, const std::string& duty, std::string_view fields) {
+        auto& duties = answers[member].steward.duties;
+        auto found = std::ranges::find(duties, duty, &api::DutyReport::name);
+        read_into(yaml(fields),
+                  found == duties.end() ? duties.emplace_back(api::DutyReport{.name = duty}) : *found);
     }
 
     void carry_out(const Change& one) {
         if (const auto* call = std::get_if<Call>(&one)) {
-            if (call->method == "PATCH") merge_patch(config, call->body);
+            if (call->request.method == "PATCH")
+                merge_patch(config, parse_json_object(call->request.body).value());
             if (!call->restart.empty()) restarts.insert(call->restart);
             return tell_members();
         }

@@ -33,8 +33,9 @@ class Life {
         const Plan plan = reconcile(cluster);
         for (std::size_t at = 0; at < std::min(most, plan.changes.size()); ++at) {
             cluster.carry_out(plan.changes[at]);
-            if (const auto* call = std::get_if<Call>(&plan.changes[at]); call && call->route == "switchover")
-                primary_ = text_in(call->body, "candidate");
+            if (const auto* call = std::get_if<Call>(&plan.changes[at]);
+                call && call->request.path == "switchover")
+                primary_ = text_in(parse_json_object(call->request.body).value(), "candidate");
         }
         const int replicas = cluster.replicas();
         EXPECT_TRUE(replicas == 0 || cluster.ordinal_of(Kind::pod, primary_) < replicas)

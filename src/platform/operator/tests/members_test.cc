@@ -19,10 +19,10 @@ void make_unschedulable(Example& cluster, const std::string& member) {
 }
 
 void await_restart(Example& cluster, const Texts& members, int connections) {
-    for (auto& [name, answers] : cluster.answers) answers.status.erase("pending_restart_reason");
+    for (auto& [name, answers] : cluster.answers) answers.status.pending_restart_reason.clear();
     for (const std::string& member : members)
-        make_section(cluster.answers[member].status, {"pending_restart_reason", "max_connections"}) = {
-            {"old_value", "100"}, {"new_value", std::to_string(connections)}};
+        cluster.answers[member].status.pending_restart_reason["max_connections"] = {
+            "100", std::to_string(connections)};
 }
 
 TEST(Scaling, RemovesOneMemberAtATimeAndTheLeaderOnlyAfterASwitchover) {
@@ -117,10 +117,10 @@ TEST(Replacement, MakesThePodsThatAStatefulSetWithANewVolumeDoesNot) {
 TEST(Restarts, TakeTheStandbysAndThenOneSwitchover) {
     Example cluster = Example::running();
     await_restart(cluster, {"shop-0", "shop-1", "shop-2"}, 200);
-    EXPECT_EQ(changes_of(cluster.step()), Texts{"POST restart at shop-1"});
+    EXPECT_EQ(changes_of(cluster.step()), Texts{"POST restart at shop-2"});
     EXPECT_EQ(reason_of(reconcile(cluster)), "RestartNeeded") << "one that has not helped is not repeated";
-    await_restart(cluster, {"shop-0", "shop-2"}, 200);
-    make_unready(cluster, "shop-1");
+    await_restart(cluster, {"shop-0", "shop-1"}, 200);
+    make_unready(cluster, "shop-2");
     EXPECT_EQ(changes_of(cluster.step()), Texts{});
     cluster.run("shop-0");
     await_restart(cluster, {"shop-0"}, 200);
@@ -141,12 +141,13 @@ TEST(MajorUpgrade, ComesAfterTheImageAndOnceForEachGeneration) {
     make_section(cluster.object(Kind::stateful_set, "shop"), {"status"})["updateRevision"] = "new";
     EXPECT_EQ(reason_of(reconcile(cluster)), "RollingUpdate");
     cluster.object(Kind::stateful_set, "shop").erase("status");
-    cluster.upgrade = yaml("{phase: failed, began: earlier}");
+    cluster.upgrade = from_json_as<api::UpgradeStatus>(yaml("{phase: failed, began: earlier}"));
     const Plan noting = cluster.step();
     EXPECT_EQ(changes_of(noting), Texts{});
     make_section(cluster.resource, {"status"})["upgradeOrder"] = noting.upgrade_order;
     EXPECT_EQ(changes_of(cluster.step()), Texts{"POST upgrade at shop-0"});
-    cluster.upgrade = yaml("{phase: failed, began: now, text: A view is in the way.}");
+    cluster.upgrade =
+        from_json_as<api::UpgradeStatus>(yaml("{phase: failed, began: now, text: A view is in the way.}"));
     EXPECT_EQ(reason_of(reconcile(cluster)), "UpgradeFailed");
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{});
     cluster.change("disk: {reserve: 64MB}");
@@ -155,7 +156,7 @@ TEST(MajorUpgrade, ComesAfterTheImageAndOnceForEachGeneration) {
 
 TEST(MajorUpgrade, HoldsUpEveryOtherChange) {
     Example cluster = Example::running();
-    cluster.upgrade = yaml("phase: convert");
+    cluster.upgrade = from_json_as<api::UpgradeStatus>(yaml("phase: convert"));
     cluster.change("hibernated: true");
     EXPECT_TRUE(reconcile(cluster).changes.empty());
 }

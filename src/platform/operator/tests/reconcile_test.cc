@@ -93,23 +93,23 @@ TEST(Reconcile, ChangesNoPodForANewVersionOfTheOperator) {
 
 TEST(Reconcile, IsNotDoneUntilARotatedPasswordIsAtWork) {
     Example cluster = Example::running("users: {app: {}}");
-    const JsonObject duties = cluster.answers["shop-0"].duties;
+    const api::StewardReport before = cluster.answers["shop-0"].steward;
     cluster.put_secret("mine", "password", "new one\r\n");
     cluster.change("users: {app: {passwordSecretRef: {name: mine, key: password}}}");
     EXPECT_EQ(changes_of(cluster.step()), (Texts{"patch Secret shop-app", "PATCH config at shop-0"}));
     EXPECT_TRUE(scram_accepts(cluster.verifier("app"), "new one"));
     EXPECT_TRUE(cluster.secret("shop-app", "jdbc-uri").ends_with("&password=new%20one"));
     EXPECT_EQ(reason_of(reconcile(cluster)), "");
-    cluster.answers["shop-0"].duties = duties;
+    cluster.answers["shop-0"].steward = before;
     EXPECT_EQ(reason_of(reconcile(cluster)), "Configuring");
 }
 
 TEST(Reconcile, IsNotDoneUntilTheStewardsHaveWorkedWithTheNewConfiguration) {
     Example cluster = Example::running();
-    const Json before = cluster.answers["shop-2"].duties["pooler"];
+    const std::string before = cluster.answers["shop-2"].steward.duty("pooler").mark;
     cluster.change("pooler: {mode: session}");
     cluster.settle();
-    cluster.answers["shop-2"].duties["pooler"] = before;
+    cluster.report("shop-2", "pooler", fmt::format("mark: '{}'", before));
     EXPECT_EQ(reason_of(reconcile(cluster)), "Configuring");
 }
 

@@ -34,7 +34,7 @@ TEST(RenderedSpec, GivesAPasswordOnlyToAUserWhoIsKnownToHaveNone) {
         Example cluster = Example::running();
         cluster.config = yaml("pgherd: {users: {app: {}}}");
         cluster.tell_members();
-        make_section(cluster.answers["shop-0"].duties, {"accounts", "passwords"})["app"] = told;
+        cluster.report("shop-0", "accounts", fmt::format("passwords: {{app: '{}'}}", told));
         const Plan plan = run_job(cluster, "pgherd: {users: {app: {}}}");
         EXPECT_EQ(cluster.verifier("app").empty(), told != "none") << told;
         EXPECT_EQ(reason_of(plan), told.empty() ? "PasswordUnknown" : "") << told;
@@ -43,7 +43,8 @@ TEST(RenderedSpec, GivesAPasswordOnlyToAUserWhoIsKnownToHaveNone) {
 
 TEST(RenderedSpec, IsNotDoneWhileAParameterWaitsForARestart) {
     Example cluster = Example::running();
-    cluster.answers["shop-1"].status["pending_restart_reason"] = yaml("shared_buffers: {}");
+    read_into(yaml("{pending_restart: true, pending_restart_reason: {shared_buffers: {}}}"),
+              cluster.answers["shop-1"].status);
     EXPECT_EQ(reason_of(run_job(cluster, "{}")), "RestartNeeded");
 }
 

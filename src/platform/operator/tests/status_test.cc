@@ -26,19 +26,16 @@ TEST(Status, NamesTheCauseOfWhateverIsNotKnownToBeWell) {
     const std::vector<std::pair<const char*, std::function<void(Example&)>>> cases{
         {"NoAnswer", [](Example& c) { c.answers["shop-1"] = {.silence = "timed out"}; }},
         {"NoAnswer", [](Example& c) { c.problems.reset(); }},
-        {"StewardFailing", [](Example& c) { c.answers["shop-1"].duties.clear(); }},
+        {"StewardFailing", [](Example& c) { c.answers["shop-1"].steward = {}; }},
         {"PoolerLoginFailing",
-         [](Example& c) {
-             c.answers["shop-2"].duties["pooler_login"] = yaml("{state: failing, text: refused}");
-         }},
-        {"SlotsFailing", [](Example& c) { c.answers["shop-2"].status["troubles"] = yaml("slots: lost"); }},
-        {"NoSuccessor",
-         [](Example& c) { c.problems->push_back(yaml("{kind: no_successor, text: Nobody.}")); }},
-        {"NoAnswer", [](Example& c) { c.answers["shop-2"].status["leader_missed"] = 7; }},
-        {"Store", [](Example& c) { c.answers["shop-2"].status["store_unreachable"] = true; }},
-        {"Disagreement", [](Example& c) { c.answers["shop-2"].status["role"] = "primary"; }},
-        {"Disagreement", [](Example& c) { c.answers["shop-2"].status["cluster_unlocked"] = true; }},
-        {"NotStreaming", [](Example& c) { c.answers["shop-0"].status["replication"].as_array().pop_back(); }},
+         [](Example& c) { c.report("shop-2", "pooler_login", "{state: failing, text: refused}"); }},
+        {"SlotsFailing", [](Example& c) { c.answers["shop-2"].status.troubles = {{"slots", "lost"}}; }},
+        {"NoSuccessor", [](Example& c) { c.problems->push_back({"no_successor", {}, "Nobody."}); }},
+        {"NoAnswer", [](Example& c) { c.answers["shop-2"].status.leader_missed = 7; }},
+        {"Store", [](Example& c) { c.answers["shop-2"].status.store_unreachable = true; }},
+        {"Disagreement", [](Example& c) { c.answers["shop-2"].status.role = Role::primary; }},
+        {"Disagreement", [](Example& c) { c.answers["shop-2"].status.cluster_unlocked = true; }},
+        {"NotStreaming", [](Example& c) { c.answers["shop-0"].status.replication.pop_back(); }},
         {"PodMissing", [](Example& c) { c.objects.erase({Kind::pod, "shop-2"}); }},
         {"PodNotReady", [](Example& c) { c.object(Kind::pod, "shop-2").erase("status"); }},
         {"ImagePullBackOff", [](Example& c) {
@@ -81,7 +78,7 @@ TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
     cluster.run("shop-0");
     cluster.history.clear();
     EXPECT_EQ(text_in(primary_news(cluster).events.at(0).body, "reason"), "PrimaryChanged");
-    cluster.problems->push_back(yaml("kind: no_writes"));
+    cluster.problems->push_back({"no_writes"});
     EXPECT_TRUE(primary_news(cluster).events.empty()) << "the members may still tell why";
 }
 
@@ -96,11 +93,12 @@ TEST(Backup, IsOrderedUntilAStewardHasItAndThenReported) {
         "secretKeySecretRef: *k}}}");
     EXPECT_FALSE(reconcile_backup(backup, cluster).order);
     cluster.settle();
-    EXPECT_EQ(reconcile_backup(backup, cluster).order.value_or(Call{}).body,
+    EXPECT_EQ(yaml(reconcile_backup(backup, cluster).order.value_or(Call{}).request.body),
               yaml("{duty: backup, id: id, do: backup, type: incr}"));
-    cluster.answers["shop-1"].duties["backup"] = yaml(
-        "{orders: {id: {state: done, text: made 1F_2I}}, backups: [{label: 1F, size: 1}, {label: 1F_2I, "
-        "size: 2}, {label: 1F_3I}]}");
+    cluster.report("shop-1", "backup",
+                   "{orders: {id: {do: backup, state: done, text: made 1F_2I}}, backups: [{label: 1F, size: "
+                   "1}, {label: 1F_2I, "
+                   "size: 2}, {label: 1F_3I}]}");
     const BackupStep done = reconcile_backup(backup, cluster);
     EXPECT_FALSE(done.order);
     EXPECT_EQ(text_in(done.status, "phase") + " " + text_in(done.status, "label"), "Completed 1F_2I");

@@ -11,9 +11,11 @@ namespace {
 struct Herd {
     explicit Herd(const char* pause_after) {
         if (pause_after) choose(pause_after);
-        for (const char* name : {"pg-0", "pg-1", "pg-2"})
-            facts.pods.push_back({.name = MemberName(name), .well = true, .can_lead = true, .revision = "a"});
-        facts.pods[0].leads = true;
+        for (const char* name : {"pg-0", "pg-1", "pg-2"}) {
+            facts.cluster.member(name).ready = true;
+            facts.revisions[name] = "a";
+        }
+        facts.cluster.member("pg-0").leads = true;
     }
 
     void choose(const char* pause_after) {
@@ -31,7 +33,7 @@ struct Herd {
         while (step()) {
         }
         std::string all;
-        for (const PodFacts& pod : facts.pods) all += pod.revision;
+        for (const auto& [name, made_from] : facts.revisions) all += made_from;
         return all;
     }
     std::string go_on() {
@@ -41,21 +43,19 @@ struct Herd {
     }
 
     bool step() {
-        for (PodFacts& pod : facts.pods) pod.updated = pod.revision == facts.revision;
         note(advance(noted(), facts));
         const Step next = next_step(facts, noted());
-        for (PodFacts& pod : facts.pods) {
-            if (const auto* hand_over = std::get_if<Switchover>(&next.what))
-                pod.leads = pod.name == hand_over->to;
-            if (const auto* replace = std::get_if<Replace>(&next.what); replace && replace->pod == pod.name) {
-                pod.revision = facts.revision;
-                pod.well = pod.revision != broken;
-            }
+        if (next.action == Step::Action::switchover)
+            for (rolling::Member& member : facts.cluster.members)
+                member.leads = member.name == next.successor;
+        if (next.action == Step::Action::replace) {
+            facts.revisions[next.member] = facts.revision;
+            facts.cluster.member(next.member).ready = facts.revision != broken;
         }
-        return !std::holds_alternative<Nothing>(next.what);
+        return next.acts();
     }
 
-    Facts facts{3, false, {}};
+    Facts facts{.cluster = {.expected = 3}};
     JsonObject configuration;
     std::string broken;  // new pods of this revision do not come up
 };
@@ -71,14 +71,14 @@ TEST(Pause, ComesAfterTheFirstPodOfEachRollout) {
     EXPECT_EQ(herd.roll("b"), "aab");
     EXPECT_EQ(herd.go_on(), "bbb");
     EXPECT_EQ(to_text(herd.configuration), R"({"rollout":{"pause_after":"first"}})");
-    EXPECT_EQ(herd.roll("c"), "bcb");  // The last pod has the primary by now.
+    EXPECT_EQ(herd.roll("c"), "bbc");
 }
 
 TEST(Pause, ComesAfterEachPodAndBeforeTheSwitchover) {
     Herd herd("all");
     EXPECT_EQ(herd.roll("b"), "aab");
     EXPECT_EQ(herd.go_on(), "abb");
-    EXPECT_TRUE(herd.facts.pods[0].leads);
+    EXPECT_TRUE(herd.facts.cluster.member("pg-0").leads);
     EXPECT_EQ(herd.go_on(), "bbb");
 }
 
@@ -92,7 +92,7 @@ TEST(Pause, EndsWhenItIsNoLongerWanted) {
 TEST(Pause, AlsoHoldsBackAnOldPodThatIsNotWell) {
     Herd herd("first");
     herd.roll("b");
-    herd.facts.pods[1].well = false;
+    herd.facts.cluster.member("pg-1").ready = false;
     EXPECT_EQ(herd.roll("b"), "aab");
 }
 

@@ -13,38 +13,39 @@ constexpr const char* kSnapshot = R"({"time":"t","cluster":{"members":[
 
 class SituationTest : public ::testing::Test {
   protected:
-    SituationTest() {
-        situation_.self = "a";
-        EXPECT_TRUE(apply_event(situation_, "cluster", kSnapshot));
+    SituationTest() { EXPECT_TRUE(changes("cluster", kSnapshot)); }
+    bool changes(std::string_view type, std::string_view data) {
+        return reader_.apply(type, data) != api::Change::none;
     }
-    Situation situation_;
+
+    SituationReader reader_{"a"};
+    const Situation& situation_ = reader_.situation();
 };
 
 TEST_F(SituationTest, ASnapshotTellsEverything) {
     EXPECT_TRUE(situation_.beside_primary());
     EXPECT_EQ(situation_.primary_member()->host, "10.0.0.1");
-    EXPECT_EQ(situation_.member("b")->lag, 512);
-    EXPECT_TRUE(situation_.member("b")->no_load_balance);
+    EXPECT_EQ(situation_.member("b")->replay_lag(), 512);
+    EXPECT_FALSE(situation_.member("b")->takes_readers());
     EXPECT_TRUE(situation_.care.pooler.enabled);
     EXPECT_EQ(situation_.config.ttl, std::chrono::seconds(9));
 }
 
 TEST_F(SituationTest, EventsChangeOnePartEach) {
-    EXPECT_TRUE(apply_event(situation_, "primary", R"({"primary":null})"));
+    EXPECT_TRUE(changes("primary", R"({"primary":null})"));
     EXPECT_FALSE(situation_.primary);
-    EXPECT_TRUE(
-        apply_event(situation_, "member", R"({"member":{"name":"b","role":"leader","state":"running"}})"));
-    EXPECT_EQ(situation_.member("b")->role, "leader");
-    EXPECT_EQ(situation_.member("b")->lag, 512);
-    EXPECT_TRUE(apply_event(situation_, "positions", R"({"positions":{"b":{"replay_lag":7}}})"));
-    EXPECT_EQ(situation_.member("b")->lag, 7);
-    EXPECT_TRUE(apply_event(situation_, "member_gone", R"({"member_gone":"b"})"));
+    EXPECT_TRUE(changes("member", R"({"member":{"name":"b","role":"leader","state":"running"}})"));
+    EXPECT_TRUE(situation_.member("b")->leads());
+    EXPECT_EQ(situation_.member("b")->replay_lag(), 512);
+    EXPECT_TRUE(changes("positions", R"({"positions":{"b":{"replay_lag":7}}})"));
+    EXPECT_EQ(situation_.member("b")->replay_lag(), 7);
+    EXPECT_TRUE(changes("member_gone", R"({"member_gone":"b"})"));
     EXPECT_EQ(situation_.member("b"), nullptr);
-    EXPECT_FALSE(apply_event(situation_, "decision", R"({"decision":{}})"));
+    EXPECT_FALSE(changes("decision", R"({"decision":{}})"));
 }
 
 TEST_F(SituationTest, AWishThatIsNotUnderstoodLeavesTheOneBefore) {
-    EXPECT_TRUE(apply_event(situation_, "config", R"({"config":{"pgherd":{"pooler":{"mode":"fast"}}}})"));
+    EXPECT_TRUE(changes("config", R"({"config":{"pgherd":{"pooler":{"mode":"fast"}}}})"));
     EXPECT_TRUE(situation_.care.pooler.enabled);
     EXPECT_NE(situation_.care_mistake.find("pgherd.pooler.mode"), std::string::npos)
         << situation_.care_mistake;
@@ -52,7 +53,7 @@ TEST_F(SituationTest, AWishThatIsNotUnderstoodLeavesTheOneBefore) {
 
 TEST_F(SituationTest, AnOrderThatIsRepeatedCountsOnce) {
     for (const char* id : {"1", "2", "1"})
-        EXPECT_TRUE(apply_event(situation_, "order", fmt::format(R"({{"order":{{"id":"{}"}}}})", id)));
+        EXPECT_TRUE(changes("order", fmt::format(R"({{"order":{{"id":"{}"}}}})", id)));
     EXPECT_EQ(situation_.orders.size(), 2);
 }
 

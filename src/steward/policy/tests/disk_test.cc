@@ -77,7 +77,8 @@ std::string_view to_text(ReserveOrder order) {
 std::string answer(Situation situation) {
     std::string text;
     if (!situation.volumes.empty()) situation.volumes.front().full_in = full_in(situation.readings);
-    for (const Volume& volume : situation.volumes) text += describe(volume) + "\n";
+    for (const Volume& volume : situation.volumes)
+        text += describe(volume) + (runs_low(volume) ? " (low)\n" : "\n");
     if (!situation.volumes.empty())
         text += fmt::format("look again in {}\n", pgherd::to_text(next_look(situation.volumes)));
     if (situation.reserve) {

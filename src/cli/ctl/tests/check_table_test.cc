@@ -1,0 +1,24 @@
+#include "cli/ctl/check_table.h"
+
+#include <gtest/gtest.h>
+
+namespace pgherd::ctl {
+namespace {
+
+TEST(CheckTable, HasAHintBelowEachRowThatIsNotOk) {
+    using health::Level;
+    EXPECT_EQ(
+        check_table(
+            {{"disk", Level::ok, {}, "20 % free"},
+             {"backup", Level::warning, {}, "no repository", "Add one."},
+             {"pooler", Level::failed, {"a", "c"}, "not running", "See its log.", "2026-01-02T03:04:05.6Z"}}),
+        "Check   Result   Detail\n"
+        "disk    OK       20 % free\n"
+        "backup  WARNING  no repository\n"
+        "                 HINT: Add one.\n"
+        "pooler  FAILED   a, c: not running (since 2026-01-02T03:04:05+00:00)\n"
+        "                 HINT: See its log.\n");
+}
+
+}  // namespace
+}  // namespace pgherd::ctl

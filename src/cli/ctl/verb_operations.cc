@@ -1,0 +1,110 @@
+// operations, cancel.
+#include <algorithm>
+
+#include "cli/ctl/operations.h"
+
+namespace pgherd::ctl {
+namespace {
+
+// One that its id names, and that somebody has ordered.
+Result<api::Operation> ordered_operation(Context& context, const ClusterView& view, const std::string& id) {
+    const std::vector<api::Operation> all = list_operations(context, view);
+    const auto found = std::ranges::find(all, id, &api::Operation::id);
+    if (found == all.end())
+        return fail(ErrorCode::not_found,
+                    fmt::format("there is no operation \"{}\"; see `pgherd ctl operations`", id));
+    if (found->automatic)
+        return fail(fmt::format("this {} is automatic, and can be neither followed nor cancelled",
+                                to_string(found->kind)));
+    return *found;
+}
+
+Status follow(Context& context, const ClusterView& view, const std::string& id) {
+    PGHERD_TRY(const api::Operation operation, ordered_operation(context, view, id));
+    if (operation.kind == api::OperationKind::major_upgrade)
+        return follow_upgrade(context, view, std::nullopt);
+    Waiter waiter(context, view);
+    PGHERD_TRY(const api::Operation done, api::follow_order(waiter, operation));
+    context.say("{}", done.text);
+    return {};
+}
+
+struct OperationsOptions {
+    Format format = Format::pretty;
+    std::string follow;
+};
+
+Status operations(Context& context, const OperationsOptions& options) {
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    if (!options.follow.empty()) return follow(context, loaded.view, options.follow);
+    Table table{.columns = {{"ID"}, {"Kind"}, {"Member"}, {"State"}, {"Began"}, {"Text"}}};
+    for (const api::Operation& operation : list_operations(context, loaded.view))
+        table.rows.push_back({Json(operation.id), Json(to_string(operation.kind)), Json(operation.member),
+                              Json(to_string(operation.state)), Json(to_seconds(operation.began)),
+                              Json(operation.text)});
+    if (table.rows.empty() && options.format == Format::pretty)
+        context.say("There are no operations");
+    else
+        context.terminal.print(render(table, options.format, true));
+    return {};
+}
+
+Status cancel_one(Context& context, const ClusterView& view, const api::Operation& operation) {
+    if (operation.kind == api::OperationKind::major_upgrade) {
+        PGHERD_TRY(const std::string text, ask_about_upgrade(context, view, api::cancel_upgrade()));
+        context.say("{}", text);
+        return {};
+    }
+    Waiter waiter(context, view);
+    const auto ended =
+        api::run_order(waiter, operation.member, api::Order::of(operation.kind, operation.id).cancellation());
+    if (ended) return fail(ErrorCode::conflict, "it was too late to cancel: " + ended->text);
+    if (ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+    context.say("{} on {}: {}", to_string(operation.kind), operation.member, ended.error().message);
+    return {};
+}
+
+Status cancel(Context& context, const std::string& id) {
+    PGHERD_TRY(const Loaded loaded, context.remote.load());
+    context.remote.catch_interrupts();
+    if (!id.empty()) {
+        PGHERD_TRY(const api::Operation operation, ordered_operation(context, loaded.view, id));
+        if (!operation.open())
+            return fail(ErrorCode::conflict, "the operation has already ended: " + operation.text);
+        return cancel_one(context, loaded.view, operation);
+    }
+    std::vector<api::Operation> orders = list_operations(context, loaded.view);
+    std::erase_if(orders, [](const api::Operation& operation) {
+        return !operation.open() || operation.automatic || api::duty_of(operation.kind).empty();
+    });
+    if (orders.empty()) context.say("No backup, verification or restore was asked for");
+    // Otherwise a waiting order would begin when the one before it has been cancelled.
+    std::ranges::sort(orders, {}, &api::Operation::state);
+    for (const api::Operation& operation : orders) PGHERD_CHECK(cancel_one(context, loaded.view, operation));
+    return {};
+}
+
+}  // namespace
+
+void add_operations(CommandLine& line) {
+    auto options = std::make_shared<OperationsOptions>();
+    VerbLine verb =
+        line.verb("operations", "Show running and recent backups, restores, verifications and upgrades");
+    verb.format("-f,--format", options->format);
+    verb.text("--follow", options->follow,
+              "Show this operation's progress until it ends; Ctrl-C leaves it running", "ID");
+    verb.examples(
+        "  pgherd ctl operations\n"
+        "  pgherd ctl operations --follow 1a2b3c4d5e6-4242   fails if the operation fails\n");
+    verb.runs([options](Context& context) { return operations(context, *options); });
+}
+
+void add_cancel(CommandLine& line) {
+    auto id = std::make_shared<std::string>();
+    VerbLine verb =
+        line.verb("cancel", "Cancel a backup, a verification, or a restore that has not taken over");
+    verb.text("--id", *id, "Only this operation, which may also be a major upgrade", "ID");
+    verb.runs([id](Context& context) { return cancel(context, *id); });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,138 @@
+#include "steward/backup/pgbackrest_ports.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/files.h"
+#include "lib/x509/certificate.h"
+#include "postgres/host/datadir.h"
+#include "steward/backup/backup_run.h"
+#include "steward/backup/restore.h"
+#include "steward/backup/schedule.h"
+
+namespace pgherd::steward {
+namespace {
+
+// The subjects of the members' certificates, who may read files here. That is the member's host or its name,
+// or all members have the same certificate.
+std::vector<std::string> subjects(const Situation& now, const std::string& own_certificate) {
+    std::vector<std::string> subjects{"localhost"};
+    for (const auto& [name, member] : now.members) subjects.insert(subjects.end(), {name, member.host});
+    const auto text = read_file(own_certificate);
+    const auto own = read_certificates(text.value_or(""), own_certificate);
+    if (own && !own->front().subject.empty()) subjects.push_back(own->front().subject);
+    std::ranges::sort(subjects);
+    const auto repeated = std::ranges::unique(subjects);
+    subjects.erase(repeated.begin(), repeated.end());
+    return subjects;
+}
+
+}  // namespace
+
+PgBackRestPorts::PgBackRestPorts(const Tools& tools)
+    : tools_(tools),
+      pgbackrest_(tools),
+      source_(tools),
+      repositories_(tools, pgbackrest_),
+      watch_(tools, pgbackrest_, repositories_),
+      outlook_(tools.loop) {}
+
+asio::awaitable<bool> PgBackRestPorts::follow_version(News& news, BackupWish wish) {
+    const int major = tools_.data_major();
+    const int before = major == 0 ? major_ : std::exchange(major_, major);
+    const bool upgraded = before != 0 && before != major_;
+    if (upgraded) {
+        pgbackrest_.clear_spool();
+        repositories_.forget();
+    }
+    co_await outlook_.renew(news, major_, std::move(wish));
+    co_return upgraded;
+}
+
+Async<void> PgBackRestPorts::switch_off() {
+    PGHERD_CO_CHECK(permit_archiving(tools_, false));
+    PGHERD_CO_CHECK(co_await source_.keep());
+    repositories_.forget();
+    co_return Status{};
+}
+
+Async<std::string> PgBackRestPorts::place_for_repository() {
+    if (tools_.settings.backup_directory.empty()) co_return std::string();
+    PGHERD_CO_CHECK(co_await pgbackrest_.check_version(tools_.data_major(), {}));
+    PGHERD_CO_CHECK(co_await watch_.check_settings());
+    co_return tools_.settings.backup_directory;
+}
+
+Result<bool> PgBackRestPorts::configure(const Situation& now) {
+    return repositories_.configure(now.care.backup, subjects(now, tools_.settings.backup_tls.cert_file));
+}
+
+// A former primary may have WAL left to archive, and the next one shall not wait for its permit.
+Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
+    PGHERD_CO_CHECK(co_await source_.lend());
+    const api::ClusterMember* self = now->member(now->self);
+    const bool lacks_permit = !may_archive(tools_) && now->primary && self && self->streams();
+    if (lacks_permit) {
+        const Status renewed = co_await repositories_.renew(Survey::Depth::archive);
+        PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
+    }
+    if (now->primary) repositories_.forget();
+    co_return lacks_permit && !may_archive(tools_);
+}
+
+Async<void> PgBackRestPorts::look(BackupWish wish, bool check_version, bool at_once) {
+    Status looked;
+    if (check_version) looked = co_await pgbackrest_.check_version(tools_.data_major(), wish);
+    if (looked) looked = co_await watch_.look(std::move(wish), at_once);
+    const Status names = looked ? co_await check_database_names(tools_) : Status{};
+    wrong_name_ = !names && names.error().code == ErrorCode::invalid ? names.error().message : "";
+    co_return looked;
+}
+
+Async<Duration> PgBackRestPorts::schedule_shift(BackupWish wish) {
+    co_return co_await steward::schedule_shift(tools_, wish);
+}
+
+Archive::Access PgBackRestPorts::access() const {
+    if (repositories_.waits_for_owner()) return Access::waits_for_owner;
+    if (repositories_.has_conflict()) return Access::foreign;
+    return repositories_.may_be_written() ? Access::writable : Access::read_only;
+}
+
+void PgBackRestPorts::show(api::DutyReport& report) const {
+    source_.show(report);
+    outlook_.show(report);
+}
+
+Async<Achievement> PgBackRestPorts::back_up(int repository, care::DueBackup backup, SituationPtr now,
+                                            Progress progress) {
+    BackupRun run(tools_, pgbackrest_, source_, std::move(progress));
+    co_return co_await run.run(repository, std::move(backup), std::move(now));
+}
+
+Async<Restored> PgBackRestPorts::restore(api::Order order, const News& news, Progress progress) {
+    Restore restore(tools_, pgbackrest_, news, std::move(progress));
+    co_return co_await restore.run(std::move(order), repositories_);
+}
+
+// When the restored data runs, the agent moves the former data away.
+BackupWork::Exchange PgBackRestPorts::exchange(const Restored& restored) const {
+    const std::string& data = tools_.settings.agent.postgres.data_dir;
+    const std::string beside = postgres::restored_path(data);
+    if (const auto history = postgres::read_history(data, Timeline{restored.timeline});
+        history && !history->empty())
+        return postgres::exists(beside) ? Exchange::unfinished : Exchange::done;
+    return tools_.is_upgraded_from(postgres::data_version(beside).value_or(0).value_or(0))
+               ? Exchange::outdated
+               : Exchange::pending;
+}
+
+std::string PgBackRestPorts::former_data() const {
+    return postgres::newest_former_data(tools_.settings.agent.postgres.data_dir);
+}
+
+Async<void> PgBackRestPorts::clear_restore() {
+    return Restore::clear(tools_);
+}
+
+}  // namespace pgherd::steward

@@ -1,0 +1,55 @@
+// The ports of backup_ports.h on the real pgBackRest and PostgreSQL.
+#pragma once
+
+#include <string>
+
+#include "steward/backup/archive_watch.h"
+#include "steward/backup/backup_ports.h"
+#include "steward/backup/backup_source.h"
+#include "steward/backup/upgrade_outlook.h"
+
+namespace pgherd::steward {
+
+class PgBackRestPorts final : public Archive, public BackupWork {
+  public:
+    explicit PgBackRestPorts(const Tools& tools);
+
+    int data_major() const override { return tools_.data_major(); }
+    asio::awaitable<bool> follow_version(News& news, BackupWish wish) override;
+    Async<void> switch_off() override;
+    Async<std::string> place_for_repository() override;
+    Result<bool> configure(const Situation& now) override;
+    Async<bool> prepare_to_lead(SituationPtr now) override;
+    Async<void> limit_queue(std::int64_t most) override { return watch_.limit_queue(most); }
+    Async<void> look(BackupWish wish, bool check_version, bool at_once) override;
+    void forget() override { watch_.forget(); }
+    Async<Duration> schedule_shift(BackupWish wish) override;
+    const std::vector<care::Repository>& repositories() const override { return repositories_.all(); }
+    Access access() const override;
+    bool archives() const override { return may_archive(tools_); }
+    Backlog backlog() const override { return {watch_.waiting(), watch_.behind(), watch_.backlog()}; }
+    std::string broken(const care::Repository& repository) const override {
+        return watch_.broken(repository);
+    }
+    std::string obstacle() const override { return wrong_name_; }
+    void show(api::DutyReport& report) const override;
+
+    Async<Achievement> back_up(int repository, care::DueBackup backup, SituationPtr now,
+                               Progress progress) override;
+    Async<Restored> restore(api::Order order, const News& news, Progress progress) override;
+    Exchange exchange(const Restored& restored) const override;
+    std::string former_data() const override;
+    Async<void> clear_restore() override;
+
+  private:
+    const Tools& tools_;
+    PgBackRest pgbackrest_;
+    BackupSource source_;
+    Repositories repositories_;
+    ArchiveWatch watch_;
+    UpgradeOutlook outlook_;
+    std::string wrong_name_;  // of a database, and what to do about it
+    int major_ = 0;           // of the data that was last seen here
+};
+
+}  // namespace pgherd::steward

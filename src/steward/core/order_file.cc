@@ -1,0 +1,44 @@
+#include "steward/core/order_file.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/host/identity.h"
+
+namespace pgherd::steward {
+namespace {
+
+class OrdersOnDisk final : public OrderFile {
+  public:
+    OrdersOnDisk(const Settings& settings, std::string_view duty) : settings_(settings), duty_(duty) {}
+
+    std::string read() const override { return read_file(path()).value_or(""); }
+
+    Status write(const std::string& text) override {
+        PGHERD_TRY(const auto identity, postgres::find_identity(settings_.agent.postgres.run_as));
+        PGHERD_CHECK(postgres::make_directory(identity, settings_.directory));
+        return postgres::write_file(identity, path(), text, 0600, Sync::later);
+    }
+
+    // The first lines of its lock file have its number and the time of its start.
+    std::string server() const override {
+        const std::string lock = settings_.agent.postgres.data_dir + "/postmaster.pid";
+        const auto lines = split(read_file(lock).value_or(""), '\n');
+        return lines.size() > 2 ? lines[0] + " " + lines[2] : "";
+    }
+
+  private:
+    std::string path() const { return fmt::format("{}/{}-orders.json", settings_.directory, duty_); }
+
+    const Settings& settings_;
+    std::string duty_;
+};
+
+}  // namespace
+
+std::unique_ptr<OrderFile> make_order_file(const Settings& settings, std::string_view duty) {
+    return std::make_unique<OrdersOnDisk>(settings, duty);
+}
+
+}  // namespace pgherd::steward
