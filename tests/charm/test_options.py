@@ -78,6 +78,15 @@ def settings(charm, unit):
     return json.loads(done.stdout or "{}")
 
 
+def test_an_option_that_needs_a_restart_costs_one_switchover(charm):
+    def timeline():
+        return int(ask(charm, charm.primary(), "select left(pg_walfile_name(pg_current_wal_lsn()), 8)"), 16)
+    former, before = charm.primary(), timeline()
+    configure(charm, {"memory_shared_buffers": 2048})
+    charm.until("the restarts", lambda: all(settings(charm, unit).get("shared_buffers") == "2048" for unit in charm.containers) and charm.is_active(), 120)
+    assert charm.primary() != former and timeline() == before + 1
+
+
 def test_every_option_reaches_all_servers(charm):
     wanted = {parameter: as_postgresql_shows(unusual(name)) for name, parameter in PARAMETERS.items()}
     assert len(wanted) >= 120

@@ -119,7 +119,7 @@ def test_up_brings_a_changed_document_into_the_cluster_that_exists(place, herd):
 
 
 def test_members_restart_by_themselves_when_a_parameter_needs_it(place, herd):
-    """Standbys need two restarts for a lower limit: they keep the primary's as long as that has not restarted."""
+    """A lower limit has to reach the primary first: standbys keep its limit as long as it has not restarted."""
     run(place, "ctl", "--dir", "herd", "edit-config", "--force", "-s", "pgherd.restart_when_needed=true", "-p", "max_connections=60")
     names = [member["Member"] for member in json.loads(run(place, "ctl", "--dir", "herd", "list", "--format", "json").stdout)]
 

@@ -1,4 +1,5 @@
 """The store is away, and the members keep their leader; real PostgreSQL and etcd, a client that writes all the time."""
+import contextlib
 import signal
 import time
 
@@ -45,6 +46,26 @@ def stays_primary(leader, seconds):
     while time.monotonic() < end:
         assert leader.sql("select pg_is_in_recovery()") == "f", leader.log()
         time.sleep(0.5)
+
+
+def test_the_slots_of_a_cascading_standby_advance_while_the_store_is_away():
+    with contextlib.closing(Cluster(dcs={"failsafe_mode": True}, tags={"b": {"nofailover": True}, "c": {"replicatefrom": "b", "nofailover": True}})) as cascade:
+        leader, source, last = cascade.members
+        leader.start()
+        cascade.wait_leader().sql("create table t (n int)")
+        source.start()
+        last.start()
+        position = "select restart_lsn from pg_replication_slots where slot_name = 'c'"
+        wait_for("the slots of the cascade", lambda: leader.sql(position) and source.sql(position + " and active"))
+        time.sleep(TTL)  # as in the fixture
+        cascade.etcd.freeze()
+        try:
+            wait_for("failsafe mode", lambda: leader.status().get("failsafe_mode_is_active"))
+            leader.sql("insert into t values (1)")
+            written = leader.sql("select pg_current_wal_lsn()")
+            wait_for("the primary's slot to advance", lambda: leader.sql(f"{position} and restart_lsn >= '{written}'"), 30)
+        finally:
+            cascade.etcd.thaw()
 
 
 def test_store_away_and_a_replica_dead(cluster):

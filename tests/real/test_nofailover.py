@@ -24,6 +24,8 @@ def test_the_last_commit_is_fetched_from_a_standby_that_may_not_lead(mode):
         wait_for("the only standby to be synchronous", lambda: is_synchronous(reports))
         standby.start()
         wait_for("the standby that may lead to be preferred", lambda: is_synchronous(standby))
+        refusal = leader.request("POST", "/failover", {"candidate": reports.name})
+        assert refusal == (412, "failover is not possible: no good candidates have been found")
         # Its stream ends, and no other can begin.
         processes.send(standby.postmaster, signal.SIGSTOP)
         if mode is True:

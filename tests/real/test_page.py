@@ -81,7 +81,7 @@ def test_dates_have_their_zone_and_versions_lag_and_the_connection_string_are_tr
 
 
 @pytest.mark.long
-def test_backups_and_their_trouble_are_above_the_members(browser):
+def test_a_standby_shows_backups_and_their_trouble_above_the_members(browser):
     with contextlib.closing(LocalHerd()) as herd:
         herd.start()
         old = herd.wait_healthy()
@@ -91,8 +91,6 @@ def test_backups_and_their_trouble_are_above_the_members(browser):
         os.kill(herd.postmaster(old), signal.SIGKILL)
         new = wait_for("another leader", lambda: (leader := herd.healthy()) != old and leader)
         browser.open(f"http://127.0.0.1:{herd.ports[old]['rest_port']}/ui")
-        wait_for("a link to the primary", lambda: new in browser.text("#backups a"), 60)
-        browser.open(browser.run("document.querySelector('#backups a').href"))
         wait_for("the backup", lambda: "Restorable from" in browser.text("#backups"), 120)
         if PICTURES:
             wait_for("the failover", lambda: "took over" in browser.text("#changes"))

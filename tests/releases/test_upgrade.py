@@ -1,11 +1,13 @@
 """The newest release is replaced by today's program, member by member and under writes."""
 import contextlib
 import json
+import pathlib
 
 import pytest
 
 import old_release
 from herdtest import paths
+from herdtest.backed_up import BackedUpHerd
 from herdtest.cluster import Cluster
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
@@ -67,3 +69,61 @@ def test_an_upgrade_member_by_member_loses_no_write():
     print(f"{report['acknowledged']} writes acknowledged, longest gap {report['longest_gap_s']:.2f} s")
     assert report["acknowledged"] > 0
     assert (report["lost"], report["duplicated"]) == (0, 0)
+
+
+def replace_member(herd, member):
+    layer = pathlib.Path(herd.parent, "layer.yaml")
+    services = {f"{member}{suffix}": {"override": "merge", "command": f"{paths.PGHERD} {role} {herd.directory}/{member}/agent.yml"}
+                for suffix, role in (("", "agent"), ("-steward", "steward"))}
+    layer.write_text(json.dumps({"services": services}))
+    herd.run("supervisor", "add", f"new-{member}", str(layer))
+    herd.run("supervisor", "restart", *services)
+    wait_for(f"today's build on {member}", lambda: build_of(paths.PGHERD) in [
+        row["Build"] for row in json.loads(herd.ctl("list", "--extended", "--format", "json")) if row["Member"] == member])
+    wait_for("a healthy cluster", lambda: herd.ctl("status"), 120)
+
+
+def test_a_mixed_cluster_is_backed_up_and_restored_by_either_program(monkeypatch):
+    released = old_release.program(releases()[-1])
+
+    @contextlib.contextmanager
+    def using(program):
+        with monkeypatch.context() as patched:
+            patched.setattr(paths, "PGHERD", program)
+            yield
+
+    @contextlib.contextmanager
+    def losing_no_write():
+        writer = herd.writes(herd.dsn(more="target_session_attrs=read-write"))
+        writer.wait_for_a_write()
+        yield
+        writer.wait_for_a_write()
+        report = writer.finish()
+        assert (report["lost"], report["duplicated"]) == (0, 0)
+
+    def back_up_and_restore(program, name):
+        with losing_no_write(), using(program):
+            herd.ctl("backup")
+        herd.sql(f"create table {name} as select 1 as n", f"select pg_create_restore_point('{name}')", f"drop table {name}")
+        with using(program):
+            herd.restore(name)
+            wait_for("a healthy cluster", lambda: herd.ctl("status"), 120)
+        assert herd.sql(f"table {name}") == "1"
+
+    with contextlib.closing(BackedUpHerd()) as herd:
+        with using(released):
+            herd.begin(members=3)
+        monkeypatch.setenv("PEBBLE_SOCKET", f"{herd.directory}/supervisor.socket")
+        leader = herd.leader()
+        first, last = (member for member in herd.ports if member != leader)
+        with losing_no_write():
+            replace_member(herd, first)
+        back_up_and_restore(paths.PGHERD, "former_leader")
+        with losing_no_write():
+            herd.ctl("switchover", "--force", "--candidate", first)
+            replace_member(herd, leader)
+        back_up_and_restore(released, "newer_leader")
+        with losing_no_write():
+            replace_member(herd, last)
+        assert {(row["Kind"], row["State"]) for row in json.loads(herd.ctl("operations", "--format", "json"))
+                if not row["ID"].startswith("automatic")} == {("backup", "done"), ("restore", "done")}

@@ -133,8 +133,9 @@ def _fresh_debian() -> list[Job]:
     return [dataclasses.replace(tests, weight=CORES)]  # it compiles
 
 
-def _histories(name: str, count: int, program: str) -> Job:
-    return _compute("sweep", name, "env", f"HISTORIES={count}", f"build/release/src/{program}", needs=_build("sweep", "release", program))
+def _histories(name: str, count: int, program: str, folder: str = "src") -> Job:
+    return _compute("sweep", name, "env", f"HISTORIES={count}", f"build/release/{folder}/{program}",
+                    needs=_build("sweep", "release", program))
 
 
 FAULTS = pathlib.Path("tests/real/test_random_faults.py")
@@ -163,7 +164,8 @@ LANES: Mapping[str, Lane] = {
     "asan": Lane(_unit("asan", "asan"), CLUSTERS),
     "sweep": Lane([_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
                    _sweep("sweep", 20000, "--lossy-disks"), _histories("orders of hooks", 10000, "platform_charm_test"),
-                   _histories("the operator's histories", 1000, "platform_operator_test")]),
+                   _histories("the operator's histories", 1000, "platform_operator_test"),
+                   _histories("the steward's histories", 20000, "steward_sim_test", "sim")]),
     "strict": Lane([_build("strict", "release", "pgherd_header_checks"),
                     _compute("strict", "clang-tidy", "tools/check", "clang-tidy", "--all", needs=BUILD)], (*COMPILERS, "lint")),
     "hunt": Lane([_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)]),
