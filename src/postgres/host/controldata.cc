@@ -8,6 +8,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/child.h"
 
 namespace pgherd::postgres {
 
@@ -89,6 +90,20 @@ Result<ControlData> parse_controldata(std::string_view text) {
     for (const auto& [label, name] : kLimits)
         if (const auto value = field(fields, label)) data.limits[name] = *value;
     return data;
+}
+
+Async<ControlData> read_controldata(const Identity& identity, const Binaries& programs, std::string directory,
+                                    Duration timeout, std::vector<std::string> environment) {
+    environment.insert(environment.end(), {"LC_ALL=C", "LANGUAGE=C"});
+    PGHERD_CO_TRY(const ChildResult result,
+                  co_await run_child(identity,
+                                     {.argv = {programs.path("pg_controldata"), directory},
+                                      .environment = tool_environment(identity, environment)},
+                                     after(timeout)));
+    if (!result.succeeded())
+        co_return fail(
+            fmt::format("cannot read pg_control in {}: pg_controldata {}", directory, result.describe()));
+    co_return parse_controldata(result.output);
 }
 
 // In every version it follows the system identifier and two version numbers, and counts as ControlState does.

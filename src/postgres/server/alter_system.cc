@@ -1,11 +1,13 @@
-// What users set by ALTER SYSTEM wins over the files that pgherd writes. Parameters that only pgherd may set
-// are taken out again as soon as the server has read them; the others are told to the agent.
+#include "postgres/server/alter_system.h"
+
 #include <csignal>
+#include <utility>
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/host/conf_file.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/rendering.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -20,17 +22,21 @@ Parameters altered_parameters(std::string_view text) {
 
 }  // namespace
 
-Async<void> Instance::look_at_altered(std::optional<WallTime> loaded) {
+AlterSystem::AlterSystem(Log& log, const Host& host, Process& process, const Settings& settings,
+                         const Configuration& configuration)
+    : log_(log), host_(host), process_(process), settings_(settings), configuration_(configuration) {}
+
+Async<void> AlterSystem::reset_managed_parameters(std::optional<WallTime> loaded) {
     if (loaded == std::exchange(altered_loaded_, loaded)) co_return Status{};
-    const std::string path = data_dir() + "/postgresql.auto.conf";
+    const std::string path = host_.data_dir() + "/postgresql.auto.conf";
     const std::string text = read_file(path).value_or("");
     const std::string kept = purge_auto_conf(text);
     altered_ = altered_parameters(kept);
     // A restored copy needs what its tool has left there, and in a pause the administrator is in charge.
-    if (kept == text || restored_ || wanted_.dynamic.pause) co_return Status{};
+    if (kept == text || configuration_.restored() || settings_.dynamic().pause) co_return Status{};
     log_.warning("alter-system", "ALTER SYSTEM has set a parameter that pgherd manages, so it is reset");
-    PGHERD_CO_CHECK(write_file(identity_, path, kept));
-    co_return co_await send_signal(SIGHUP);
+    PGHERD_CO_CHECK(write_file(host_.identity(), path, kept));
+    co_return co_await process_.send_signal(SIGHUP);
 }
 
 }  // namespace pgherd::postgres

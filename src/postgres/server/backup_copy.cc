@@ -4,8 +4,9 @@
 
 #include "cluster/spec/cluster_document.h"
 #include "postgres/backups/catalog.h"
+#include "postgres/host/child.h"
 #include "postgres/server/archive.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/copying.h"
 
 namespace pgherd::postgres {
 namespace {
@@ -36,13 +37,13 @@ Result<std::pair<int, std::string>> newest_backup(const std::vector<care::Reposi
 
 }  // namespace
 
-bool Instance::copies_backups() const {
-    const auto care = read_care(wanted_.dynamic.document);
+bool Copying::copies_backups() const {
+    const auto care = read_care(settings_.dynamic().document);
     return care && care->backup.new_members && !care->backup.repositories.empty();
 }
 
-Async<void> Instance::copy_backup(const Upstream& source, const Progress& progress) {
-    const std::string configuration = pgbackrest_configuration(config_);
+Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progress& progress) {
+    const std::string configuration = pgbackrest_configuration(host_.config());
     for (const Instant deadline = after(kStewardBegins); !exists(configuration);) {
         if (boottime_now() > deadline) co_return fail("cannot copy a backup: there is no " + configuration);
         co_await pause_for(std::chrono::milliseconds(200));
@@ -50,13 +51,13 @@ Async<void> Instance::copy_backup(const Upstream& source, const Progress& progre
     // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto run = [&](std::vector<std::string> arguments, Duration limit) -> Async<std::string> {
         arguments.insert(arguments.begin(), {"/usr/bin/env", "pgbackrest", "--config=" + configuration,
-                                             "--stanza=" + config_.scope});
+                                             "--stanza=" + host_.config().scope});
         const std::string command = arguments.back();
         std::string output;  // the list of backups may be longer than what is kept of an output
         PGHERD_CO_TRY(const ChildResult result,
-                      co_await run_child(identity_,
+                      co_await run_child(host_.identity(),
                                          {.argv = std::move(arguments),
-                                          .environment = filling_environment({}),
+                                          .environment = files_.filling_environment({}),
                                           .on_output = [&](std::string_view piece) { output += piece; }},
                                          after(limit)));
         if (!result.succeeded())
@@ -66,14 +67,14 @@ Async<void> Instance::copy_backup(const Upstream& source, const Progress& progre
     PGHERD_CO_TRY(const std::string known, co_await run({"--output=json", "info"}, std::chrono::minutes(2)));
     PGHERD_CO_TRY(const auto repositories, care::read_info(known));
     PGHERD_CO_TRY(const UpstreamHistory there,
-                  co_await upstream_history(source, after(std::chrono::seconds(10))));
+                  co_await histories_.upstream_history(source, after(std::chrono::seconds(10))));
     PGHERD_CO_TRY(const auto newest, newest_backup(repositories, there));
     const auto& [repository, label] = newest;
     if (progress) progress("restoring the backup " + label);
     PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", repository), "--set=" + label, kOnlyFiles[0],
-                                  kOnlyFiles[1], "--pg1-path=" + data_dir(), "restore"},
+                                  kOnlyFiles[1], "--pg1-path=" + host_.data_dir(), "restore"},
                                  kLongestCopy));
-    co_return remove_pgbackrest_recovery(identity_, data_dir());
+    co_return remove_pgbackrest_recovery(host_.identity(), host_.data_dir());
 }
 
 }  // namespace pgherd::postgres

@@ -1,14 +1,11 @@
 // Does the work of a shutdown while clients still go on: it writes the dirty buffers, and most of the WAL
 // file that PostgreSQL would fill up for the archive.
 #include <algorithm>
-#include <csignal>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "lib/base/text.h"
 #include "postgres/host/server_processes.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/checkpoints.h"
 #include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
@@ -50,17 +47,26 @@ Async<void> fill_wal_file(Connection& session) {
 
 }  // namespace
 
-Async<void> Instance::set_checkpoint_share(std::optional<double> share) {
-    checkpoint_share_ = share;
-    PGHERD_CO_CHECK(co_await learn_upstream());
-    PGHERD_CO_CHECK(co_await write_configuration());
-    co_return co_await send_signal(SIGHUP);
+Checkpoints::Checkpoints(Log& log, const Host& host, const Process& process, Configuration& configuration,
+                         Sessions& sessions, const Observer& observer, Replay& replay, Reloader& reloader)
+    : log_(log),
+      host_(host),
+      process_(process),
+      configuration_(configuration),
+      sessions_(sessions),
+      observer_(observer),
+      replay_(replay),
+      reloader_(reloader) {}
+
+Async<void> Checkpoints::set_checkpoint_share(std::optional<double> share) {
+    configuration_.set_checkpoint_share(share);
+    co_return co_await reloader_.apply();
 }
 
 // CHECKPOINT writes as fast as it can, and commits queue behind that. So PostgreSQL's own pace is raised, for
 // as long as `await` takes.
-Async<void> Instance::at_gentle_pace(AwaitCheckpoint await) {
-    PGHERD_CO_TRY(const Table dirty, co_await query(kDirtyQuestion, after(kPreparingStep)));
+Async<void> Checkpoints::at_gentle_pace(AwaitCheckpoint await) {
+    PGHERD_CO_TRY(const Table dirty, co_await sessions_.query(kDirtyQuestion, after(kPreparingStep)));
     PGHERD_CO_TRY(const std::int64_t bytes, parse_int(dirty.at(0, "bytes")));
     PGHERD_CO_TRY(const std::int64_t timeout, parse_int(dirty.at(0, "timeout")));
     const double spread = std::min(static_cast<double>(bytes) / kGentlePace, kLongestSpread);
@@ -74,22 +80,22 @@ Async<void> Instance::at_gentle_pace(AwaitCheckpoint await) {
 }
 
 // Only the start of a backup asks for one. The backup ends with the session, and leaves nothing behind.
-Async<void> Instance::await_spread_checkpoint(Instant deadline) {
-    PGHERD_CO_CHECK(co_await query(answer_.server_version >= 150000
-                                       ? "SELECT pg_backup_start('pgherd', false)"
-                                       : "SELECT pg_start_backup('pgherd', false, false)",
-                                   deadline, {{"options", sql::superuser_settings()}}));
+Async<void> Checkpoints::await_spread_checkpoint(Instant deadline) {
+    PGHERD_CO_CHECK(co_await sessions_.query(observer_.answer().server_version >= 150000
+                                                 ? "SELECT pg_backup_start('pgherd', false)"
+                                                 : "SELECT pg_start_backup('pgherd', false, false)",
+                                             deadline, {{"options", sql::superuser_settings()}}));
     co_return Status{};
 }
 
 // It is waited for as long as the checkpointer gets on. One whose disk hangs must not hold up the stop.
-Async<void> Instance::await_checkpoint(Instant deadline) {
-    const pid_t checkpointer = find_process(postmaster(), ProcessKind::checkpointer);
+Async<void> Checkpoints::await_checkpoint(Instant deadline) {
+    const pid_t checkpointer = find_process(process_.pid(), ProcessKind::checkpointer);
     while (true) {
         const std::string ran = run_time(checkpointer);
-        const auto done =
-            co_await query("CHECKPOINT", std::min(deadline, after(config_.postgres.pg_ctl_timeout / 2)),
-                           {{"options", sql::superuser_settings()}});
+        const auto done = co_await sessions_.query(
+            "CHECKPOINT", std::min(deadline, after(host_.config().postgres.pg_ctl_timeout / 2)),
+            {{"options", sql::superuser_settings()}});
         if (done) co_return Status{};
         if (done.error().code != ErrorCode::timeout || boottime_now() >= deadline ||
             run_time(checkpointer) == ran)
@@ -99,8 +105,8 @@ Async<void> Instance::await_checkpoint(Instant deadline) {
 
 // Each checkpoint leaves what clients have changed meanwhile. So they are repeated until they are short, or
 // get no shorter.
-Async<void> Instance::write_dirty_buffers(Instant deadline) {
-    end_cleanup_command();
+Async<void> Checkpoints::write_dirty_buffers(Instant deadline) {
+    replay_.end_cleanup_command();
     for (Duration before = Duration::max();;) {
         const Instant begun = boottime_now();
         PGHERD_CO_CHECK(co_await await_checkpoint(deadline));
@@ -110,13 +116,13 @@ Async<void> Instance::write_dirty_buffers(Instant deadline) {
     }
 }
 
-Async<void> Instance::prepare_shutdown() {
+Async<void> Checkpoints::prepare_shutdown() {
     const auto tell = [this](std::string_view what, const Status& done) {
         if (!done) log_.warning("checkpoint", with_context(done.error(), what).message);
     };
-    end_cleanup_command();
-    PGHERD_CO_TRY(const auto session, co_await connect_local(after(kPreparingStep)));
-    tell("cannot spread the checkpoint", co_await at_gentle_pace(&Instance::await_spread_checkpoint));
+    replay_.end_cleanup_command();
+    PGHERD_CO_TRY(const auto session, co_await sessions_.connect(after(kPreparingStep)));
+    tell("cannot spread the checkpoint", co_await at_gentle_pace(&Checkpoints::await_spread_checkpoint));
     // Twice: a checkpoint near the end of a file creates the next one, and clients may go on into that.
     tell("cannot fill the WAL file", co_await fill_wal_file(*session));
     PGHERD_CO_CHECK(co_await write_dirty_buffers(Instant::max()));

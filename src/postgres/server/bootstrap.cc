@@ -1,5 +1,5 @@
-// Making a new cluster: initdb or the user's method, the first start, the users. When a step fails, the whole
-// directory is moved aside.
+#include "postgres/server/bootstrap.h"
+
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
@@ -11,10 +11,12 @@
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/account_faults.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -44,17 +46,32 @@ std::string create_or_alter(const std::string& user, const std::string& attribut
 
 }  // namespace
 
-Async<void> Instance::run_initdb() {
-    PGHERD_CO_TRY(const Binaries programs, binaries());
-    const auto& options = config_.bootstrap.initdb;
-    const Credentials& superuser = config_.postgres.superuser;
-    std::vector<std::string> argv{programs.path("initdb"), "--pgdata=" + data_dir(),
+Bootstrap::Bootstrap(Log& log, const Host& host, Process& process, const Settings& settings,
+                     Configuration& configuration, Sessions& sessions, Observer& observer, Shutdown& shutdown,
+                     DataFiles& files, Startup& startup, Copying& copying)
+    : log_(log),
+      host_(host),
+      process_(process),
+      settings_(settings),
+      configuration_(configuration),
+      sessions_(sessions),
+      observer_(observer),
+      shutdown_(shutdown),
+      files_(files),
+      startup_(startup),
+      copying_(copying) {}
+
+Async<void> Bootstrap::run_initdb() {
+    PGHERD_CO_TRY(const Binaries programs, host_.binaries());
+    const auto& options = host_.config().bootstrap.initdb;
+    const Credentials& superuser = host_.config().postgres.superuser;
+    std::vector<std::string> argv{programs.path("initdb"), "--pgdata=" + host_.data_dir(),
                                   "--username=" + superuser.username, "--no-sync"};
-    const TemporaryFile secret(secret_path(data_dir()));
+    const TemporaryFile secret(secret_path(host_.data_dir()));
     if (superuser.password.empty()) {
         argv.insert(argv.end(), {"--auth-local=peer", "--auth-host=reject"});
     } else {
-        PGHERD_CO_CHECK(write_file(identity_, secret.path(), superuser.password + "\n"));
+        PGHERD_CO_CHECK(write_file(host_.identity(), secret.path(), superuser.password + "\n"));
         argv.insert(argv.end(), {"--auth=scram-sha-256", "--pwfile=" + secret.path()});
     }
     if (!has_option(options, {"--data-checksums", "-k", "--no-data-checksums"}))
@@ -67,69 +84,74 @@ Async<void> Instance::run_initdb() {
         if (option != "--no-data-checksums" || programs.major() >= 18) argv.push_back(option);
     PGHERD_CO_TRY(
         const ChildResult result,
-        co_await run_child(identity_, {.argv = argv, .environment = filling_environment({"LC_MESSAGES=C"})},
+        co_await run_child(host_.identity(),
+                           {.argv = argv, .environment = files_.filling_environment({"LC_MESSAGES=C"})},
                            after(minutes(10))));
     if (!result.succeeded())
-        co_return fail(fmt::format("cannot create {}: initdb {}", data_dir(), result.describe()));
+        co_return fail(fmt::format("cannot create {}: initdb {}", host_.data_dir(), result.describe()));
     PGHERD_CO_CHECK(begin_access_file());
-    co_return co_await sync_data();
+    co_return co_await host_.sync_data();
 }
 
 // The file of initdb is pgherd's to replace, unless users have lines to add to it.
-Status Instance::begin_access_file() const {
-    const std::string file = config_dir() + "/pg_hba.conf";
-    const std::vector<std::string>& lines = config_.bootstrap.pg_hba;
-    if (lines.empty() || !settings().hba.empty())
-        return config_dir() == data_dir() ? remove_file(file) : Status{};
+Status Bootstrap::begin_access_file() const {
+    const std::string file = host_.config_dir() + "/pg_hba.conf";
+    const std::vector<std::string>& lines = host_.config().bootstrap.pg_hba;
+    if (lines.empty() || !settings_.in_effect().hba.empty())
+        return host_.config_dir() == host_.data_dir() ? remove_file(file) : Status{};
     const auto text = read_file(file);
-    return write_file(identity_, file, text.value_or("") + "\n" + join(lines, "\n") + "\n");
+    return write_file(host_.identity(), file, text.value_or("") + "\n" + join(lines, "\n") + "\n");
 }
 
-Async<void> Instance::run_custom_bootstrap() {
-    const ReplicaMethod& method = *config_.bootstrap.custom;
-    PGHERD_CO_CHECK(co_await run_method(method, "bootstrap", {}, hours(24 * 7)));
-    restored_ = true;
-    custom_recovery_ = config_.bootstrap.custom_recovery_conf;
-    if (config_.bootstrap.custom_keep_existing_recovery_conf) co_return Status{};
-    PGHERD_CO_CHECK(remove_file(data_dir() + "/standby.signal"));
-    if (!custom_recovery_.empty()) {
-        custom_recovery_.emplace("recovery_target_action", "promote");
-        custom_recovery_.emplace("recovery_target_timeline", "latest");
-        PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/recovery.signal", ""));
+Async<void> Bootstrap::run_custom_bootstrap() {
+    const ReplicaMethod& method = *host_.config().bootstrap.custom;
+    PGHERD_CO_CHECK(co_await copying_.run_method(method, "bootstrap", {}, hours(24 * 7)));
+    const bool keeps_settings = host_.config().bootstrap.custom_keep_existing_recovery_conf;
+    Parameters recovery = host_.config().bootstrap.custom_recovery_conf;
+    if (!keeps_settings && !recovery.empty()) {
+        recovery.emplace("recovery_target_action", "promote");
+        recovery.emplace("recovery_target_timeline", "latest");
     }
+    configuration_.begin_recovery(recovery);
+    if (keeps_settings) co_return Status{};
+    PGHERD_CO_CHECK(remove_file(host_.data_dir() + "/standby.signal"));
+    if (!recovery.empty())
+        PGHERD_CO_CHECK(write_file(host_.identity(), host_.data_dir() + "/recovery.signal", ""));
     co_return Status{};
 }
 
 // This program does it, as it does every restore. The instance that it leaves was shut down in order.
-Async<void> Instance::fetch_first_data() {
-    Identity own = identity_;
+Async<void> Bootstrap::fetch_first_data() {
+    Identity own = host_.identity();
     own.change = false;  // it reads what this process may read, and gives the files to PostgreSQL's user
     std::vector<std::string> settings;
     for (const auto& [name, value] : current_environment())
         if (name.starts_with("PATRONI_")) settings.push_back(fmt::format("{}={}", name, value));
     PGHERD_CO_TRY(const ChildResult result,
                   co_await run_child(own,
-                                     {.argv = {"/proc/self/exe", "first-data", config_.source},
-                                      .environment = filling_environment(settings)},
+                                     {.argv = {"/proc/self/exe", "first-data", host_.config().source},
+                                      .environment = files_.filling_environment(settings)},
                                      after(hours(24 * 7))));
     if (!result.succeeded()) co_return fail(result.describe());
-    restored_ = true;
+    configuration_.begin_recovery({});
     co_return Status{};
 }
 
-Async<void> Instance::await_end_of_recovery(Instant deadline) {
+Async<void> Bootstrap::await_end_of_recovery(Instant deadline) {
     while (true) {
-        PGHERD_CO_TRY(const Table answer, co_await query("SELECT pg_is_in_recovery() AS standby", deadline));
+        PGHERD_CO_TRY(const Table answer,
+                      co_await sessions_.query("SELECT pg_is_in_recovery() AS standby", deadline));
         if (answer.at(0, "standby") == "f") co_return Status{};
-        if (gone()) co_return fail(fmt::format("cannot recover: PostgreSQL {}", why_it_ended()));
-        co_await guard_.changed().wait(after(milliseconds(200)));
+        if (process_.gone())
+            co_return fail(fmt::format("cannot recover: PostgreSQL {}", process_.why_it_ended()));
+        co_await process_.changed().wait(after(milliseconds(200)));
     }
 }
 
-Async<void> Instance::create_users() {
+Async<void> Bootstrap::create_users() {
     const Instant deadline = after(minutes(1));
-    PGHERD_CO_TRY(const auto session, co_await connect_local(deadline));
-    const PostgresConfig& postgres = config_.postgres;
+    PGHERD_CO_TRY(const auto session, co_await sessions_.connect(deadline));
+    const PostgresConfig& postgres = host_.config().postgres;
     const auto encrypted = [&](const Credentials& user) -> Result<std::string> {
         if (user.password.empty()) return std::string();
         return configured_verifier(*session, user.username, user.password);
@@ -157,73 +179,73 @@ Async<void> Instance::create_users() {
     co_return Status{};
 }
 
-Async<void> Instance::run_post_bootstrap() {
-    const std::string& command = config_.bootstrap.post_bootstrap;
+Async<void> Bootstrap::run_post_bootstrap() {
+    const std::string& command = host_.config().bootstrap.post_bootstrap;
     if (command.empty()) co_return Status{};
     // Statements must not wait for standbys that do not exist yet.
-    auto environment =
-        tool_environment(identity_, {"PGPASSFILE=" + password_file_path(config_),
-                                     "PGOPTIONS=" + sql::usual_settings() + " -c synchronous_commit=local"});
+    auto environment = tool_environment(
+        host_.identity(), {"PGPASSFILE=" + password_file_path(host_.config()),
+                           "PGOPTIONS=" + sql::usual_settings() + " -c synchronous_commit=local"});
     PGHERD_CO_TRY(const ChildResult result,
-                  co_await run_child(identity_,
-                                     users_command(identity_, command, {conninfo_text(local_conninfo())},
-                                                   std::move(environment)),
-                                     after(hours(24))));
+                  co_await run_child(
+                      host_.identity(),
+                      users_command(host_.identity(), command,
+                                    {sql::conninfo_text(sessions_.local_conninfo())}, std::move(environment)),
+                      after(hours(24))));
     if (!result.succeeded())
         co_return fail(fmt::format("cannot finish the bootstrap: post_bootstrap {}", result.describe()));
     co_return Status{};
 }
 
-Async<void> Instance::bring_up_new_cluster() {
-    const bool custom =
-        !config_.bootstrap.method.empty() && config_.bootstrap.method != "initdb" && config_.bootstrap.custom;
-    const auto care = read_care(config_.bootstrap.dcs);
+Async<void> Bootstrap::bring_up_new_cluster() {
+    const bool custom = !host_.config().bootstrap.method.empty() &&
+                        host_.config().bootstrap.method != "initdb" && host_.config().bootstrap.custom;
+    const auto care = read_care(host_.config().bootstrap.dcs);
     const bool from_backup = !custom && care && !care->backup.origin.to.empty();
     PGHERD_CO_CHECK(custom        ? co_await run_custom_bootstrap()
                     : from_backup ? co_await fetch_first_data()
                                   : co_await run_initdb());
-    spec_ = StartSpec{.standby = false};
-    PGHERD_CO_CHECK(co_await launch(
-        true,
-        after(custom || from_backup ? Duration(hours(24)) : Duration(config_.postgres.pg_ctl_timeout))));
+    configuration_.set_spec(StartSpec{.standby = false});
+    PGHERD_CO_CHECK(co_await startup_.launch(
+        true, after(custom || from_backup ? Duration(hours(24))
+                                          : Duration(host_.config().postgres.pg_ctl_timeout))));
     if (custom) PGHERD_CO_CHECK(co_await await_end_of_recovery(after(hours(24 * 7))));
     PGHERD_CO_CHECK(co_await create_users());
     if (custom || from_backup) PGHERD_CO_CHECK(co_await become_a_cluster());
     PGHERD_CO_CHECK(co_await run_post_bootstrap());
-    PGHERD_CO_CHECK(write_file(identity_, unregistered_path(data_dir()),
+    PGHERD_CO_CHECK(write_file(host_.identity(), unregistered_path(host_.data_dir()),
                                "a new cluster that the store does not know yet\n"));
-    co_return clear_journal(data_dir());
+    co_return clear_journal(host_.data_dir());
 }
 
 // From now on the users' own settings count, also for who may log in. The server reads them before it answers
 // anybody who comes after the signal.
-Async<void> Instance::become_a_cluster() {
-    restored_ = false;
-    custom_recovery_.clear();
-    PGHERD_CO_CHECK(put_back(config_dir() + "/pg_hba.conf"));
-    PGHERD_CO_CHECK(co_await write_configuration());
-    co_return co_await send_signal(SIGHUP);
+Async<void> Bootstrap::become_a_cluster() {
+    configuration_.end_recovery();
+    PGHERD_CO_CHECK(configuration_.put_back_access_file());
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    co_return co_await process_.send_signal(SIGHUP);
 }
 
-void Instance::registered() {
-    answer_holds_ = false;
-    if (const auto removed = remove_file(unregistered_path(data_dir())); !removed)
+void Bootstrap::registered() {
+    observer_.invalidate();
+    if (const auto removed = remove_file(unregistered_path(host_.data_dir())); !removed)
         log_.warning("postgres-registered", removed.error().message);
 }
 
-Async<void> Instance::bootstrap(Progress progress) {
-    PGHERD_CO_CHECK(co_await take_directory("bootstrap"));
-    PGHERD_CO_CHECK(co_await prepare_directory());
-    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "bootstrap"));
+Async<void> Bootstrap::bootstrap(Postgres::Progress progress) {
+    PGHERD_CO_CHECK(co_await files_.take_directory("bootstrap"));
+    PGHERD_CO_CHECK(co_await files_.prepare_directory());
+    PGHERD_CO_CHECK(write_journal(host_.identity(), host_.data_dir(), "bootstrap"));
     if (progress) progress("creating a new cluster");
     auto done = co_await bring_up_new_cluster();
     if (done) co_return done;
-    restored_ = false;
-    custom_recovery_.clear();
-    if (const auto stopped = co_await stop(StopMode::immediate, {}, after(milliseconds(0))); !stopped)
+    configuration_.end_recovery();
+    if (const auto stopped = co_await shutdown_.stop(StopMode::immediate, {}, after(milliseconds(0)));
+        !stopped)
         co_return done;
-    PGHERD_ASSERT(gone(), "the data of a running server is about to be moved");
-    if (const auto moved = co_await remove_files(move_aside); !moved)
+    PGHERD_ASSERT(process_.gone(), "the data of a running server is about to be moved");
+    if (const auto moved = co_await files_.remove_files(move_aside); !moved)
         co_return std::unexpected(with_context(moved.error(), done.error().message));
     co_return done;
 }

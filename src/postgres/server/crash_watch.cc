@@ -1,5 +1,7 @@
 #include "postgres/server/crash_watch.h"
 
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
@@ -23,44 +25,47 @@ bool goes_on(pid_t postmaster, const std::string& data_dir) {
 
 }  // namespace
 
-asio::awaitable<void> Instance::CrashWatch::watch(pid_t postmaster, Descriptor checkpointer) {
+CrashWatch::CrashWatch(Runtime& runtime, const Host& host, const Process& process, Sessions& sessions)
+    : runtime_(runtime), host_(host), process_(process), sessions_(sessions) {}
+
+asio::awaitable<void> CrashWatch::watch(pid_t postmaster, Descriptor checkpointer) {
     StreamDescriptor end(co_await asio::this_coro::executor, checkpointer.release());
     co_await wait_ready(end, StreamDescriptor::wait_read, Instant::max());
     watches_ = false;
-    if (server_.closed_ || server_.told_to_end_ || !goes_on(postmaster, server_.data_dir())) co_return;
+    if (runtime_.closed() || process_.exit_expected() || !goes_on(postmaster, host_.data_dir())) co_return;
     note();
-    server_.log_.warning("process-crashed",
-                         "a process of PostgreSQL has crashed, and it has ended all sessions");
-    if (server_.events_) server_.events_(PostgresEvent::process_crashed);
+    runtime_.log().warning("process-crashed",
+                           "a process of PostgreSQL has crashed, and it has ended all sessions");
+    runtime_.emit(PostgresEvent::process_crashed);
 }
 
-void Instance::CrashWatch::look(PostgresState& state) {
+void CrashWatch::look(PostgresState& state) {
     // An answer that has been under way at the crash says nothing about its end.
     if (state.in_recovery && !is_news_) crashed_ = false;
     // So an agent learns of a crash from before its start.
-    if (state.running() && state.logins == Logins::refused && server_.may_be_primary_ &&
-        !state.standby_configured && goes_on(server_.postmaster(), server_.data_dir()))
+    if (state.running() && state.logins == Logins::refused && process_.may_be_primary() &&
+        !state.standby_configured && goes_on(process_.pid(), host_.data_dir()))
         crashed_ = true;
     state.process_crashed = crashed_;
     state.all_commits_wait = default_waits_ && !some_opt_out_;
     if (!state.primary() || watches_ || crashed_) return;
-    const pid_t postmaster = server_.postmaster();
+    const pid_t postmaster = process_.pid();
     Descriptor checkpointer = open_process(find_process(postmaster, ProcessKind::checkpointer));
     watches_ = static_cast<bool>(checkpointer);
-    if (watches_) server_.in_background(watch(postmaster, std::move(checkpointer)));
+    if (watches_) runtime_.spawn(watch(postmaster, std::move(checkpointer)));
 }
 
-void Instance::CrashWatch::look_at_settings(const ServerFacts& facts, const PostgresState& state) {
+void CrashWatch::look_at_settings(const ServerFacts& facts, const PostgresState& state) {
     some_opt_out_ = facts.some_opt_out;
     if (!state.primary() || asks_ || std::exchange(loaded_, facts.loaded) == facts.loaded) return;
     asks_ = true;
-    server_.in_background(ask_for_default());
+    runtime_.spawn(ask_for_default());
 }
 
 // The agent's own sessions override the setting, so it takes another one to learn it.
-asio::awaitable<void> Instance::CrashWatch::ask_for_default() {
+asio::awaitable<void> CrashWatch::ask_for_default() {
     co_await pause_for(kAskForDefaultAfter);
-    const auto answer = co_await server_.query(
+    const auto answer = co_await sessions_.query(
         "SHOW synchronous_commit", after(std::chrono::seconds(5)),
         {{"dbname", "postgres"}, {"options", sql::usual_settings() + " -c session_preload_libraries="}});
     asks_ = false;

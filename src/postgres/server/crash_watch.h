@@ -7,13 +7,17 @@
 
 #include <optional>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/host.h"
+#include "postgres/server/observation.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/sessions.h"
 
 namespace pgherd::postgres {
 
-class Instance::CrashWatch {
+class CrashWatch {
   public:
-    explicit CrashWatch(Instance& server) : server_(server) {}
+    CrashWatch(Runtime& runtime, const Host& host, const Process& process, Sessions& sessions);
 
     // Called after each answer of the server …
     void look_at_settings(const ServerFacts& facts, const PostgresState& state);
@@ -31,7 +35,11 @@ class Instance::CrashWatch {
     asio::awaitable<void> watch(pid_t postmaster, Descriptor checkpointer);
     asio::awaitable<void> ask_for_default();
 
-    Instance& server_;
+    Runtime& runtime_;
+    const Host& host_;
+    const Process& process_;
+    Sessions& sessions_;
+
     bool watches_ = false;
     bool crashed_ = false;
     bool is_news_ = false;

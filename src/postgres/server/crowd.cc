@@ -7,8 +7,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "lib/base/text.h"
 #include "postgres/host/server_processes.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/sessions.h"
 
 namespace pgherd::postgres {
 
@@ -32,7 +33,7 @@ std::vector<pid_t> dispensable(pid_t postmaster, ProcessKind kind, const std::de
 
 }  // namespace
 
-Async<std::unique_ptr<Connection>> Instance::connect_despite_crowd(ConnectionParameters parameters,
+Async<std::unique_ptr<Connection>> Sessions::connect_despite_crowd(ConnectionParameters parameters,
                                                                    bool may_end_others, Instant deadline) {
     const bool needs_sender = parameters.contains("replication");
     ConnectionParameters as_sender = parameters;
@@ -42,7 +43,7 @@ Async<std::unique_ptr<Connection>> Instance::connect_despite_crowd(ConnectionPar
     for (std::size_t count = 1; !connection && may_end_others && count <= kMostEndedAtOnce; count *= 2) {
         if (boottime_now() >= deadline || (count > 1 && !sql::refused_as_full(connection.error()))) break;
         const auto others = dispensable(
-            postmaster(), needs_sender ? ProcessKind::sender : ProcessKind::client, own_sessions_, count);
+            process_.pid(), needs_sender ? ProcessKind::sender : ProcessKind::client, own_sessions_, count);
         if (others.empty()) break;
         log_.warning("sessions-ended",
                      fmt::format("no connection is left for the agent, so these are ended: {}",

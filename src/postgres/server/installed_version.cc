@@ -1,11 +1,11 @@
 #include "postgres/server/installed_version.h"
 
 #include <array>
-
-#include <fmt/format.h>
+#include <utility>
 
 #include "cluster/model/server_version.h"
 #include "lib/base/files.h"
+#include "postgres/host/child.h"
 
 namespace pgherd::postgres {
 
@@ -26,11 +26,13 @@ std::optional<int> version_printed(std::string_view output) {
 
 }  // namespace
 
-std::string Instance::InstalledVersion::stamp() const {
-    return server_.config_.postgres.bin_dir + '\n' + file_stamp(std::array{program_});
+InstalledVersion::InstalledVersion(Runtime& runtime, const Host& host) : runtime_(runtime), host_(host) {}
+
+std::string InstalledVersion::stamp() const {
+    return host_.config().postgres.bin_dir + '\n' + file_stamp(std::array{program_});
 }
 
-void Instance::InstalledVersion::look(PostgresState& state) {
+void InstalledVersion::look(PostgresState& state) {
     if (!state.running() || state.server_version == 0) return;
     if (stamp() != stamp_) {
         version_.reset();
@@ -38,7 +40,7 @@ void Instance::InstalledVersion::look(PostgresState& state) {
     }
     if (!asks_ && boottime_now() >= search_again_) {
         asks_ = true;
-        server_.in_background(ask());
+        runtime_.spawn(ask());
     }
     if (version_ && *version_ != state.server_version &&
         major_of(*version_) == major_of(state.server_version))
@@ -46,15 +48,15 @@ void Instance::InstalledVersion::look(PostgresState& state) {
                                                               server_version_text(*version_)};
 }
 
-asio::awaitable<void> Instance::InstalledVersion::ask() {
-    const auto programs = server_.binaries();
+asio::awaitable<void> InstalledVersion::ask() {
+    const auto programs = host_.binaries();
     program_ = programs ? programs->path("postgres") : "";
     if (const std::string now = stamp(); std::exchange(stamp_, now) != now) version_.reset();
     if (programs && !version_) {
         ChildSpec command{.argv = {program_, "--version"},
-                          .environment = tool_environment(server_.identity_, {"LC_ALL=C"}),
+                          .environment = tool_environment(host_.identity(), {"LC_ALL=C"}),
                           .on_output = {}};
-        const auto told = co_await run_child(server_.identity_, std::move(command), after(kVersionPatience));
+        const auto told = co_await run_child(host_.identity(), std::move(command), after(kVersionPatience));
         if (told && told->succeeded()) version_ = version_printed(told->output);
     }
     search_again_ = after(version_ ? kBetweenSearches : kAfterFailedSearch);

@@ -8,13 +8,14 @@
 #include <optional>
 #include <string>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/host.h"
+#include "postgres/server/runtime.h"
 
 namespace pgherd::postgres {
 
-class Instance::InstalledVersion {
+class InstalledVersion {
   public:
-    explicit InstalledVersion(Instance& server) : server_(server) {}
+    InstalledVersion(Runtime& runtime, const Host& host);
 
     // Called at the end of each observation. Another version than the running one is a pending restart.
     void look(PostgresState& state);
@@ -23,7 +24,9 @@ class Instance::InstalledVersion {
     std::string stamp() const;
     asio::awaitable<void> ask();
 
-    Instance& server_;
+    Runtime& runtime_;
+    const Host& host_;
+
     std::string program_;
     std::string stamp_;           // of the program and of the configuration that led to it
     std::optional<int> version_;  // as server_version_num

@@ -37,8 +37,8 @@ std::string drop_statement(const std::string& name) {
 
 }  // namespace
 
-void Instance::Slots::want(std::map<std::string, LogicalSlot> wanted) {
-    const bool primary = promoting_ || server_.answer_.primary();
+void Slots::want(std::map<std::string, LogicalSlot> wanted) {
+    const bool primary = promoting_ || observer_.answer().primary();
     if (!primary) inherited_.clear();
     for (const auto& [name, slot] : wanted) {
         if (slot.confirmed.valid() && !(primary && was_primary_)) inherited_.insert(name);
@@ -51,14 +51,14 @@ void Instance::Slots::want(std::map<std::string, LogicalSlot> wanted) {
     std::erase_if(inherited_, [&](const std::string& name) { return !wanted_.contains(name); });
 }
 
-Async<void> Instance::Slots::keep_logical_slots() {
-    if (keeping_ || promoting_ || !server_.answer_.in_recovery) co_return Status{};
+Async<void> Slots::keep_logical_slots() {
+    if (keeping_ || promoting_ || !observer_.answer().in_recovery) co_return Status{};
     keeping_ = true;
     struct Keeping {
         Slots& slots;
         ~Keeping() { slots.keeping_ = false; }
     } const keeping{*this};
-    const bool primary = was_primary_ = server_.answer_.primary();
+    const bool primary = was_primary_ = observer_.answer().primary();
     Status result = co_await drop_former_slots();
     const std::map<std::string, LogicalSlot> wanted = wanted_;
     for (const auto& [name, slot] : wanted) {
@@ -75,13 +75,13 @@ Async<void> Instance::Slots::keep_logical_slots() {
     if (primary)
         outdated_.clear();
     else if (const Status compared = co_await compare_copies(); !compared)
-        server_.log_.debug("logical-slots", compared.error().message);
+        runtime_.log().debug("logical-slots", compared.error().message);
     tell_troubles();
     co_return result;
 }
 
 // Nobody advances what the configuration no longer has, so it would hold WAL for ever.
-Async<void> Instance::Slots::drop_former_slots() {
+Async<void> Slots::drop_former_slots() {
     std::set<std::string> own = noted(kOwnLogicalSlots);
     std::vector<std::string> former;
     std::erase_if(own, [&](const std::string& name) {
@@ -98,11 +98,11 @@ Async<void> Instance::Slots::drop_former_slots() {
     std::erase_if(missed, [&](const std::string& name) { return !was_primary_ || !wanted_.contains(name); });
     PGHERD_CO_CHECK(note(kMissedSlots, missed));
     for (const std::string& name : former)
-        PGHERD_CO_CHECK(co_await server_.query(drop_statement(name), after(kSlotStatementLimit)));
+        PGHERD_CO_CHECK(co_await sessions_.query(drop_statement(name), after(kSlotStatementLimit)));
     co_return Status{};
 }
 
-Async<void> Instance::Slots::keep_original(std::string name, SlotSpec spec) {
+Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     const auto slot = observed(name);
     if (slot) inherited_.erase(name);
     if (slot && is_as_specified(*slot, spec)) {
@@ -122,42 +122,44 @@ Async<void> Instance::Slots::keep_original(std::string name, SlotSpec spec) {
     // It is noted first, so that a crash cannot hide it.
     std::set<std::string> missed = noted(kMissedSlots);
     if (inherited_.contains(name) && missed.insert(name).second) {
-        server_.log_.error("logical-slot-missed",
-                           fmt::format("this primary has no copy of the logical slot {}, so it is made anew, "
-                                       "and its consumer misses changes",
-                                       name));
+        runtime_.log().error(
+            "logical-slot-missed",
+            fmt::format("this primary has no copy of the logical slot {}, so it is made anew, "
+                        "and its consumer misses changes",
+                        name));
         PGHERD_CO_CHECK(note(kMissedSlots, missed));
     }
     statements += fmt::format(
         "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
         "pg_replication_slots WHERE slot_name = {0})",
         quote_literal(name), quote_literal(spec.plugin),
-        server_.answer_.server_version >= 170000 ? ", failover => true" : "");
-    PGHERD_CO_TRY(const Table made, co_await server_.query(statements, after(kSlotStatementLimit),
-                                                           {{"dbname", spec.database}}));
+        observer_.answer().server_version >= 170000 ? ", failover => true" : "");
+    PGHERD_CO_TRY(const Table made, co_await sessions_.query(statements, after(kSlotStatementLimit),
+                                                             {{"dbname", spec.database}}));
     if (made.rows.empty() || inherited_.erase(name) > 0) co_return Status{};
     missed.erase(name);  // an administrator has dropped it since, and so knows
     co_return note(kMissedSlots, missed);
 }
 
-Async<void> Instance::Slots::keep_copy(std::string name, LogicalSlot slot) {
+Async<void> Slots::keep_copy(std::string name, LogicalSlot slot) {
     const auto copy = observed(name);
     if (!copy || !copy->confirmed_flush_lsn || copy->lost || copy->active || copy->synced) co_return Status{};
     if (!is_as_specified(*copy, slot.spec)) compare_not_before_ = {};
-    if (*copy->confirmed_flush_lsn >= std::min(slot.confirmed, server_.answer_.replayed)) co_return Status{};
+    if (*copy->confirmed_flush_lsn >= std::min(slot.confirmed, observer_.answer().replayed))
+        co_return Status{};
     Status advanced = co_await advance(name, slot, after(kSlotStatementLimit));
     // The copy needs WAL that is gone here. Without it, a new copy can be made.
     if (!advanced && advanced.error().sqlstate == sql::kUndefinedFile)
-        PGHERD_CO_CHECK(co_await server_.query(drop_statement(name), after(kSlotStatementLimit)));
+        PGHERD_CO_CHECK(co_await sessions_.query(drop_statement(name), after(kSlotStatementLimit)));
     co_return advanced;
 }
 
 // Never beyond what was replayed. After a promotion that is where the history of the former primary has
 // ended here: what follows is new to the consumer, whatever it has confirmed.
-Async<void> Instance::Slots::advance(std::string name, LogicalSlot slot, Instant deadline) {
+Async<void> Slots::advance(std::string name, LogicalSlot slot, Instant deadline) {
     const auto copy = observed(name);
     if (!copy || !copy->logical) co_return Status{};
-    PGHERD_CO_CHECK(co_await server_.query(
+    PGHERD_CO_CHECK(co_await sessions_.query(
         fmt::format("SELECT pg_replication_slot_advance(slot_name, goal) FROM pg_replication_slots, "
                     "least({}::pg_lsn, pg_last_wal_replay_lsn(), confirmed_flush_lsn + {}) AS goal "
                     "WHERE slot_name = {} AND NOT active AND confirmed_flush_lsn < goal",
@@ -168,14 +170,14 @@ Async<void> Instance::Slots::advance(std::string name, LogicalSlot slot, Instant
 
 // The store tells only positions. A slot may have been made anew as another kind, and a subscription changes
 // two_phase and failover by itself.
-Async<void> Instance::Slots::compare_copies() {
-    const auto& spec = server_.spec_;
-    const bool has_upstream = spec && !spec->upstream.none() && !server_.wanted_.dynamic.standby_cluster;
+Async<void> Slots::compare_copies() {
+    const auto& spec = configuration_.spec();
+    const bool has_upstream = spec && !spec->upstream.none() && !settings_.dynamic().standby_cluster;
     if (wanted_.empty() || !has_upstream || !compare_due_ || boottime_now() < compare_not_before_)
         co_return Status{};
     compare_not_before_ = after(kBetweenComparisons);
     const Upstream upstream = spec->upstream;
-    PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(upstream));
+    PGHERD_CO_TRY(const auto session, co_await sessions_.log_in_as_rewind(upstream));
     PGHERD_CO_TRY(
         const Table originals,
         co_await session->query("SELECT * FROM pg_catalog.pg_replication_slots", after(kSlotStatementLimit)));
@@ -193,7 +195,7 @@ Async<void> Instance::Slots::compare_copies() {
     co_return Status{};
 }
 
-void Instance::Slots::tell_troubles() {
+void Slots::tell_troubles() {
     std::vector<std::string> troubles;
     for (const std::string& name : noted(kMissedSlots))
         troubles.push_back(
@@ -218,9 +220,9 @@ void Instance::Slots::tell_troubles() {
         if (boottime_now() - failure.since >= kSlotPatience)
             troubles.push_back(fmt::format("The agent {}.", failure.why));
     if (troubles.empty())
-        server_.troubles_.erase("slots");
+        runtime_.troubles().erase("slots");
     else
-        server_.troubles_["slots"] = join(troubles, " ");
+        runtime_.troubles()["slots"] = join(troubles, " ");
 }
 
 }  // namespace pgherd::postgres

@@ -10,6 +10,7 @@
 #include "lib/base/text.h"
 #include "lib/eventloop/resolve.h"
 #include "postgres/host/server_processes.h"
+#include "postgres/server/rendering.h"
 
 namespace pgherd::postgres {
 
@@ -53,51 +54,53 @@ void tell_if_lasting(Troubles& troubles, const std::string& topic, bool holds, s
 
 }  // namespace
 
-void Instance::LoginWatch::look(PostgresState& state) {
-    const pid_t postmaster = state.running() ? server_.postmaster() : 0;
+LoginWatch::LoginWatch(Runtime& runtime, const Host& host, const Process& process)
+    : runtime_(runtime), host_(host), process_(process) {}
+
+void LoginWatch::look(PostgresState& state) {
+    const pid_t postmaster = state.running() ? process_.pid() : 0;
     if (postmaster != std::exchange(postmaster_, postmaster)) {
         probed_ = Logins::accepted;
         probed_at_ = boottime_now();
         crowded_until_ = {};
-        tell_if_lasting(server_.troubles_, "wal-senders", false, senders_used_up_since_, "");
+        tell_if_lasting(runtime_.troubles(), "wal-senders", false, senders_used_up_since_, "");
     }
     if (probed_ != Logins::accepted) state.logins = probed_;
     // A place that is free for a moment, until the next client takes it, ends no crowd.
     if (state.logins == Logins::used_up) crowded_until_ = after(kCrowdDisperses);
     if (state.logins == Logins::accepted && boottime_now() < crowded_until_) state.logins = Logins::used_up;
-    tell_if_lasting(server_.troubles_, "connections", state.logins == Logins::used_up, used_up_since_,
+    tell_if_lasting(runtime_.troubles(), "connections", state.logins == Logins::used_up, used_up_since_,
                     "clients are refused because no connection is left; end idle sessions, use a pooler, or "
                     "raise max_connections");
     const Duration passed = boottime_now() - probed_at_;
     if (postmaster == 0 || probes_ || passed < kClosestProbes) return;
     if (passed < kRoutineProbe && probed_ == Logins::accepted && waits_for_connections(postmaster)) return;
     probes_ = true;
-    server_.in_background(probe());
+    runtime_.spawn(probe());
 }
 
-void Instance::LoginWatch::conclude(Logins result) {
+void LoginWatch::conclude(Logins result) {
     if (result == std::exchange(probed_, result)) return;
     if (result == Logins::unanswered)
-        server_.log_.error("postmaster-hangs", "PostgreSQL does not answer new connections");
-    if (server_.events_) server_.events_(PostgresEvent::logins_changed);
+        runtime_.log().error("postmaster-hangs", "PostgreSQL does not answer new connections");
+    runtime_.emit(PostgresEvent::logins_changed);
 }
 
-asio::awaitable<void> Instance::LoginWatch::probe() {
+asio::awaitable<void> LoginWatch::probe() {
     const pid_t postmaster = postmaster_;
     const auto answer = co_await knock();
     // A probe that could not be made says nothing against the server.
-    if (!answer) server_.log_.debug("probe-failed", answer.error().message);
+    if (!answer) runtime_.log().debug("probe-failed", answer.error().message);
     if (postmaster == postmaster_) conclude(answer.value_or(Logins::accepted));
     probed_at_ = boottime_now();
     probes_ = false;
 }
 
 // Waits for as long as the postmaster is there, and tells meanwhile if it takes too long.
-Async<Logins> Instance::LoginWatch::knock() {
+Async<Logins> LoginWatch::knock() {
     const pid_t postmaster = postmaster_;
-    PGHERD_CO_TRY(const auto addresses,
-                  co_await resolve(local_host(server_.config_.postgres), server_.config_.postgres.port,
-                                   after(kSleepersTime)));
+    PGHERD_CO_TRY(const auto addresses, co_await resolve(local_host(host_.config().postgres),
+                                                         host_.config().postgres.port, after(kSleepersTime)));
     if (addresses.empty()) co_return fail("cannot probe PostgreSQL: it has no address");
     const auto& address = addresses.front();
     const int fd = ::socket(address.protocol().family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -120,21 +123,21 @@ Async<Logins> Instance::LoginWatch::knock() {
     co_return ::recv(fd, &said, 1, 0) == 1 ? Logins::used_up : Logins::accepted;
 }
 
-void Instance::LoginWatch::expect_members() {
+void LoginWatch::expect_members() {
     members_expected_until_ = after(kMembersConnect);
 }
 
 // Members come before outsiders only while they look for their new leader. Otherwise a member that is down
 // would cost some outsider its connection again and again.
-Async<void> Instance::LoginWatch::watch_senders(Connection& session, bool used_up, Instant deadline) {
-    tell_if_lasting(server_.troubles_, "wal-senders", used_up, senders_used_up_since_,
+Async<void> LoginWatch::make_room_for_members(sql::Connection& session, bool used_up, Instant deadline) {
+    tell_if_lasting(runtime_.troubles(), "wal-senders", used_up, senders_used_up_since_,
                     "all WAL senders are in use, so no further standby can connect; end other replication "
                     "connections, or raise max_wal_senders");
     if (!used_up || boottime_now() >= members_expected_until_) co_return Status{};
-    const std::string user = quote_literal(server_.config_.postgres.replication.username);
-    PGHERD_CO_TRY(const Table ended, co_await session.query(fmt::format(kEndOutsider, user), deadline));
+    const std::string user = quote_literal(host_.config().postgres.replication.username);
+    PGHERD_CO_TRY(const sql::Table ended, co_await session.query(fmt::format(kEndOutsider, user), deadline));
     if (!ended.rows.empty())
-        server_.log_.warning(
+        runtime_.log().warning(
             "sender-ended", fmt::format("all WAL senders are in use, so that of \"{}\" is ended for a member",
                                         ended.at(0, "application_name")));
     co_return Status{};

@@ -8,18 +8,22 @@
 
 #include <optional>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/host.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
+#include "postgres/sql/connection.h"
 
 namespace pgherd::postgres {
 
-class Instance::LoginWatch {
+class LoginWatch {
   public:
-    explicit LoginWatch(Instance& server) : server_(server) {}
+    LoginWatch(Runtime& runtime, const Host& host, const Process& process);
 
     // Called at the end of each observation. `state.logins` has what the agent's own session has learned.
     void look(PostgresState& state);
-    // Called after each answer of the server.
-    Async<void> watch_senders(Connection& session, bool used_up, Instant deadline);
+    // Called after each answer of the server. If all WAL senders are in use shortly after this server has
+    // become the primary, ends one that serves no member.
+    Async<void> make_room_for_members(sql::Connection& session, bool used_up, Instant deadline);
     // This server has become the primary, so the other members are about to connect.
     void expect_members();
     bool hangs() const { return probed_ == Logins::unanswered; }
@@ -29,7 +33,10 @@ class Instance::LoginWatch {
     Async<Logins> knock();
     void conclude(Logins result);
 
-    Instance& server_;
+    Runtime& runtime_;
+    const Host& host_;
+    const Process& process_;
+
     pid_t postmaster_ = 0;  // of which all that follows is known
     Logins probed_ = Logins::accepted;
     bool probes_ = false;

@@ -132,7 +132,7 @@ std::string_view observation_query() {
   'wal_level','track_commit_timestamp','wal_log_hints','hot_standby','listen_addresses','port','cluster_name']) name))
  FROM (SELECT pg_is_in_recovery() AS standby, pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
   WHERE backend_type = 'startup' AND wait_event IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')) AS has_read_own) r)",
-                    fmt::arg("slots", slots_column()), fmt::arg("accounts", Instance::OwnAccounts::column()));
+                    fmt::arg("slots", slots_column()), fmt::arg("accounts", OwnAccounts::column()));
     return query;
 }
 

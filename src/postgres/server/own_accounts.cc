@@ -7,8 +7,11 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/host/datadir.h"
 #include "postgres/scram/scram.h"
+#include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -71,22 +74,34 @@ HomeFacts home_facts(const Table& roles, const std::vector<Account>& accounts) {
 
 }  // namespace
 
-Instance::OwnAccounts::OwnAccounts(Instance& server)
-    : server_(server),
-      accepted_(read_password_file(read_file(password_file_path(server.config_)).value_or(""))) {}
+OwnAccounts::OwnAccounts(Runtime& runtime, const Host& host, const Process& process, const Settings& settings,
+                         PasswordChange& passwords, const Configuration& configuration,
+                         LoginRecovery& recovery, Sessions& sessions)
+    : runtime_(runtime),
+      host_(host),
+      process_(process),
+      settings_(settings),
+      passwords_(passwords),
+      configuration_(configuration),
+      recovery_(recovery),
+      sessions_(sessions),
+      accepted_(read_password_file(read_file(password_file_path(host.config())).value_or(""))) {
+    // Examine the accounts again, which removes the peer line once it is no longer needed.
+    recovery_.on_peer_login([this] { examined_.reset(); });
+}
 
-std::string_view Instance::OwnAccounts::column() {
+std::string_view OwnAccounts::column() {
     static const std::string column =
         fmt::format("(SELECT string_agg(own::text, '' ORDER BY place) FROM ({}) own)", account_rows());
     return column;
 }
 
-Async<void> Instance::OwnAccounts::look(Connection& session, std::string seen, const PostgresState& state,
-                                        Instant deadline) {
+Async<void> OwnAccounts::repair(Connection& session, std::string seen, const PostgresState& state,
+                                Instant deadline) {
     // A bootstrap makes the accounts itself.
-    if (state.data == DataDirectory::valid && !server_.restored_) {
+    if (state.data == DataDirectory::valid && !configuration_.restored()) {
         Circumstances now{.seen = std::move(seen),
-                          .accounts = accounts_of(server_.config_.postgres),
+                          .accounts = accounts_of(host_.config().postgres),
                           .standing = standing_of(state),
                           .primary = state.primary()};
         if (now.seen.empty() || now != examined_ || boottime_now() >= try_again_) {
@@ -96,21 +111,27 @@ Async<void> Instance::OwnAccounts::look(Connection& session, std::string seen, c
         }
         tell();
     }
-    if (server_.former_passwords_.empty() || !session.ok()) co_return Status{};
-    co_return co_await server_.change_passwords(session, state.streaming(), deadline);
+    if (passwords_.former().empty() || !session.ok()) co_return Status{};
+    const bool streaming = state.streaming();
+    PGHERD_CO_CHECK(co_await passwords_.change_passwords(session, deadline));
+    // A standby that is not streaming may have missed several changes.
+    const auto& spec = configuration_.spec();
+    if (!passwords_.former().empty() && !streaming && spec && spec->standby)
+        co_return co_await passwords_.drop_refused_passwords(spec->upstream, deadline);
+    co_return passwords_.write_password_file();
 }
 
 // The guard has a deadline only for a member that holds the lock.
-Instance::OwnAccounts::Standing Instance::OwnAccounts::standing_of(const PostgresState& state) const {
-    const DynamicConfig& cluster = server_.wanted_.dynamic;
+OwnAccounts::Standing OwnAccounts::standing_of(const PostgresState& state) const {
+    const DynamicConfig& cluster = settings_.dynamic();
     if (cluster.standby_cluster && !state.primary()) return Standing::in_standby_cluster;
     if (cluster.pause) return Standing::paused;
-    const std::int64_t deadline = server_.guard_.status().deadline;
+    const std::int64_t deadline = process_.status().deadline;
     const bool has_lock = deadline != guard::kDisarmed && deadline != guard::kNever;
     return state.primary() && has_lock ? Standing::leads : Standing::follows;
 }
 
-Async<void> Instance::OwnAccounts::examine(Connection& session, Circumstances now, Instant deadline) {
+Async<void> OwnAccounts::examine(Connection& session, Circumstances now, Instant deadline) {
     PGHERD_CO_TRY(const Table roles, co_await read_accounts(session, now.accounts, deadline));
     std::vector<Finding> findings;
     for (AccountFault& fault : home_faults(home_facts(roles, now.accounts)))
@@ -126,7 +147,7 @@ Async<void> Instance::OwnAccounts::examine(Connection& session, Circumstances no
             findings.push_back({.fault = std::move(fault),
                                 .account = &account,
                                 .sets_password = !role.exists,
-                                .wanted = server_.adopting_ && !role.exists});
+                                .wanted = recovery_.adopting() && !role.exists});
         if (!role.exists) continue;
         const PasswordState password = password_state(account, roles, row, now.primary);
         if (password == PasswordState::new_elsewhere)
@@ -140,26 +161,26 @@ Async<void> Instance::OwnAccounts::examine(Connection& session, Circumstances no
                  .account = &account,
                  .sets_password = true,
                  .wanted = password == PasswordState::new_here ||
-                           (server_.adopting_ && roles.at(row, "rolpassword").empty())});
+                           (recovery_.adopting() && roles.at(row, "rolpassword").empty())});
         if (account.administers) can_log_in = findings.empty() && behind.empty();
     }
     behind_ = std::move(behind);
-    if (findings.empty()) server_.adopting_ = false;
+    if (findings.empty()) recovery_.finish_adoption();
     PGHERD_CO_CHECK(co_await settle(session, std::move(findings), now.standing, deadline));
     if (!can_log_in) co_return Status{};
-    PGHERD_CO_CHECK(co_await allow_peer(false));
+    PGHERD_CO_CHECK(co_await recovery_.allow_peer(false));
     // A session in template1 would hinder CREATE DATABASE. The next observation opens a usual one.
     if (roles.at(0, "makeshift") == "t")
         static_cast<void>(co_await session.query("SELECT pg_terminate_backend(pg_backend_pid())", deadline));
     co_return Status{};
 }
 
-PasswordState Instance::OwnAccounts::password_state(const Account& account, const Table& roles,
-                                                    std::size_t row, bool primary) {
+PasswordState OwnAccounts::password_state(const Account& account, const Table& roles, std::size_t row,
+                                          bool primary) {
     if (!primary) witnessed_.clear();
     const std::string stored = roles.at(row, "rolpassword");
-    // change_passwords() is about to do the rest.
-    const FormerPasswords& former = server_.former_passwords_;
+    // PasswordChange is about to do the rest.
+    const FormerPasswords& former = passwords_.former();
     if (former.has(account.name) &&
         scram_accepts(stored, former.in_force({.username = account.name}).password))
         return PasswordState::right;
@@ -176,14 +197,14 @@ PasswordState Instance::OwnAccounts::password_state(const Account& account, cons
 }
 
 // The agent's own sessions load none, but pg_rewind and pgBackRest may log in as the superuser, too.
-Async<bool> Instance::OwnAccounts::libraries_are_missing(Instant deadline) {
-    const auto session = co_await server_.connect_local(deadline, {{"options", sql::usual_settings()}});
+Async<bool> OwnAccounts::libraries_are_missing(Instant deadline) {
+    const auto session = co_await sessions_.connect(deadline, {{"options", sql::usual_settings()}});
     co_return !session && session.error().sqlstate == sql::kUndefinedFile;
 }
 
 // Puts right what this member may, and words the rest.
-Async<void> Instance::OwnAccounts::settle(Connection& session, std::vector<Finding> findings,
-                                          Standing standing, Instant deadline) {
+Async<void> OwnAccounts::settle(Connection& session, std::vector<Finding> findings, Standing standing,
+                                Instant deadline) {
     std::vector<std::string> open;
     try_again_ = Instant::max();
     for (const Finding& finding : findings) {
@@ -210,12 +231,12 @@ Async<void> Instance::OwnAccounts::settle(Connection& session, std::vector<Findi
     }
     for (const std::string& sentence : open)
         if (std::ranges::find(open_, sentence) == open_.end())
-            server_.log_.warning("account-changed", sentence);
+            runtime_.log().warning("account-changed", sentence);
     open_ = std::move(open);
     co_return Status{};
 }
 
-Async<void> Instance::OwnAccounts::put_right(Connection& session, Finding finding, Instant deadline) {
+Async<void> OwnAccounts::put_right(Connection& session, Finding finding, Instant deadline) {
     std::string statements = finding.fault.remedy;
     if (finding.sets_password) {
         const Account& account = *finding.account;
@@ -231,17 +252,17 @@ Async<void> Instance::OwnAccounts::put_right(Connection& session, Finding findin
     PGHERD_CO_CHECK(co_await session.query(std::move(statements), deadline));
     if (finding.sets_password) accepted_[finding.account->name] = finding.account->password;
     if (finding.wanted) {
-        server_.log_.info("password-set",
-                          fmt::format("the new password of \"{}\" is set", finding.account->name));
+        runtime_.log().info("password-set",
+                            fmt::format("the new password of \"{}\" is set", finding.account->name));
         co_return Status{};
     }
-    server_.log_.warning("account-put-right", "pgherd has undone a change by SQL: " + finding.fault.what);
+    runtime_.log().warning("account-put-right", "pgherd has undone a change by SQL: " + finding.fault.what);
     undone_.insert(finding.fault.what);
     undone_until_ = after(kUndoneIsTold);
     co_return Status{};
 }
 
-void Instance::OwnAccounts::tell() {
+void OwnAccounts::tell() {
     const Instant now = boottime_now();
     std::vector<std::string> parts = open_;
     for (const auto& [user, from] : behind_)
@@ -259,9 +280,9 @@ void Instance::OwnAccounts::tell() {
             "which also ends this notice",
             fmt::join(undone_, ", ")));
     if (parts.empty())
-        server_.troubles_.erase("accounts");
+        runtime_.troubles().erase("accounts");
     else
-        server_.troubles_["accounts"] = join(parts, "; ");
+        runtime_.troubles()["accounts"] = join(parts, "; ");
 }
 
 }  // namespace pgherd::postgres

@@ -6,9 +6,7 @@
 // say what is wrong. A password that another member has set from its configuration is never undone, so a
 // failover does not take a rotation back (passwords.h).
 //
-// An agent that is locked out has ways back in, which last only as long as they are needed: a line for peer
-// authentication in a pg_hba.conf that pgherd writes or adopts, the database template1, and another
-// superuser's name.
+// login_recovery.h has the fallbacks of an agent that is locked out.
 #pragma once
 
 #include <map>
@@ -19,23 +17,28 @@
 #include <vector>
 
 #include "postgres/server/account_faults.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/host.h"
+#include "postgres/server/login_recovery.h"
+#include "postgres/server/password_change.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/sessions.h"
+#include "postgres/server/settings.h"
 
 namespace pgherd::postgres {
 
-class Instance::OwnAccounts {
+class OwnAccounts {
   public:
-    explicit OwnAccounts(Instance& server);
+    OwnAccounts(Runtime& runtime, const Host& host, const Process& process, const Settings& settings,
+                PasswordChange& passwords, const Configuration& configuration, LoginRecovery& recovery,
+                Sessions& sessions);
 
     // An SQL expression for the observation. Its value changes with the accounts, and holds no secret.
     static std::string_view column();
-    // Called after each answer of the server. `seen` is the value of column().
-    Async<void> look(Connection& session, std::string seen, const PostgresState& state, Instant deadline);
-    // The server has refused a login with these parameters. True: they are changed, and worth another try.
-    // `any_database`: the session need not be one of the database that they name.
-    Async<bool> locked_out(Error refusal, ConnectionParameters& parameters, bool any_database);
-    // The server has refused a statement of this session. True: it has a superuser's rights again.
-    Async<bool> regain_rights(Connection& session, Instant deadline);
+    // Undoes changes to the accounts, and rotates passwords. Called after each answer of the server.
+    // `seen` is the value of column().
+    Async<void> repair(Connection& session, std::string seen, const PostgresState& state, Instant deadline);
     // The configuration was read again. That is how an administrator answers what was said of a change.
     void reloaded() { undone_.clear(); }
 
@@ -65,10 +68,15 @@ class Instance::OwnAccounts {
                        Instant deadline);
     void tell();
 
-    // way_back_in.cc
-    Async<bool> allow_peer(bool allowed);
+    Runtime& runtime_;
+    const Host& host_;
+    const Process& process_;
+    const Settings& settings_;
+    PasswordChange& passwords_;
+    const Configuration& configuration_;
+    LoginRecovery& recovery_;
+    Sessions& sessions_;
 
-    Instance& server_;
     std::optional<Circumstances> examined_;
     Instant try_again_ = Instant::max();
     std::map<std::string, std::string> accepted_;  // the configured password that was right last, by user

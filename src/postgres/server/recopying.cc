@@ -7,10 +7,9 @@
 #include <filesystem>
 
 #include "cluster/model/wal_dir.h"
-#include "lib/base/files.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/common_wal.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/rewinding.h"
 #include "postgres/server/room.h"
 
 namespace pgherd::postgres {
@@ -38,33 +37,33 @@ std::optional<std::uint64_t> size_below(const std::string& data_dir, std::uint64
 
 }  // namespace
 
-Async<bool> Instance::copy_is_quicker(const Upstream& source) {
-    const PostgresConfig& postgres = config_.postgres;
+Async<bool> Rewinding::copy_is_quicker(const Upstream& source) {
+    const PostgresConfig& postgres = host_.config().postgres;
     // With these a user has said how it is to be done.
     if (!postgres.rewind_options.empty() || !postgres.basebackup.empty() ||
-        !postgres.create_replica_methods.empty() || !control_)
+        !postgres.create_replica_methods.empty() || !control_.last())
         co_return false;
     PGHERD_CO_TRY(const UpstreamHistory history,
-                  co_await upstream_history(source, after(std::chrono::seconds(5))));
+                  co_await histories_.upstream_history(source, after(std::chrono::seconds(5))));
     const auto left =
-        std::ranges::find(history.switchpoints, control_->timeline, &std::pair<Timeline, Lsn>::first);
+        std::ranges::find(history.switchpoints, control_.last()->timeline, &std::pair<Timeline, Lsn>::first);
     if (left == history.switchpoints.end()) co_return false;
-    const std::uint64_t wal = bytes_between(control_->redo, left->second);
+    const std::uint64_t wal = bytes_between(control_.last()->redo, left->second);
     if (wal <= kQuickRewind) co_return false;
-    const auto size = size_below(data_dir(), 2 * wal, !wal_dir_of(config_).empty());
+    const auto size = size_below(host_.data_dir(), 2 * wal, !wal_dir_of(host_.config()).empty());
     // The source has grown by no more than its WAL, as a rule.
-    if (!size || room_left(data_dir()) < 2 * (*size + bytes_between(left->second, history.position)))
+    if (!size || room_left(host_.data_dir()) < 2 * (*size + bytes_between(left->second, history.position)))
         co_return false;
-    PGHERD_CO_TRY(const auto tablespaces, co_await tablespaces_to_fill(source));
+    PGHERD_CO_TRY(const auto tablespaces, co_await copying_.tablespaces_to_fill(source));
     co_return tablespaces.empty();
 }
 
-Async<void> Instance::replace_by_copy(const Upstream& source, const Progress& progress) {
-    const std::string place = copy_scratch(data_dir());
-    PGHERD_CO_CHECK(make_directory(identity_, place));
-    PGHERD_CO_CHECK(co_await run_basebackup(source, "", progress, place));
-    PGHERD_CO_CHECK(write_file(identity_, place + "/standby.signal", ""));
-    co_return exchange_directories(data_dir(), place);
+Async<void> Rewinding::replace_by_copy(const Upstream& source, const Postgres::Progress& progress) {
+    const std::string place = copy_scratch(host_.data_dir());
+    PGHERD_CO_CHECK(make_directory(host_.identity(), place));
+    PGHERD_CO_CHECK(co_await copying_.run_basebackup(source, "", progress, place));
+    PGHERD_CO_CHECK(write_file(host_.identity(), place + "/standby.signal", ""));
+    co_return exchange_directories(host_.data_dir(), place);
 }
 
 }  // namespace pgherd::postgres

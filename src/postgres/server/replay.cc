@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -10,6 +11,7 @@
 #include "lib/base/text.h"
 #include "postgres/host/server_processes.h"
 #include "postgres/server/hangup.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -66,7 +68,7 @@ class SettingsRead {
     void look() {
         if (process_ != 0) watch_.look(std::to_string(process_));
     }
-    bool judge(const Instance::Replay::Step& step) {
+    bool judge(const Replay::Step& step) {
         process_ = step.startup.process;
         if (std::exchange(replayed_, step.replayed) != step.replayed) ++positions_;
         // Behind any of these it may start a WAL receiver before it comes to its settings.
@@ -87,44 +89,56 @@ class SettingsRead {
 
 }  // namespace
 
-Async<std::optional<ReplayObstacle>> Instance::Replay::find_obstacle(StartupWait startup, bool runs_command) {
+Replay::Replay(Runtime& runtime, const Host& host, ControlFile& control, const Process& process,
+               const Settings& settings, const Configuration& configuration, Sessions& sessions,
+               const Observer& observer)
+    : runtime_(runtime),
+      host_(host),
+      control_(control),
+      process_(process),
+      settings_(settings),
+      configuration_(configuration),
+      sessions_(sessions),
+      observer_(observer) {}
+
+Async<std::optional<ReplayObstacle>> Replay::find_obstacle(StartupWait startup, bool runs_command) {
     if (runs_command) co_return ReplayObstacle::restore_command;
     if (startup.waits_for_readers()) co_return ReplayObstacle::readers;
     if (startup.event == "RecoveryApplyDelay") co_return ReplayObstacle::delay;
     if (startup.event != "RecoveryPause") co_return std::nullopt;
     // PostgreSQL notes the primary's limits in pg_control before it pauses over them.
-    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
-    co_return is_too_low(settings_, control) ? ReplayObstacle::low_limits : ReplayObstacle::paused;
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    co_return is_too_low(running_settings_, control) ? ReplayObstacle::low_limits : ReplayObstacle::paused;
 }
 
-Async<void> Instance::Replay::end_readers(Connection& session, StartupWait startup, Instant deadline) {
+Async<void> Replay::end_readers(Connection& session, StartupWait startup, Instant deadline) {
     PGHERD_CO_TRY(const Table found, co_await session.query(conflicting_readers(startup), deadline));
     std::vector<pid_t> readers;
     for (std::size_t row = 0; row < found.rows.size(); ++row)
         readers.push_back(process_in(found, row, "pid"));
     if (readers.empty()) co_return Status{};
-    server_.log_.warning("readers-ended",
-                         fmt::format("sessions that hold up replay are ended: {}", fmt::join(readers, ", ")));
+    runtime_.log().warning(
+        "readers-ended", fmt::format("sessions that hold up replay are ended: {}", fmt::join(readers, ", ")));
     for (const pid_t reader : readers) terminate_process(reader);
     co_await await_processes_end(readers, std::min(deadline, after(milliseconds(500))));
     // It sleeps for up to a second between its own looks. This signal only wakes it.
-    if (startup.process == find_process(server_.postmaster(), ProcessKind::startup))
+    if (startup.process == find_process(process_.pid(), ProcessKind::startup))
         ::kill(startup.process, SIGUSR1);
     co_return Status{};
 }
 
-Async<Instance::Replay::Step> Instance::Replay::push(std::unique_ptr<Connection>& session,
-                                                     Duration archive_patience, Instant deadline) {
+Async<Replay::Step> Replay::push(std::unique_ptr<Connection>& session, Duration archive_patience,
+                                 Instant deadline) {
     const bool runs_command = look_at_commands();
     skip_silent_archive(archive_patience);
     if (commands_.end_other_command(std::max(archive_patience, kCommandPatience)))
-        server_.log_.warning("recovery-command-ended",
-                             "recovery_end_command or restore_command hangs, and is ended");
+        runtime_.log().warning("recovery-command-ended",
+                               "recovery_end_command or restore_command hangs, and is ended");
     if (!session || !session->ok()) {
-        PGHERD_CO_TRY(session, co_await server_.connect_local(deadline));
+        PGHERD_CO_TRY(session, co_await sessions_.connect(deadline));
     }
     // Unless it sleeps, it may not have noticed yet that the former readers are gone.
-    const bool sleeps = run_state(find_process(server_.postmaster(), ProcessKind::startup)) == 'S';
+    const bool sleeps = run_state(find_process(process_.pid(), ProcessKind::startup)) == 'S';
     PGHERD_CO_TRY(const Table answer, co_await session->query(kReplayQuestion, deadline));
     if (answer.rows.empty()) co_return fail(ErrorCode::conflict, "PostgreSQL is no standby any more");
     Step step{.startup = {process_in(answer, 0, "pid"), answer.at(0, "wait_event_type"),
@@ -137,13 +151,14 @@ Async<Instance::Replay::Step> Instance::Replay::push(std::unique_ptr<Connection>
     if (step.obstacle == ReplayObstacle::readers && sleeps)
         PGHERD_CO_CHECK(co_await end_readers(*session, step.startup, deadline));
     if (step.obstacle == ReplayObstacle::paused) {
-        server_.log_.warning("replay-resumed", "replay was paused, and is resumed: the cluster waits for it");
+        runtime_.log().warning("replay-resumed",
+                               "replay was paused, and is resumed: the cluster waits for it");
         PGHERD_CO_CHECK(co_await session->query("SELECT pg_wal_replay_resume()", deadline));
     }
     co_return step;
 }
 
-Async<void> Instance::Replay::catch_up(Duration archive_patience, Instant deadline) {
+Async<void> Replay::catch_up(Duration archive_patience, Instant deadline) {
     std::unique_ptr<Connection> session;
     Lsn goal;
     while (true) {
@@ -163,7 +178,7 @@ Async<void> Instance::Replay::catch_up(Duration archive_patience, Instant deadli
 
 // The process that replays WAL starts the one that receives it. So the latter stays away only when the former
 // has read that there is nobody to receive from.
-Async<void> Instance::Replay::await_receiver_end() {
+Async<void> Replay::await_receiver_end() {
     const Instant limit = after(seconds(10));
     Instant deadline = after(seconds(2));
     SettingsRead settings;
@@ -186,21 +201,19 @@ Async<void> Instance::Replay::await_receiver_end() {
     }
 }
 
-Duration Instance::Replay::begin_promotion() {
+Duration Replay::begin_promotion() {
     if (!lives_on_archive_) return kArchivePatience;
     commands_.use_archive();
     return kLastSourcePatience;
 }
 
-void Instance::hurry_replay(Done<void> done) {
-    run(replay_->catch_up(Duration::zero(), after(seconds(1))), done);
-}
-
 // The checkpointer runs archive_cleanup_command, and does nothing else meanwhile. A failure does no harm: the
 // command runs again after the next restartpoint.
-void Instance::end_cleanup_command() {
-    if (has_cleanup_command_ && kill_descendants(find_process(postmaster(), ProcessKind::checkpointer)))
-        log_.warning("recovery-command-ended", "archive_cleanup_command holds up a checkpoint, and is ended");
+void Replay::end_cleanup_command() {
+    if (observer_.has_cleanup_command() &&
+        kill_descendants(find_process(process_.pid(), ProcessKind::checkpointer)))
+        runtime_.log().warning("recovery-command-ended",
+                               "archive_cleanup_command holds up a checkpoint, and is ended");
 }
 
 }  // namespace pgherd::postgres

@@ -10,12 +10,20 @@
 #include <optional>
 #include <string>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/control_file.h"
+#include "postgres/server/host.h"
+#include "postgres/server/observation.h"
+#include "postgres/server/observer.h"
+#include "postgres/server/process.h"
 #include "postgres/server/recovery_commands.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/sessions.h"
+#include "postgres/server/settings.h"
 
 namespace pgherd::postgres {
 
-class Instance::Replay {
+class Replay {
   public:
     // How long an archive may deliver nothing while the cluster waits.
     static constexpr Duration kArchivePatience = std::chrono::seconds(2);
@@ -30,12 +38,14 @@ class Instance::Replay {
         pid_t receiver = 0;
     };
 
-    explicit Replay(Instance& server) : server_(server), commands_(server.identity_, server.data_dir()) {}
+    Replay(Runtime& runtime, const Host& host, ControlFile& control, const Process& process,
+           const Settings& settings, const Configuration& configuration, Sessions& sessions,
+           const Observer& observer);
     RecoveryCommands& commands() { return commands_; }
 
     // replay_watch.cc: beside everything else
     // Called after each answer of the server. Sets `replay_held`, and clears the way to the upstream.
-    Async<void> note(const ServerFacts& facts, PostgresState& state);
+    Async<void> supervise(const ServerFacts& facts, PostgresState& state);
     // Keeps a silent archive from holding up a standby that starts, or that could stream.
     void watch_archive();
     // The standby has been given another upstream, which it turns to only if its replay goes on.
@@ -52,6 +62,8 @@ class Instance::Replay {
     Async<void> await_receiver_end();
     // Gives the patience with the archive for the promotion that begins.
     Duration begin_promotion();
+    // Kills a running archive_cleanup_command, which blocks the checkpointer.
+    void end_cleanup_command();
 
   private:
     bool look_at_commands();
@@ -61,13 +73,21 @@ class Instance::Replay {
     void note_standstill(std::optional<ReplayObstacle> obstacle, pid_t startup, PostgresState& state);
     asio::awaitable<void> clear_way();
 
-    Instance& server_;
-    RecoveryCommands commands_;
+    Runtime& runtime_;
+    const Host& host_;
+    ControlFile& control_;
+    const Process& process_;
+    const Settings& settings_;
+    const Configuration& configuration_;
+    Sessions& sessions_;
+    const Observer& observer_;
+
+    RecoveryCommands commands_{host_.identity(), host_.data_dir()};
     // It doubles each time that it has run out, so that a slow archive gets through in the end.
     Duration usual_patience_ = kArchivePatience;
     bool has_answered_ = false;      // since it was started
     bool lives_on_archive_ = false;  // it belongs to a standby cluster, or has until a moment ago
-    std::map<std::string, std::string> settings_;  // with which the server runs
+    std::map<std::string, std::string> running_settings_;  // with which the server runs
     bool redirected_ = false;
     bool clears_way_ = false;
     std::string standstill_;  // changes when replay gets on

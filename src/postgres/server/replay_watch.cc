@@ -43,38 +43,37 @@ std::optional<ReplayObstacle> or_unknown(std::optional<ReplayObstacle> obstacle,
 
 }  // namespace
 
-bool Instance::Replay::look_at_commands() {
+bool Replay::look_at_commands() {
     // In a recovery that is to end by itself, a file that is missing would be the end of the data.
-    if (server_.restored_ || !server_.custom_recovery_.empty()) return commands_.look(0);
-    return commands_.look(find_process(server_.postmaster(), ProcessKind::startup));
+    if (configuration_.restored() || !configuration_.custom_recovery().empty()) return commands_.look(0);
+    return commands_.look(find_process(process_.pid(), ProcessKind::startup));
 }
 
-bool Instance::Replay::skip_silent_archive(Duration patience) {
+bool Replay::skip_silent_archive(Duration patience) {
     if (!commands_.skip_silent_archive(patience)) return false;
-    server_.log_.warning("archive-skipped",
-                         "restore_command delivers nothing, so PostgreSQL goes on without it for a while");
+    runtime_.log().warning("archive-skipped",
+                           "restore_command delivers nothing, so PostgreSQL goes on without it for a while");
     return true;
 }
 
-void Instance::Replay::watch_archive() {
+void Replay::watch_archive() {
     commands_.use_archive_when_due();
     look_at_commands();
     if (skip_silent_archive(usual_patience_))
         usual_patience_ = std::min(2 * usual_patience_, kLongestArchivePatience);
 }
 
-void Instance::Replay::forget() {
+void Replay::forget() {
     commands_.use_archive();
     // A start that has failed may have needed the archive.
     if (std::exchange(has_answered_, false)) usual_patience_ = kArchivePatience;
     redirected_ = false;
     standstill_.clear();
-    server_.troubles_.erase("replay");
+    runtime_.troubles().erase("replay");
 }
 
 // One record may take long, so a process that works does not stand still.
-void Instance::Replay::note_standstill(std::optional<ReplayObstacle> obstacle, pid_t startup,
-                                       PostgresState& state) {
+void Replay::note_standstill(std::optional<ReplayObstacle> obstacle, pid_t startup, PostgresState& state) {
     std::string mark = obstacle ? to_string(state.replayed) : "";
     if (obstacle == ReplayObstacle::unknown) mark += run_time(startup);
     const Instant now = boottime_now();
@@ -82,21 +81,21 @@ void Instance::Replay::note_standstill(std::optional<ReplayObstacle> obstacle, p
     const Duration lasts = now - standstill_since_;
     if (lasts >= kStandstill) state.replay_held = obstacle;
     if (obstacle && obstacle != ReplayObstacle::delay && lasts >= kTroublingStandstill)
-        server_.troubles_["replay"] = fmt::format("replay stands still: {}", reason_and_remedy(*obstacle));
+        runtime_.troubles()["replay"] = fmt::format("replay stands still: {}", reason_and_remedy(*obstacle));
     else
-        server_.troubles_.erase("replay");
+        runtime_.troubles().erase("replay");
 }
 
-Async<void> Instance::Replay::note(const ServerFacts& facts, PostgresState& state) {
+Async<void> Replay::supervise(const ServerFacts& facts, PostgresState& state) {
     if (!state.standby()) {
         if (!standstill_.empty()) forget();
         commands_.use_archive_when_due();
         lives_on_archive_ = false;
         co_return Status{};
     }
-    settings_ = facts.settings;
+    running_settings_ = facts.settings;
     has_answered_ = true;
-    if (server_.wanted_.dynamic.standby_cluster) lives_on_archive_ = true;
+    if (settings_.dynamic().standby_cluster) lives_on_archive_ = true;
     const bool may_ask_archive = !state.streaming() && !facts.restore_command.empty();
     if (may_ask_archive) {
         watch_archive();
@@ -111,7 +110,7 @@ Async<void> Instance::Replay::note(const ServerFacts& facts, PostgresState& stat
     note_standstill(has_more ? or_unknown(obstacle, facts.startup) : std::nullopt, facts.startup.process,
                     state);
 
-    const Upstream upstream = server_.spec_ ? server_.spec_->upstream : Upstream{};
+    const Upstream upstream = configuration_.spec() ? configuration_.spec()->upstream : Upstream{};
     if (state.streaming() &&
         (facts.startup.waits_for_wal() ||
          (state.receiver->sender_host == upstream.host && state.receiver->sender_port == upstream.port)))
@@ -120,14 +119,13 @@ Async<void> Instance::Replay::note(const ServerFacts& facts, PostgresState& stat
     const bool cut_off =
         !state.streaming() && !state.primary_conninfo.empty() && state.replay_held == ReplayObstacle::readers;
     const bool held = obstacle == ReplayObstacle::readers || obstacle == ReplayObstacle::paused;
-    if ((cut_off || (redirected_ && held)) && !std::exchange(clears_way_, true))
-        server_.in_background(clear_way());
+    if ((cut_off || (redirected_ && held)) && !std::exchange(clears_way_, true)) runtime_.spawn(clear_way());
     co_return Status{};
 }
 
-asio::awaitable<void> Instance::Replay::clear_way() {
+asio::awaitable<void> Replay::clear_way() {
     const Status cleared = co_await catch_up(usual_patience_, after(std::chrono::seconds(30)));
-    if (!cleared) server_.log_.debug("replay-held", cleared.error().message);
+    if (!cleared) runtime_.log().debug("replay-held", cleared.error().message);
     clears_way_ = false;
 }
 

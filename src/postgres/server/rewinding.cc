@@ -1,17 +1,17 @@
-// Becoming a standby of a member whose history this instance has left, by pg_rewind.
+#include "postgres/server/rewinding.h"
+
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "lib/base/text.h"
+#include "postgres/formats/rewind_relay.h"
+#include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/common_wal.h"
 #include "postgres/server/copy_progress.h"
-#include "postgres/server/instance.h"
-#include "postgres/server/replay.h"
-#include "postgres/server/rewind_relay.h"
+#include "postgres/server/rendering.h"
 #include "postgres/server/wal_files.h"
-#include "postgres/sql/own_session.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -46,44 +46,41 @@ bool lost_its_connection(std::string_view output) {
 
 }  // namespace
 
-ConnectionParameters Instance::rewind_conninfo(const Upstream& source) const {
-    const PostgresConfig& postgres = config_.postgres;
-    const Credentials& user = postgres.rewind.username.empty() ? postgres.superuser : postgres.rewind;
-    auto conninfo = replication_conninfo(config_, source);
-    conninfo["user"] = user.username;
-    conninfo["dbname"] = "postgres";
-    conninfo["application_name"] = "pgherd rewind";
-    conninfo["options"] = sql::usual_settings();
-    add_options(conninfo, user, source);
-    return conninfo;
-}
+Rewinding::Rewinding(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
+                     const Settings& settings, PasswordChange& passwords, Configuration& configuration,
+                     const Sessions& sessions, Replay& replay, DataFiles& files, Histories& histories,
+                     Copying& copying)
+    : runtime_(runtime),
+      host_(host),
+      control_(control),
+      process_(process),
+      settings_(settings),
+      passwords_(passwords),
+      configuration_(configuration),
+      sessions_(sessions),
+      replay_(replay),
+      files_(files),
+      histories_(histories),
+      copying_(copying) {}
 
-Async<std::unique_ptr<Connection>> Instance::log_in_as_rewind(const Upstream& source) {
-    const PostgresConfig& postgres = config_.postgres;
-    const Credentials& user = postgres.rewind.username.empty() ? postgres.superuser : postgres.rewind;
-    auto parameters = rewind_conninfo(source);
-    parameters["password"] = former_passwords_.in_force(user).password;
-    return Connection::open(std::move(parameters), after(std::chrono::seconds(5)));
-}
-
-Async<void> Instance::reach_for_rewind(const Upstream& source) {
-    const auto session = co_await log_in_as_rewind(source);
+Async<void> Rewinding::reach_for_rewind(const Upstream& source) {
+    const auto session = co_await sessions_.log_in_as_rewind(source);
     if (!session)
         co_return fail(ErrorCode::unavailable, fmt::format("cannot rewind to {}:{}: {}", source.host,
                                                            source.port, session.error().message));
     co_return Status{};
 }
 
-Result<std::vector<std::string>> Instance::rewind_command(const std::string& source) const {
-    PGHERD_TRY(const Binaries programs, binaries());
+Result<std::vector<std::string>> Rewinding::rewind_command(const std::string& source) const {
+    PGHERD_TRY(const Binaries programs, host_.binaries());
     // pg_rewind puts this path into restore_command for %p, unquoted. So it runs in the data directory, where
     // the server runs that command, too.
     std::vector<std::string> argv{programs.path("pg_rewind"), "--target-pgdata=.",
                                   "--source-server=" + source, "--progress", "--no-sync"};
-    if (settings().parameters.contains("restore_command")) argv.push_back("--restore-target-wal");
-    if (config_dir() != data_dir() && programs.major() >= 15)
-        argv.push_back("--config-file=" + config_dir() + "/postgresql.conf");
-    const auto& options = config_.postgres.rewind_options;
+    if (settings_.in_effect().parameters.contains("restore_command")) argv.push_back("--restore-target-wal");
+    if (host_.config_dir() != host_.data_dir() && programs.major() >= 15)
+        argv.push_back("--config-file=" + host_.config_dir() + "/postgresql.conf");
+    const auto& options = host_.config().postgres.rewind_options;
     argv.insert(argv.end(), options.begin(), options.end());
     return argv;
 }
@@ -91,16 +88,17 @@ Result<std::vector<std::string>> Instance::rewind_command(const std::string& sou
 // pg_rewind names what it will copy before it writes anything. If it fails earlier, the directory is
 // unchanged, and the journal goes. Then the error tells whether the source was out of reach or pg_rewind
 // cannot do it (`invalid`).
-Async<void> Instance::run_rewind(const Upstream& source, const std::string& conninfo,
-                                 const Progress& progress) {
+Async<void> Rewinding::run_rewind(const Upstream& source, const std::string& conninfo,
+                                  const Postgres::Progress& progress) {
     PGHERD_CO_TRY(auto argv, rewind_command(conninfo));
-    replay_->forget();  // a former server may have left the archive skipped
+    replay_.forget();  // a former server may have left the archive skipped
     Watchword writes("need to copy");
     const auto result = co_await run_child(
-        identity_,
+        host_.identity(),
         {.argv = std::move(argv),
-         .environment = filling_environment({"PGPASSFILE=" + password_file_path(config_), "LC_ALL=C"}),
-         .working_directory = data_dir(),
+         .environment =
+             files_.filling_environment({"PGPASSFILE=" + password_file_path(host_.config()), "LC_ALL=C"}),
+         .working_directory = host_.data_dir(),
          .on_output =
              [&writes, report = reporter(progress)](std::string_view piece) {
                  writes.read(piece);
@@ -111,97 +109,96 @@ Async<void> Instance::run_rewind(const Upstream& source, const std::string& conn
     const std::string why = fmt::format("cannot rewind to {}:{}: {}", source.host, source.port,
                                         result ? "pg_rewind " + result->describe() : result.error().message);
     if (writes.seen()) co_return fail(why);
-    PGHERD_CO_CHECK(co_await sync_data());  // its crash recovery runs without fsync
-    PGHERD_CO_CHECK(clear_journal(data_dir()));
+    PGHERD_CO_CHECK(co_await host_.sync_data());  // its crash recovery runs without fsync
+    PGHERD_CO_CHECK(clear_journal(host_.data_dir()));
     if (!result || lost_its_connection(result->output)) co_return fail(ErrorCode::unavailable, why);
     const auto reached = co_await reach_for_rewind(source);
     co_return fail(reached ? ErrorCode::invalid : ErrorCode::unavailable, why);
 }
 
 // pg_rewind would copy all of the source's pg_wal: what is here already, and what is only kept for reuse.
-Async<void> Instance::rewind_without_common_wal(const Upstream& source, const Progress& progress) {
-    const auto history = co_await upstream_history(source, after(std::chrono::seconds(5)));
-    auto session = co_await log_in_as_rewind(source);
+Async<void> Rewinding::rewind_without_common_wal(const Upstream& source, const Postgres::Progress& progress) {
+    const auto history = co_await histories_.upstream_history(source, after(std::chrono::seconds(5)));
+    auto session = co_await sessions_.log_in_as_rewind(source);
     const auto prepare = [&]() -> Result<std::pair<RewindRelay, UnwantedWal>> {
         if (!history || !session) return std::unexpected(history ? session.error() : history.error());
-        PGHERD_TRY(RewindRelay relay, RewindRelay::open(std::move(*session), identity_.uid));
-        PGHERD_TRY(auto common,
-                   common_wal_files(data_dir(), *control_, history->switchpoints, history->timeline));
-        PGHERD_TRY(std::string last, wal_file_name(data_dir(), {history->timeline, history->position}));
-        PGHERD_CHECK(keep_wal(identity_, data_dir(), common));
+        PGHERD_TRY(RewindRelay relay, RewindRelay::open(std::move(*session), host_.identity().uid));
+        PGHERD_TRY(auto common, common_wal_files(host_.data_dir(), *control_.last(), history->switchpoints,
+                                                 history->timeline));
+        PGHERD_TRY(std::string last, wal_file_name(host_.data_dir(), {history->timeline, history->position}));
+        PGHERD_CHECK(keep_wal(host_.identity(), host_.data_dir(), common));
         return std::pair(std::move(relay), UnwantedWal{std::move(common), std::move(last)});
     };
     auto prepared = prepare();
     if (!prepared) {
-        log_.warning("rewind", "pg_rewind copies all WAL files: " + prepared.error().message);
-        co_return co_await run_rewind(source, conninfo_text(rewind_conninfo(source)), progress);
+        runtime_.log().warning("rewind", "pg_rewind copies all WAL files: " + prepared.error().message);
+        co_return co_await run_rewind(source, sql::conninfo_text(sessions_.rewind_conninfo(source)),
+                                      progress);
     }
     const std::string conninfo = prepared->first.conninfo();
-    Tasks relaying(loop_.context());
+    Tasks relaying(runtime_.loop().context());
     const std::unique_ptr<Tasks, void (*)(Tasks*)> closes(&relaying, [](Tasks* tasks) { tasks->close(); });
     relaying.spawn(RewindRelay::serve(std::move(prepared->first), std::move(prepared->second)));
     PGHERD_CO_CHECK(co_await run_rewind(source, conninfo, progress));
-    co_return put_kept_wal_back(identity_, data_dir());
+    co_return put_kept_wal_back(host_.identity(), host_.data_dir());
 }
 
-Async<void> Instance::rewind_in_place(const Upstream& source, const Progress& progress) {
-    PGHERD_CO_TRY(const bool was_standby, is_there(data_dir() + "/standby.signal"));
+Async<void> Rewinding::rewind_in_place(const Upstream& source, const Postgres::Progress& progress) {
+    PGHERD_CO_TRY(const bool was_standby, is_there(host_.data_dir() + "/standby.signal"));
     // After a crash, pg_rewind starts the server in single-user mode, which needs the lock file's place.
-    PGHERD_CO_CHECK(remove_former_locks());
-    PGHERD_CO_CHECK(write_journal(identity_, data_dir(), "rewind"));
+    PGHERD_CO_CHECK(files_.remove_former_locks());
+    PGHERD_CO_CHECK(write_journal(host_.identity(), host_.data_dir(), "rewind"));
     // Single-user mode refuses to start a standby. The file is back before the server is started.
-    if (auto removed = remove_file(data_dir() + "/standby.signal"); !removed) {
-        PGHERD_CO_CHECK(clear_journal(data_dir()));
+    if (auto removed = remove_file(host_.data_dir() + "/standby.signal"); !removed) {
+        PGHERD_CO_CHECK(clear_journal(host_.data_dir()));
         co_return removed;
     }
     if (progress) progress("rewinding");
     Status done = co_await rewind_without_common_wal(source, progress);
-    if (const Status dropped = co_await remove_files(drop_rewind_scratch); !dropped)
-        log_.warning("rewind", dropped.error().message);
-    if (done) done = co_await sync_copy(data_dir());
-    if (done || was_standby) PGHERD_CO_CHECK(write_file(identity_, data_dir() + "/standby.signal", ""));
+    if (const Status dropped = co_await files_.remove_files(drop_rewind_scratch); !dropped)
+        runtime_.log().warning("rewind", dropped.error().message);
+    if (done) done = co_await files_.sync_copy(host_.data_dir());
+    if (done || was_standby)
+        PGHERD_CO_CHECK(write_file(host_.identity(), host_.data_dir() + "/standby.signal", ""));
     co_return done;
 }
 
-Async<void> Instance::rewind(Upstream source, Progress progress) {
-    PGHERD_CO_CHECK(co_await take_directory("rewind"));
-    PGHERD_CO_TRY(const DataDirectory state, examine(data_dir()));
+Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
+    PGHERD_CO_CHECK(co_await files_.take_directory("rewind"));
+    PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot rewind: {} is no complete instance", data_dir()));
+                       fmt::format("cannot rewind: {} is no complete instance", host_.data_dir()));
     // Single-user mode, in which pg_rewind would run crash recovery, damages an instance that starts from a
     // backup.
-    PGHERD_CO_TRY(const bool starts_from_backup, is_there(data_dir() + "/backup_label"));
+    PGHERD_CO_TRY(const bool starts_from_backup, is_there(host_.data_dir() + "/backup_label"));
     if (starts_from_backup)
         co_return fail(
             ErrorCode::invalid,
             "cannot rewind: the instance has not finished starting from a backup (backup_label exists)");
-    spec_ = StartSpec{.standby = true, .upstream = source};
-    PGHERD_CO_TRY(control_, co_await read_control());
-    rewinds_ = true;
-    const Status configured = co_await write_configuration();
-    rewinds_ = false;
-    PGHERD_CO_CHECK(configured);
-    PGHERD_CO_CHECK(co_await drop_refused_passwords(source, after(std::chrono::seconds(5))));
+    configuration_.set_spec(StartSpec{.standby = true, .upstream = source});
+    PGHERD_CO_CHECK(co_await control_.read());
+    PGHERD_CO_CHECK(co_await configuration_.write_for_rewind());
+    PGHERD_CO_CHECK(co_await passwords_.drop_refused_passwords(source, after(std::chrono::seconds(5))));
     PGHERD_CO_CHECK(co_await reach_for_rewind(source));
-    PGHERD_CO_CHECK(binaries());
+    PGHERD_CO_CHECK(host_.binaries());
     bool copied = false;
     if ((co_await copy_is_quicker(source)).value_or(false)) {
-        log_.info("rewind", "the database is small beside its WAL, so it is copied instead");
+        runtime_.log().info("rewind", "the database is small beside its WAL, so it is copied instead");
         if (const Status replaced = co_await replace_by_copy(source, progress); !replaced)
-            log_.warning("rewind", replaced.error().message);
-        PGHERD_CO_TRY(copied, is_there(data_dir() + "/backup_label"));
-        PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
+            runtime_.log().warning("rewind", replaced.error().message);
+        PGHERD_CO_TRY(copied, is_there(host_.data_dir() + "/backup_label"));
+        PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
     }
     if (!copied) PGHERD_CO_CHECK(co_await rewind_in_place(source, progress));
-    PGHERD_CO_CHECK(forget_kept_settings());
-    PGHERD_CO_CHECK(co_await write_configuration());
-    control_.reset();
-    crashed_ = false;
-    PGHERD_CO_CHECK(clear_journal(data_dir()));
+    PGHERD_CO_CHECK(settings_.forget_kept_settings());
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    control_.forget();
+    process_.set_crashed(false);
+    PGHERD_CO_CHECK(clear_journal(host_.data_dir()));
     // The standby is consistent only when it has read a record behind the source's position. An idle source
     // that has just switched its WAL file would write none for a long time.
-    if (const auto session = co_await log_in_as_rewind(source))
+    if (const auto session = co_await sessions_.log_in_as_rewind(source))
         static_cast<void>(
             co_await (*session)->query("SELECT pg_catalog.txid_current()", after(std::chrono::seconds(5))));
     co_return Status{};

@@ -1,196 +1,148 @@
-// Writes the configuration files and has a running server read them.
-#include <algorithm>
-#include <csignal>
+#include "postgres/server/settings.h"
 
 #include <fmt/format.h>
-#include <sys/statvfs.h>
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "lib/json/json.h"
-#include "postgres/host/datadir.h"
-#include "postgres/server/instance.h"
+#include "postgres/host/child.h"
+#include "postgres/host/conf_file.h"
+#include "postgres/server/archive.h"
+#include "postgres/server/overruled.h"
 #include "postgres/server/parameters.h"
-#include "postgres/server/recovery_commands.h"
-#include "postgres/server/replay.h"
+#include "postgres/server/rendering.h"
 #include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-using std::chrono::seconds;
-
-std::int64_t size_of_volume(const std::string& path) {
-    struct statvfs volume{};
-    if (::statvfs(path.c_str(), &volume) != 0) return 0;
-    return static_cast<std::int64_t>(volume.f_blocks) * static_cast<std::int64_t>(volume.f_frsize);
+std::string in_words(const Parameters& refused) {
+    std::vector<std::string> parts;
+    for (const auto& [name, why] : refused) parts.push_back(fmt::format("{}: {}", name, why));
+    return join(parts, "; ");
 }
 
 }  // namespace
 
-namespace {
+Settings::Settings(Log& log, const Host& host) : log_(log), host_(host) {}
 
-std::string dynamic_config_path(const std::string& data_dir) {
-    return data_dir + "/patroni.dynamic.json";
+std::vector<std::string> Settings::Setback::differences() const {
+    std::vector<std::string> names;
+    for (const auto& [name, value] : wanted.parameters)
+        if (const auto found = instead.parameters.find(name);
+            found == instead.parameters.end() || found->second != value)
+            names.push_back(name);
+    for (const auto& [name, value] : instead.parameters)
+        if (!wanted.parameters.contains(name)) names.push_back(name);
+    if (wanted.hba != instead.hba || wanted.access != instead.access) names.emplace_back("pg_hba");
+    if (wanted.ident != instead.ident) names.emplace_back("pg_ident");
+    return names;
 }
 
-}  // namespace
-
-std::optional<JsonObject> kept_dynamic_config(const std::string& data_dir) {
-    const auto text = read_file(dynamic_config_path(data_dir));
-    auto document = text ? parse_json_object(*text) : std::unexpected(text.error());
-    return document && !document->empty() ? std::optional(std::move(*document)) : std::nullopt;
+UserSettings Settings::wanted_settings() const {
+    UserSettings wanted = user_settings(host_.config().postgres, dynamic_);
+    add_archiving(host_.config(), dynamic_, wanted.parameters);
+    for (const auto& [name, why] : refused_) wanted.parameters.erase(name);
+    return wanted;
 }
 
-Async<void> Instance::write_configuration() {
-    PGHERD_CO_CHECK(co_await leave_out_refused());
-    co_return write_files();
+const Settings::Setback* Settings::setback() const {
+    return setback_ && setback_->wanted == wanted_settings() ? &*setback_ : nullptr;
 }
 
-Status Instance::write_files() {
-    RenderInput input = render_input();
-    PGHERD_TRY(const std::optional<int> major, data_version(data_dir()));
-    input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
-    input.wal_volume = size_of_volume(data_dir() + "/pg_wal");
-    if (names_in_force_ != wanted_.synchronous_standby_names) names_in_force_.reset();
-    PGHERD_CHECK(make_directory(identity_, config_dir()));
-    const std::string conf = config_dir() + "/postgresql.conf";
-    const std::string base = config_dir() + "/postgresql.base.conf";
-    const auto absent = [](const Error& error) { return error.code == ErrorCode::not_found; };
-    PGHERD_CHECK(restore_patronis_copies());
-    PGHERD_TRY(const bool has_base, is_there(base));
-    if (!has_base) {
-        // Before the first start this is the file of initdb or of a former owner. Ours includes it.
-        const auto original = read_file(conf);
-        if (!original && !absent(original.error())) return std::unexpected(original.error());
-        PGHERD_CHECK(write_file(identity_, base, original.value_or("")));
-    }
-    const std::string auto_conf = data_dir() + "/postgresql.auto.conf";
-    const auto altered = read_file(auto_conf);
-    // A tool that has restored a backup may have left its settings there for the recovery.
-    const bool needed = restored_ && config_.bootstrap.custom_keep_existing_recovery_conf;
-    if (altered && !needed) {
-        const std::string kept = purge_auto_conf(*altered);
-        PGHERD_CHECK(
-            write_file(identity_, auto_conf, input.standby ? with_interruptible_commands(kept) : kept));
-    }
-    if (!altered && !absent(altered.error())) return std::unexpected(altered.error());
-    PGHERD_CHECK(write_password_file());
-    if (!wanted_.dynamic.document.empty())
-        PGHERD_CHECK(
-            write_file(identity_, dynamic_config_path(data_dir()), to_text(wanted_.dynamic.document)));
-    // A failover must not wait for a busy disk. Before each start the file is written anew.
-    PGHERD_CHECK(write_file(identity_, conf, postgresql_conf(input), 0600, Sync::later));
-    return write_access_files(input);
+UserSettings Settings::in_effect() const {
+    return setback() ? setback_->instead : wanted_settings();
 }
 
-// Patroni keeps copies of these files in the data directory, for a directory of settings that does not last.
-// They are out of date once pgherd has run the instance.
-Status Instance::restore_patronis_copies() const {
-    if (exists(config_dir() + "/postgresql.conf") || exists(kept_settings_path(data_dir()))) return {};
-    for (const std::string name : {"/postgresql.base.conf", "/pg_hba.conf", "/pg_ident.conf"})
-        if (const auto copy = read_file(data_dir() + name + ".backup"); copy && !exists(config_dir() + name))
-            PGHERD_CHECK(write_file(identity_, config_dir() + name, *copy));
-    return {};
+std::string Settings::socket_dir() const {
+    if (!host_.config().postgres.socket_dir.empty())
+        return host_.socket_path(host_.config().postgres.socket_dir);
+    const Parameters shared = in_effect().parameters;
+    if (const auto list = shared.find("unix_socket_directories");
+        list != shared.end() && !list->second.empty())
+        return host_.socket_path(directories_in(list->second).front());
+    return may_write(host_.identity(), "/var/run/postgresql") ? "/var/run/postgresql" : "/tmp";
 }
 
-// A file of users: the configuration names another one, or has no lines for the one that is there.
-bool Instance::belongs_to_users(const std::string& parameter, const std::string& file,
-                                const std::vector<std::string>& lines) const {
-    if (settings().parameters.contains(parameter)) return true;
-    if (!lines.empty()) return false;
-    const auto text = read_file(config_dir() + file);
-    return text && !is_written_here(*text);
+std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) const {
+    auto result = refused_;
+    result.merge(overruled_parameters(checked_));
+    if (access_left_out)
+        result["pg_hba"] =
+            "the users' `from` and tls.required need lines in it, but it is a file of your own";
+    if (setback())
+        for (const auto& name : setback_->differences()) result[name] = setback_->why;
+    return result;
 }
 
-bool Instance::users_decide_who_logs_in() const {
-    return belongs_to_users("hba_file", "/pg_hba.conf", settings().hba);
+Async<Parameters> Settings::find_refused(Parameters parameters) {
+    PGHERD_CO_TRY(const Binaries programs, host_.binaries());
+    co_return co_await refused_by(host_.identity(), programs.path("postgres"),
+                                  fmt::format("{}.check-{}.conf", host_.data_dir(), ++checks_),
+                                  upgrade::for_version(std::move(parameters), programs.major()));
 }
 
-Status Instance::write_access_files(const RenderInput& input) {
-    const std::string hba = config_dir() + "/pg_hba.conf";
-    const std::string ident = config_dir() + "/pg_ident.conf";
-    if (restored_) PGHERD_CHECK(put_aside(hba));
-    const bool ours = restored_ || !users_decide_who_logs_in();
-    access_left_out_ = !ours && !input.settings.access.empty();
-    if (ours) PGHERD_CHECK(write_file(identity_, hba, hba_conf(input)));
-    if (!belongs_to_users("ident_file", "/pg_ident.conf", input.settings.ident))
-        return write_file(identity_, ident, ident_conf(input));
-    if (input.settings.parameters.contains("ident_file")) return {};
-    PGHERD_TRY(std::string users, read_file(ident));
-    return write_file(identity_, ident, completed_ident_conf(input, std::move(users)));
+Async<Parameters> Settings::check_parameters(std::map<std::string, std::string> parameters) {
+    DynamicConfig config;
+    config.parameters = std::move(parameters);
+    co_return co_await find_refused(user_settings({}, config).parameters);
 }
 
-namespace {
-
-std::string place_aside(const std::string& file) {
-    return file + ".restored";
-}
-
-}  // namespace
-
-// The restored copy comes with a file of its own, which counts again once the copy is a cluster.
-Status Instance::put_aside(const std::string& file) const {
-    const auto text = read_file(file);
-    if (!text || is_written_here(*text)) return {};
-    return write_file(identity_, place_aside(file), *text);
-}
-
-Status Instance::put_back(const std::string& file) const {
-    const auto text = read_file(place_aside(file));
-    if (!text) return {};
-    PGHERD_CHECK(write_file(identity_, file, *text));
-    return remove_file(place_aside(file));
-}
-
-// An agent that was restarted learns from the server what its predecessor has set. The role may also have
-// changed by hand, or by a promotion whose end was not seen. A standby that is down stays one: it may have
-// died in its promotion.
-Async<void> Instance::learn_upstream() {
-    PGHERD_CO_TRY(const bool standby, is_there(data_dir() + "/standby.signal"));
-    if (spec_ && (spec_->standby == standby || (spec_->standby && gone()))) co_return Status{};
-    if (gone() || !standby) {
-        spec_ = StartSpec{.standby = standby};
+Async<void> Settings::leave_out_refused() {
+    const Parameters wanted = user_settings(host_.config().postgres, dynamic_).parameters;
+    if (wanted == checked_) co_return Status{};
+    const auto refused = co_await find_refused(wanted);
+    if (!refused) {
+        log_.warning("parameters-not-checked", refused.error().message);
         co_return Status{};
     }
-    PGHERD_CO_TRY(const Table answer, co_await query("SELECT current_setting('primary_conninfo') AS "
-                                                     "conninfo, current_setting('primary_slot_name') AS slot",
-                                                     after(seconds(5))));
-    StartSpec spec{.standby = true, .upstream = {.slot = answer.at(0, "slot")}};
-    const auto upstream =
-        sql::parse_connection_string(answer.at(0, "conninfo")).value_or(sql::ConnectionParameters{});
-    if (const auto host = upstream.find("host"); host != upstream.end()) spec.upstream.host = host->second;
-    if (const auto port = upstream.find("port"); port != upstream.end())
-        spec.upstream.port = static_cast<std::uint16_t>(parse_uint(port->second).value_or(5432));
-    if (const auto name = upstream.find("application_name"); name != upstream.end())
-        spec.upstream.application_name = name->second;
-    spec_ = std::move(spec);
+    if (!refused->empty() && *refused != refused_)
+        log_.warning("parameters-refused",
+                     "PostgreSQL runs without parameters that it refuses: " + in_words(*refused));
+    refused_ = *refused;
+    checked_ = wanted;
     co_return Status{};
 }
 
-Async<void> Instance::follow(Upstream upstream) {
-    if (gone()) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL does not run");
-    PGHERD_CO_TRY(const bool standby, is_there(data_dir() + "/standby.signal"));
-    if (!standby) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL is no standby");
-    spec_ = StartSpec{.standby = true, .upstream = std::move(upstream)};
-    // Every supported version accepts a new primary_conninfo on reload.
-    PGHERD_CO_CHECK(co_await write_configuration());
-    PGHERD_CO_CHECK(co_await send_signal(SIGHUP));
-    if (spec_->upstream.none()) co_return co_await replay_->await_receiver_end();
-    replay_->redirected();
-    co_return Status{};
+Status Settings::keep_settings() const {
+    return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text(in_effect()));
 }
 
-Async<void> Instance::reload() {
-    PGHERD_CO_CHECK(co_await learn_upstream());
-    PGHERD_CO_TRY(const DataDirectory state, examine(data_dir()));
-    if (state != DataDirectory::valid)
-        co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot reload: {} is no complete instance", data_dir()));
-    PGHERD_CO_CHECK(co_await write_configuration());
-    if (gone()) co_return Status{};
-    co_return co_await send_signal(SIGHUP);
+// A copied data directory holds the settings of its source.
+Status Settings::forget_kept_settings() const {
+    return remove_file(kept_settings_path(host_.data_dir()));
+}
+
+Async<bool> Settings::go_back(bool everything, std::string why) {
+    const auto text = read_file(kept_settings_path(host_.data_dir()));
+    if (!text) co_return false;
+    PGHERD_CO_TRY(const UserSettings kept, read_kept(*text));
+    Setback setback{.wanted = wanted_settings(), .instead = kept, .why = std::move(why)};
+    if (!everything) {
+        std::string description;
+        PGHERD_CO_TRY(const Binaries programs, host_.binaries());
+        PGHERD_CO_TRY(const ChildResult result,
+                      co_await run_child(
+                          host_.identity(),
+                          {.argv = {programs.path("postgres"), "--describe-config"},
+                           .environment = tool_environment(host_.identity(), {"LC_ALL=C"}),
+                           .on_output = [&description](std::string_view piece) { description += piece; }},
+                          after(std::chrono::seconds(10))));
+        if (!result.succeeded()) co_return false;
+        setback.instead = setback.wanted;
+        for (const auto& [name, unused] : read_at_start(description)) {
+            setback.instead.parameters.erase(name);
+            if (const auto found = kept.parameters.find(name); found != kept.parameters.end())
+                setback.instead.parameters.insert(*found);
+        }
+    }
+    if (setback.instead == in_effect()) co_return false;
+    setback_ = std::move(setback);
+    log_.error(
+        "settings-taken-back",
+        fmt::format("PostgreSQL gets back its former {}, as it does not start with the new settings: {}",
+                    join(setback_->differences(), ", "), setback_->why));
+    co_return true;
 }
 
 }  // namespace pgherd::postgres

@@ -15,15 +15,17 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/formats/slot_file.h"
 #include "postgres/host/datadir.h"
+#include "postgres/server/rendering.h"
 #include "postgres/server/room.h"
-#include "postgres/server/slot_file.h"
 #include "postgres/server/slots.h"
 
 namespace pgherd::postgres {
 
-struct Instance::Slots::Copy {
+struct Slots::Copy {
     std::string name;
     std::string state;
     std::vector<std::string> needs;  // paths in the data directory
@@ -96,10 +98,9 @@ Status check_settings_for(Parameters settings, std::size_t slots) {
 }  // namespace
 
 // Leaves out the slots that the source does not have, or that need too much WAL.
-Async<std::vector<Instance::Slots::Copy>> Instance::Slots::plan_copies(Connection& source,
-                                                                       std::vector<std::string> names,
-                                                                       Instant deadline) {
-    const std::string& data_dir = server_.data_dir();
+Async<std::vector<Slots::Copy>> Slots::plan_copies(Connection& source, std::vector<std::string> names,
+                                                   Instant deadline) {
+    const std::string& data_dir = host_.data_dir();
     PGHERD_CO_TRY(const auto own_wal, names_in_wal(data_dir));
     const std::string oldest = oldest_segment(own_wal);
     const std::uint64_t most = std::min(kMostFetchedWal, room_left(data_dir).value_or(0) / 4);
@@ -139,15 +140,15 @@ Async<std::vector<Instance::Slots::Copy>> Instance::Slots::plan_copies(Connectio
             if (map.starts_with("map-") && !map.contains('/'))
                 copy.needs.push_back("pg_logical/mappings/" + map);
         if (!exists(slot_directory(data_dir, name))) ++slots;
-        PGHERD_CO_CHECK(check_settings_for(command_line(server_.render_input()), slots));
+        PGHERD_CO_CHECK(check_settings_for(command_line(configuration_.render_input()), slots));
         copies.push_back(std::move(copy));
     }
     co_return copies;
 }
 
 // Only a WAL file must be there. A new slot has no snapshot yet, and a mapping goes when no slot needs it.
-Async<void> Instance::Slots::fetch_file(Connection& source, std::string path, Instant deadline) {
-    const std::string target = fmt::format("{}/{}", server_.data_dir(), path);
+Async<void> Slots::fetch_file(Connection& source, std::string path, Instant deadline) {
+    const std::string target = fmt::format("{}/{}", host_.data_dir(), path);
     if (exists(target)) co_return Status{};
     const bool is_wal = path.starts_with("pg_wal/");
     std::string content;
@@ -164,69 +165,56 @@ Async<void> Instance::Slots::fetch_file(Connection& source, std::string path, In
     }
     // To archive it is the business of the source.
     if (is_wal)
-        PGHERD_CO_CHECK(write_file(server_.identity_,
-                                   fmt::format("{}/pg_wal/archive_status/{}.done", server_.data_dir(),
+        PGHERD_CO_CHECK(write_file(host_.identity(),
+                                   fmt::format("{}/pg_wal/archive_status/{}.done", host_.data_dir(),
                                                std::filesystem::path(path).filename().string()),
                                    "", 0600, Sync::later));
-    co_return write_file(server_.identity_, target, content);
+    co_return write_file(host_.identity(), target, content);
 }
 
-Async<void> Instance::Slots::fetch_copies(Upstream source, std::vector<std::string> names) {
+Async<void> Slots::fetch_copies(Upstream source, std::vector<std::string> names) {
     const Instant deadline = after(kFetchLimit);
-    PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(source));
+    PGHERD_CO_TRY(const auto session, co_await sessions_.log_in_as_rewind(source));
     PGHERD_CO_TRY(const auto copies, co_await plan_copies(*session, std::move(names), deadline));
     for (const Copy& copy : copies) {
         for (const std::string& path : copy.needs)
             PGHERD_CO_CHECK(co_await fetch_file(*session, path, deadline));
         PGHERD_CO_CHECK(
-            install_slot(server_.identity_, slot_directory(server_.data_dir(), copy.name), copy.state));
+            install_slot(host_.identity(), slot_directory(host_.data_dir(), copy.name), copy.state));
         outdated_.erase(copy.name);
-        server_.log_.info("logical-slot-copied", fmt::format("the logical slot {} was copied", copy.name));
+        runtime_.log().info("logical-slot-copied", fmt::format("the logical slot {} was copied", copy.name));
     }
     co_return Status{};
 }
 
-asio::awaitable<void> Instance::Slots::before_start(StartSpec spec) {
+asio::awaitable<void> Slots::before_start(StartSpec spec) {
     was_primary_ = false;
     compare_due_ = true;
     last_seen_.clear();
-    awaited_.clear();
+
     std::vector<std::string> names = permanent();
     if (!spec.standby || names.empty()) co_return;
-    const std::string& data_dir = server_.data_dir();
+    const std::string& data_dir = host_.data_dir();
     Status done;
     for (const std::string& name : slots_on_disk(data_dir))
         if (const auto file = read_slot_file(data_dir, name); file && done)
-            done = install_slot(server_.identity_, slot_directory(data_dir, name), file->unsynced);
+            done = install_slot(host_.identity(), slot_directory(data_dir, name), file->unsynced);
     std::erase_if(names, [&](const std::string& name) {
         const auto file = read_slot_file(data_dir, name);
         return file && !file->invalidated && !outdated_.contains(name);
     });
     const Upstream source = copy_from_.value_or(spec.upstream);
-    const bool copies = server_.config_.tags.may_lead() && !server_.wanted_.dynamic.standby_cluster;
+    const bool copies = host_.config().tags.may_lead() && !settings_.dynamic().standby_cluster;
     if (done && copies && !names.empty() && !source.none()) done = co_await fetch_copies(source, names);
     if (!done)
-        server_.log_.warning("logical-slots", "cannot copy the logical slots: " + done.error().message);
+        runtime_.log().warning("logical-slots", "cannot copy the logical slots: " + done.error().message);
 }
 
-Async<bool> Instance::Slots::copy_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
-    const Instant deadline = after(timeout);
-    {
-        PGHERD_CO_TRY(const auto session, co_await server_.log_in_as_rewind(source));
-        PGHERD_CO_TRY(const auto copies,
-                      co_await plan_copies(*session, std::move(names), after(kFetchLimit)));
-        if (copies.empty()) co_return false;
-        for (const Copy& copy : copies) outdated_.insert(copy.name);
-    }
-    PGHERD_CO_CHECK(co_await server_.learn_upstream());
-    PGHERD_CO_CHECK(co_await server_.stop(StopMode::fast, MemberName(), deadline));
-    copy_from_ = std::move(source);
-    const Status started =
-        co_await server_.start(server_.spec_.value_or(StartSpec{.standby = true}),
-                               std::max<Duration>(left_until(deadline), std::chrono::seconds(5)));
-    copy_from_.reset();
-    PGHERD_CO_CHECK(started);
-    co_return true;
+Async<bool> Slots::mark_for_copying(Upstream source, std::vector<std::string> names) {
+    PGHERD_CO_TRY(const auto session, co_await sessions_.log_in_as_rewind(source));
+    PGHERD_CO_TRY(const auto copies, co_await plan_copies(*session, std::move(names), after(kFetchLimit)));
+    for (const Copy& copy : copies) outdated_.insert(copy.name);
+    co_return !copies.empty();
 }
 
 }  // namespace pgherd::postgres

@@ -14,7 +14,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "postgres/server/slot_file.h"
+#include "postgres/formats/slot_file.h"
 #include "postgres/server/slots.h"
 
 namespace pgherd::postgres {
@@ -31,13 +31,13 @@ constexpr Duration kGapLimit = std::chrono::seconds(10);
 
 // Before version 17 the file of a slot may be behind what a streaming consumer has confirmed, even after a
 // clean stop.
-asio::awaitable<void> Instance::Slots::before_planned_stop() {
+asio::awaitable<void> Slots::before_planned_stop() {
     if (permanent().empty()) co_return;
-    const auto slots = co_await server_.query(
+    const auto slots = co_await sessions_.query(
         "SELECT slot_name, confirmed_flush_lsn FROM pg_replication_slots WHERE slot_type = 'logical'",
         after(std::chrono::seconds(1)));
     if (!slots) {
-        server_.log_.warning("logical-slots", "cannot see where the slots end: " + slots.error().message);
+        runtime_.log().warning("logical-slots", "cannot see where the slots end: " + slots.error().message);
         co_return;
     }
     for (std::size_t row = 0; row < slots->rows.size(); ++row)
@@ -45,14 +45,14 @@ asio::awaitable<void> Instance::Slots::before_planned_stop() {
             parse_lsn(slots->at(row, "confirmed_flush_lsn")).value_or(Lsn{});
 }
 
-void Instance::Slots::complete(PostgresState& state) {
+void Slots::complete(PostgresState& state) {
     if (state.in_recovery) observed_ = state.slots;
     for (SlotState& slot : state.slots)
         slot.outdated = state.standby() && (slot.synced || outdated_.contains(slot.name));
     if (!state.writes_no_more()) return;
     state.slots.clear();
     for (const std::string& name : permanent()) {
-        const auto file = read_slot_file(server_.data_dir(), name);
+        const auto file = read_slot_file(host_.data_dir(), name);
         if (!file || file->invalidated || !file->confirmed.valid()) continue;
         SlotState& slot = state.slots.emplace_back();
         slot.name = name;
@@ -64,7 +64,7 @@ void Instance::Slots::complete(PostgresState& state) {
 
 // Done when each copy is as far as the WAL here lets it be. Replay may not be there yet, and another session
 // may have the copy for a moment.
-Async<void> Instance::Slots::catch_up(Instant deadline) {
+Async<void> Slots::catch_up(Instant deadline) {
     const std::map<std::string, LogicalSlot> wanted = wanted_;
     Status result;
     for (const auto& [name, slot] : wanted) {
@@ -76,7 +76,7 @@ Async<void> Instance::Slots::catch_up(Instant deadline) {
             quote_literal(name), quote_literal(to_string(slot.confirmed)));
         while (true) {
             const Status advanced = co_await advance(name, slot, deadline);
-            PGHERD_CO_TRY(const Table left, co_await server_.query(behind, deadline));
+            PGHERD_CO_TRY(const Table left, co_await sessions_.query(behind, deadline));
             if (left.rows.empty()) break;
             if (!advanced && advanced.error().sqlstate != sql::kObjectInUse) {
                 result = advanced;
@@ -89,13 +89,13 @@ Async<void> Instance::Slots::catch_up(Instant deadline) {
 }
 
 // Clients may commit from the first moment on, and nothing tells that moment sooner than asking.
-Async<void> Instance::Slots::leave_gap(std::unique_ptr<Connection> session) {
-    const std::string trigger = server_.data_dir() + "/promote";
+Async<void> Slots::leave_gap(std::unique_ptr<Connection> session) {
+    const std::string trigger = host_.data_dir() + "/promote";
     Instant promoted_by;
     while (true) {
         // The file is there until the last WAL has been replayed, however long that takes.
         if (promoted_by == Instant{} || exists(trigger))
-            promoted_by = after(server_.config_.postgres.pg_ctl_timeout);
+            promoted_by = after(host_.config().postgres.pg_ctl_timeout);
         if (boottime_now() >= promoted_by) co_return fail(ErrorCode::timeout, "PostgreSQL is not promoted");
         PGHERD_CO_TRY(const Table switched,
                       co_await session->query_prepared("SELECT pg_switch_wal() WHERE NOT pg_is_in_recovery()",
@@ -125,43 +125,32 @@ Async<void> Instance::Slots::leave_gap(std::unique_ptr<Connection> session) {
     co_return Status{};
 }
 
-asio::awaitable<void> Instance::Slots::follow_promotion(std::shared_ptr<Instance> server,
-                                                        std::unique_ptr<Connection> session) {
-    Slots& slots = *server->slots_;
-    const std::map<std::string, LogicalSlot> handed_on = slots.wanted_;
-    Status done = co_await slots.leave_gap(std::move(session));
+asio::awaitable<void> Slots::follow_promotion(std::unique_ptr<Connection> session) {
+    const std::map<std::string, LogicalSlot> handed_on = wanted_;
+    Status done = co_await leave_gap(std::move(session));
     for (const auto& [name, slot] : handed_on)
-        if (const auto copy = slots.observed(name);
-            done && copy && copy->confirmed_flush_lsn < slot.confirmed)
-            done = co_await slots.advance(name, slot, after(kGapLimit));
-    slots.promoting_ = false;
+        if (const auto copy = observed(name); done && copy && copy->confirmed_flush_lsn < slot.confirmed)
+            done = co_await advance(name, slot, after(kGapLimit));
+    promoting_ = false;
     if (!done)
-        server->log_.warning("logical-slots",
-                             "cannot prepare the slots after the promotion: " + done.error().message);
+        runtime_.log().warning("logical-slots",
+                               "cannot prepare the slots after the promotion: " + done.error().message);
 }
 
-asio::awaitable<void> Instance::Slots::before_promotion() {
+asio::awaitable<void> Slots::before_promotion() {
     if (wanted_.empty()) co_return;
     const bool followed = std::exchange(promoting_, true);  // an earlier attempt is still waited for
     if (const Status caught = co_await catch_up(after(kCatchUp)); !caught)
-        server_.log_.warning("logical-slots",
-                             "cannot advance the slots before the promotion: " + caught.error().message);
+        runtime_.log().warning("logical-slots",
+                               "cannot advance the slots before the promotion: " + caught.error().message);
     if (followed) co_return;
-    auto session = co_await server_.connect_local(after(kCatchUp));
+    auto session = co_await sessions_.connect(after(kCatchUp));
     if (session) {
-        server_.tasks_.spawn(follow_promotion(server_.shared_from_this(), std::move(*session)));
+        runtime_.spawn(follow_promotion(std::move(*session)));
         co_return;
     }
     promoting_ = false;
-    server_.log_.warning("logical-slots", "cannot leave a gap in the WAL: " + session.error().message);
-}
-
-Async<void> Instance::Slots::await_standbys(std::vector<std::string> slots) {
-    if (server_.gone()) co_return fail(ErrorCode::conflict, "PostgreSQL does not run");
-    awaited_ = std::move(slots);
-    PGHERD_CO_CHECK(co_await server_.learn_upstream());
-    PGHERD_CO_CHECK(co_await server_.write_configuration());
-    co_return co_await server_.send_signal(SIGHUP);
+    runtime_.log().warning("logical-slots", "cannot leave a gap in the WAL: " + session.error().message);
 }
 
 }  // namespace pgherd::postgres

@@ -11,7 +11,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/host/datadir.h"
+#include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
@@ -63,49 +63,58 @@ std::vector<SlotChange> slot_changes(const PostgresState& server, std::map<std::
 
 }  // namespace
 
-std::set<std::string> Instance::Slots::noted(std::string_view file) const {
+Slots::Slots(Runtime& runtime, const Host& host, const Settings& settings, const Configuration& configuration,
+             Sessions& sessions, const Observer& observer)
+    : runtime_(runtime),
+      host_(host),
+      settings_(settings),
+      configuration_(configuration),
+      sessions_(sessions),
+      observer_(observer) {}
+
+std::set<std::string> Slots::noted(std::string_view file) const {
     std::set<std::string> names;
-    if (const auto text = read_file(fmt::format("{}/{}", server_.data_dir(), file)))
+    if (const auto text = read_file(fmt::format("{}/{}", host_.data_dir(), file)))
         for (const auto& line : split(*text, '\n'))
             if (!trim(line).empty()) names.emplace(trim(line));
     return names;
 }
 
-Status Instance::Slots::note(std::string_view file, const std::set<std::string>& names) const {
+Status Slots::note(std::string_view file, const std::set<std::string>& names) const {
     if (names == noted(file)) return {};
-    return write_file(server_.identity_, fmt::format("{}/{}", server_.data_dir(), file),
+    return write_file(host_.identity(), fmt::format("{}/{}", host_.data_dir(), file),
                       join({names.begin(), names.end()}, "\n") + "\n");
 }
 
-bool Instance::Slots::ignored(const SlotState& slot) const {
+bool Slots::ignored(const SlotState& slot) const {
     const std::map<std::string, std::string> facts{{"name", slot.name},
                                                    {"type", slot.logical ? "logical" : "physical"},
                                                    {"database", slot.database},
                                                    {"plugin", slot.plugin}};
-    return std::ranges::any_of(server_.wanted_.dynamic.ignore_slots, [&](const auto& entry) {
+    return std::ranges::any_of(settings_.dynamic().ignore_slots, [&](const auto& entry) {
         return std::ranges::all_of(facts, [&](const auto& fact) {
             return !entry.contains(fact.first) || entry.at(fact.first) == fact.second;
         });
     });
 }
 
-std::optional<SlotState> Instance::Slots::observed(const std::string& name) const {
+std::optional<SlotState> Slots::observed(const std::string& name) const {
     const auto found = std::ranges::find(observed_, name, &SlotState::name);
     return found == observed_.end() ? std::nullopt : std::optional(*found);
 }
 
-std::vector<std::string> Instance::Slots::permanent() const {
+std::vector<std::string> Slots::permanent() const {
     std::vector<std::string> names;
-    for (const auto& [name, spec] : server_.wanted_.dynamic.slots)
+    for (const auto& [name, spec] : settings_.dynamic().slots)
         if (spec.logical) names.push_back(name);
     return names;
 }
 
-Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
+Async<void> Slots::sync_slots(std::map<std::string, Lsn> wanted) {
     std::set<std::string> ours = noted(kOwnPhysicalSlots);
     for (const SlotState& slot : observed_)
         if (ignored(slot)) ours.erase(slot.name);
-    const std::vector<SlotChange> changes = slot_changes(server_.answer_, wanted, ours);
+    const std::vector<SlotChange> changes = slot_changes(observer_.answer(), wanted, ours);
     // The names are noted before the slots are made. A slot that nobody remembers would hold WAL for ever.
     for (const auto& [name, unused] : wanted) ours.insert(name);
     PGHERD_CO_CHECK(note(kOwnPhysicalSlots, ours));
@@ -114,7 +123,7 @@ Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
     const Instant deadline = after(std::chrono::seconds(10));
     auto session = std::move(slot_session_);
     if (!session || !co_await session->ping(deadline)) {
-        PGHERD_CO_TRY(session, co_await server_.connect_local(deadline));
+        PGHERD_CO_TRY(session, co_await sessions_.connect(deadline));
     }
     Status result;
     for (const SlotChange& change : changes) {
@@ -129,20 +138,6 @@ Async<void> Instance::Slots::sync_slots(std::map<std::string, Lsn> wanted) {
     slot_session_until_ = after(kSlotSessionKept);
     PGHERD_CO_CHECK(note(kOwnPhysicalSlots, ours));
     co_return result;
-}
-
-void Instance::sync_slots(std::map<std::string, Lsn> wanted, Done<void> done) {
-    run(slots_->sync_slots(std::move(wanted)), done);
-}
-
-void Instance::keep_logical_slots(std::map<std::string, LogicalSlot> wanted, Done<void> done) {
-    slots_->want(std::move(wanted));
-    run(slots_->keep_logical_slots(), done);
-}
-
-void Instance::copy_slots(const Upstream& source, std::vector<std::string> names, Duration timeout,
-                          Done<bool> done) {
-    run(slots_->copy_slots(source, std::move(names), timeout), done);
 }
 
 }  // namespace pgherd::postgres

@@ -13,13 +13,19 @@
 #include <string_view>
 #include <vector>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/host.h"
+#include "postgres/server/observer.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/sessions.h"
+#include "postgres/server/settings.h"
 
 namespace pgherd::postgres {
 
-class Instance::Slots {
+class Slots {
   public:
-    explicit Slots(Instance& server) : server_(server) {}
+    Slots(Runtime& runtime, const Host& host, const Settings& settings, const Configuration& configuration,
+          Sessions& sessions, const Observer& observer);
 
     // --- slots.cc: physical slots
     Async<void> sync_slots(std::map<std::string, Lsn> wanted);
@@ -30,15 +36,17 @@ class Instance::Slots {
     Async<void> keep_logical_slots();
 
     // --- slot_copies.cc: how a standby gets its copies
-    Async<bool> copy_slots(Upstream source, std::vector<std::string> names, Duration timeout);
+    // Marks those of `names` that `source` can supply, so that the next start copies them. False if there are
+    // none.
+    Async<bool> mark_for_copying(Upstream source, std::vector<std::string> names);
+    // Overrides the source of the copies, which is normally the upstream.
+    void copy_from(std::optional<Upstream> source) { copy_from_ = std::move(source); }
     // PostgreSQL is down. A failure is logged, and does not hinder the start.
     asio::awaitable<void> before_start(StartSpec spec);
 
     // --- slot_handover.cc: what a change of the primary needs. Failures are logged, and hinder nothing.
     asio::awaitable<void> before_planned_stop();
     asio::awaitable<void> before_promotion();
-    Async<void> await_standbys(std::vector<std::string> slots);
-    const std::vector<std::string>& awaited() const { return awaited_; }
     // Called with each observation. Adds what the server does not tell: which copies are outdated, and where
     // the slots of a stopped server have ended.
     void complete(PostgresState& state);
@@ -71,10 +79,15 @@ class Instance::Slots {
 
     Async<void> catch_up(Instant deadline);
     Async<void> leave_gap(std::unique_ptr<Connection> session);
-    static asio::awaitable<void> follow_promotion(std::shared_ptr<Instance> server,
-                                                  std::unique_ptr<Connection> session);
+    asio::awaitable<void> follow_promotion(std::unique_ptr<Connection> session);
 
-    Instance& server_;
+    Runtime& runtime_;
+    const Host& host_;
+    const Settings& settings_;
+    const Configuration& configuration_;
+    Sessions& sessions_;
+    const Observer& observer_;
+
     std::unique_ptr<Connection> slot_session_;  // for sync_slots, as long as slots keep moving
     Instant slot_session_until_;
 
@@ -89,9 +102,8 @@ class Instance::Slots {
     std::set<std::string> outdated_;
     bool compare_due_ = true;
     Instant compare_not_before_;
-    std::optional<Upstream> copy_from_;     // during copy_slots()
+    std::optional<Upstream> copy_from_;     // see copy_from()
     std::map<std::string, Lsn> last_seen_;  // the confirmed positions when a planned stop began
-    std::vector<std::string> awaited_;
 };
 
 }  // namespace pgherd::postgres

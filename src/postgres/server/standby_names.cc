@@ -12,11 +12,11 @@
 // was flushed before the new setting was in force.
 #include "postgres/server/standby_names.h"
 
-#include <fmt/format.h>
+#include <csignal>
 
 #include "lib/base/text.h"
 #include "postgres/server/hangup.h"
-#include "postgres/server/instance.h"
+#include "postgres/server/reloader.h"
 
 namespace pgherd::postgres {
 
@@ -119,12 +119,12 @@ int StandbyNames::priority(std::string_view application_name) const {
     return 0;
 }
 
-Async<Lsn> Instance::confirm_standby_names(const std::string& names, bool switched_on, Instant deadline) {
+Async<Lsn> Reloader::confirm_standby_names(const std::string& names, bool switched_on, Instant deadline) {
     Settling settling(names, switched_on);
     std::unique_ptr<Connection> session;
     while (true) {
         if (!session) {
-            PGHERD_CO_TRY(session, co_await connect_local(deadline));
+            PGHERD_CO_TRY(session, co_await sessions_.connect(deadline));
         }
         settling.look();
         PGHERD_CO_TRY(const Table table, co_await session->query(kQuestion, deadline));
@@ -146,17 +146,17 @@ Async<Lsn> Instance::confirm_standby_names(const std::string& names, bool switch
 }
 
 // A standby acknowledges no commits. It gets the setting for the time after its promotion.
-Async<Lsn> Instance::set_synchronous_standby_names(std::string names) {
+Async<Lsn> Reloader::set_synchronous_standby_names(std::string names) {
     const Instant deadline = after(seconds(10));
-    if (gone())
+    if (process_.gone())
         co_return fail(ErrorCode::conflict, "cannot set synchronous_standby_names: PostgreSQL does not run");
     PGHERD_CO_CHECK(co_await learn_upstream());
-    const bool switched_on = !names.empty() && (!names_in_force_ || names_in_force_->empty());
-    wanted_.synchronous_standby_names = names;
-    PGHERD_CO_CHECK(co_await write_configuration());
-    PGHERD_CO_CHECK(co_await send_signal(SIGHUP));
+    const bool switched_on = !names.empty() && !configuration_.synchronous();
+    configuration_.want_standby_names(names);
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    PGHERD_CO_CHECK(co_await process_.send_signal(SIGHUP));
     PGHERD_CO_TRY(const Lsn position, co_await confirm_standby_names(names, switched_on, deadline));
-    if (wanted_.synchronous_standby_names == names) names_in_force_ = names;
+    configuration_.confirm_standby_names(names);
     co_return position;
 }
 

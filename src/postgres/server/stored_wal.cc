@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "postgres/backups/line.h"
+#include "postgres/formats/wal_format.h"
+#include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/wal_format.h"
-#include "postgres/host/wal_reader.h"
 #include "postgres/server/wal_directory.h"
 
 namespace pgherd::postgres {

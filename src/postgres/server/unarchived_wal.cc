@@ -9,8 +9,10 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/backups/catalog.h"
+#include "postgres/host/child.h"
 #include "postgres/server/archive.h"
 #include "postgres/server/wal_files.h"
 
@@ -61,15 +63,18 @@ std::string archive_command_for(std::string_view command, const std::string& dir
     return text;
 }
 
+UnarchivedWal::UnarchivedWal(Runtime& runtime, const Host& host, ControlFile& control, const Process& process)
+    : runtime_(runtime), host_(host), control_(control), process_(process) {}
+
 // A file that may still be written is copied, and so is one on another file system.
-Async<void> Instance::UnarchivedWal::keep_file(std::string name, bool is_complete) {
-    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
-    const Identity& identity = server_.identity_;
-    const std::string directory = unarchived_path(server_.data_dir(), control.system_id);
+Async<void> UnarchivedWal::keep_file(std::string name, bool is_complete) {
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    const Identity& identity = host_.identity();
+    const std::string directory = unarchived_path(host_.data_dir(), control.system_id);
     PGHERD_CO_CHECK(make_directory(identity, directory));
     PGHERD_CO_CHECK(make_directory(identity, directory + "/archive_status"));
     if (std::exchange(directory_, directory).empty()) waits_since_ = boottime_now();
-    const std::string from = server_.data_dir() + "/pg_wal/" + name, to = directory + "/" + name;
+    const std::string from = host_.data_dir() + "/pg_wal/" + name, to = directory + "/" + name;
     PGHERD_CO_CHECK(remove_file(to));
     if (!is_complete || ::link(from.c_str(), to.c_str()) != 0) {
         PGHERD_CO_TRY(const ChildResult copied,
@@ -83,12 +88,12 @@ Async<void> Instance::UnarchivedWal::keep_file(std::string name, bool is_complet
     co_return write_file(identity, status_file(directory, name, "ready"), "", 0600, Sync::later);
 }
 
-Async<void> Instance::UnarchivedWal::keep_ready_files() {
-    const std::string wal = server_.data_dir() + "/pg_wal";
+Async<void> UnarchivedWal::keep_ready_files() {
+    const std::string wal = host_.data_dir() + "/pg_wal";
     PGHERD_CO_TRY(const auto names, ready_files(wal));
     if (names.empty()) co_return Status{};
     for (const std::string& name : names) PGHERD_CO_CHECK(co_await keep_file(name, true));
-    PGHERD_CO_CHECK(co_await server_.sync_data());
+    PGHERD_CO_CHECK(co_await host_.sync_data());
     // If this server is promoted again, it shall not archive them a second time.
     for (const std::string& name : names) {
         std::error_code error;
@@ -98,32 +103,32 @@ Async<void> Instance::UnarchivedWal::keep_ready_files() {
     co_return Status{};
 }
 
-asio::awaitable<void> Instance::UnarchivedWal::keep() {
+asio::awaitable<void> UnarchivedWal::keep() {
     if (const Status kept = co_await keep_ready_files(); !kept)
-        server_.log_.warning("wal-not-archived",
-                             "the archive may lack WAL files, so make a new backup: " + kept.error().message);
+        runtime_.log().warning("wal-not-archived", "the archive may lack WAL files, so make a new backup: " +
+                                                       kept.error().message);
 }
 
 // The program tells it, so that ALTER SYSTEM counts and no server need run.
-Async<std::string> Instance::UnarchivedWal::archive_command() {
-    PGHERD_CO_TRY(const Binaries programs, server_.binaries());
+Async<std::string> UnarchivedWal::archive_command() {
+    PGHERD_CO_TRY(const Binaries programs, host_.binaries());
     PGHERD_CO_TRY(const ChildResult told,
-                  co_await run_child(server_.identity_,
+                  co_await run_child(host_.identity(),
                                      {.argv = {programs.path("postgres"), "-C", "archive_command", "-D",
-                                               server_.data_dir(), "--log_min_messages=fatal",
-                                               "--config-file=" + server_.config_dir() + "/postgresql.conf"},
-                                      .environment = tool_environment(server_.identity_, {"LC_ALL=C"})},
+                                               host_.data_dir(), "--log_min_messages=fatal",
+                                               "--config-file=" + host_.config_dir() + "/postgresql.conf"},
+                                      .environment = tool_environment(host_.identity(), {"LC_ALL=C"})},
                                      after(std::chrono::seconds(10))));
     if (!told.succeeded()) co_return fail("cannot learn archive_command: postgres " + told.describe());
     if (trim(told.output).empty()) co_return fail("there is no archive_command");
     co_return std::string(trim(told.output));
 }
 
-Async<void> Instance::UnarchivedWal::archive(Instant deadline) {
+Async<void> UnarchivedWal::archive(Instant deadline) {
     const std::string directory = directory_;
     PGHERD_CO_TRY(const std::string command, co_await archive_command());
     const bool archive_is_off = command == "(disabled)";
-    const std::string way = fmt::format("{}/{}", server_.data_dir(), kWayToKeptFiles);
+    const std::string way = fmt::format("{}/{}", host_.data_dir(), kWayToKeptFiles);
     if (::symlink(directory.c_str(), way.c_str()) != 0 && errno != EEXIST)
         co_return fail(fmt::format("cannot create {}: {}", way, std::strerror(errno)));
     while (!archive_is_off) {
@@ -132,10 +137,10 @@ Async<void> Instance::UnarchivedWal::archive(Instant deadline) {
         if (names.empty()) break;
         const std::string& name = names.front();
         const auto ran = co_await run_child(
-            server_.identity_,
+            host_.identity(),
             {.argv = {"/bin/sh", "-c", archive_command_for(command, kWayToKeptFiles, name)},
-             .environment = tool_environment(server_.identity_, {}),
-             .working_directory = server_.data_dir()},
+             .environment = tool_environment(host_.identity(), {}),
+             .working_directory = host_.data_dir()},
             std::min(deadline, after(kOneFile)));
         if (!ran || !ran->succeeded())
             co_return fail(fmt::format("cannot archive {}: archive_command {}", name,
@@ -153,21 +158,21 @@ Async<void> Instance::UnarchivedWal::archive(Instant deadline) {
     co_return Status{};
 }
 
-asio::awaitable<void> Instance::UnarchivedWal::archive_in_background() {
+asio::awaitable<void> UnarchivedWal::archive_in_background() {
     const Status archived = co_await archive(Instant::max());
     if (!archived && archived.error().message != std::exchange(failure_, archived.error().message))
-        server_.log_.warning("wal-not-archived", failure_);
+        runtime_.log().warning("wal-not-archived", failure_);
     next_attempt_ = after(std::min<Duration>((boottime_now() - waits_since_) / 4, std::chrono::minutes(1)));
     archives_ = false;
 }
 
-void Instance::UnarchivedWal::look(const PostgresState& state) {
+void UnarchivedWal::resume_archiving(const PostgresState& state) {
     // After a major upgrade the archive is another one. The steward pushes the former data's files.
     if (state.control && std::exchange(system_, state.control->system_id) != state.control->system_id)
-        if (std::string own = unarchived_path(server_.data_dir(), state.control->system_id);
+        if (std::string own = unarchived_path(host_.data_dir(), state.control->system_id);
             own != directory_) {
             if (waits())
-                server_.log_.warning(
+                runtime_.log().warning(
                     "wal-not-archived",
                     fmt::format("archive_command does not get the WAL of the former data in {}", directory_));
             directory_ = std::move(own);
@@ -176,65 +181,60 @@ void Instance::UnarchivedWal::look(const PostgresState& state) {
     // An administrator may have removed it.
     if (waits() && !is_there(directory_).value_or(true)) directory_.clear();
     if (waits() && boottime_now() - waits_since_ >= kTroublingWait)
-        server_.troubles_["archive"] = fmt::format(
+        runtime_.troubles()["archive"] = fmt::format(
             "WAL files of this former primary are not archived ({}); repair the archive, or "
             "archive the files in {} by hand and remove that directory",
             failure_.empty() ? "archive_command does not end" : failure_, directory_);
     else
-        server_.troubles_.erase("archive");
+        runtime_.troubles().erase("archive");
     if (waits() && state.running() && boottime_now() >= next_attempt_ && !std::exchange(archives_, true))
-        server_.in_background(archive_in_background());
+        runtime_.spawn(archive_in_background());
 }
 
 // Without the note, the last moments before a major upgrade are only missing from the recovery window.
-void Instance::UnarchivedWal::note_end(const ControlData& control) const {
+void UnarchivedWal::note_end(const ControlData& control) const {
     const WallTime now = wall_now();
     const care::Seal end{.written = now,
                          .complete = care::Checkmark{now, {control.timeline, control.checkpoint}}};
-    const Status noted = write_file(server_.identity_, end_of_wal_note(server_.config_, control.system_id),
+    const Status noted = write_file(host_.identity(), end_of_wal_note(host_.config(), control.system_id),
                                     care::write_seal(end), 0600, Sync::later);
-    if (!noted) server_.log_.warning("wal-not-archived", noted.error().message);
+    if (!noted) runtime_.log().warning("wal-not-archived", noted.error().message);
 }
 
 // PostgreSQL begins a new file for its last checkpoint, and does not archive that one. What is not archived
 // in time is kept for later.
-Async<void> Instance::UnarchivedWal::archive_with_last_checkpoint() {
+Async<void> UnarchivedWal::archive_with_last_checkpoint() {
     const Instant deadline = after(kRemainingWal);
-    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
-    if (!server_.gone() || control.state != ControlState::shut_down)
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    if (!process_.gone() || control.state != ControlState::shut_down)
         co_return fail(
             ErrorCode::conflict,
             "cannot archive the last WAL file: PostgreSQL was not shut down in order as a primary");
     PGHERD_CO_CHECK(co_await keep_ready_files());
-    PGHERD_CO_TRY(std::string last,
-                  wal_file_name(server_.data_dir(), {control.timeline, control.checkpoint}));
-    const std::string done = status_file(server_.data_dir() + "/pg_wal", last, "done");
+    PGHERD_CO_TRY(std::string last, wal_file_name(host_.data_dir(), {control.timeline, control.checkpoint}));
+    const std::string done = status_file(host_.data_dir() + "/pg_wal", last, "done");
     if (!exists(done)) {
         PGHERD_CO_CHECK(co_await keep_file(last, false));
-        PGHERD_CO_CHECK(write_file(server_.identity_, done, ""));
+        PGHERD_CO_CHECK(write_file(host_.identity(), done, ""));
     }
     if (!waits()) co_return Status{};
     co_return co_await archive(deadline);
 }
 
 // Clients wait meanwhile. What pgherd's own repositories do not take at once, the steward pushes later.
-Async<void> Instance::UnarchivedWal::archive_complete_files() {
-    PGHERD_CO_TRY(const ControlData control, co_await server_.read_control());
-    const bool permitted = exists(archive_permit(server_.config_));
+Async<void> UnarchivedWal::archive_complete_files() {
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    const bool permitted = exists(archive_permit(host_.config()));
     if (permitted && control.state == ControlState::shut_down) note_end(control);
     PGHERD_CO_CHECK(co_await keep_ready_files());
     if (!waits()) co_return Status{};
     PGHERD_CO_TRY(const std::string command, co_await archive_command());
-    if (!permitted || command != push_command(server_.config_))
+    if (!permitted || command != push_command(host_.config()))
         co_return co_await archive(after(kRemainingWal));
     if (const Status archived = co_await archive(after(kBeforeUpgrade)); !archived)
-        server_.log_.warning("wal-not-archived",
-                             "the steward tries again after the upgrade: " + archived.error().message);
+        runtime_.log().warning("wal-not-archived",
+                               "the steward tries again after the upgrade: " + archived.error().message);
     co_return Status{};
-}
-
-void Instance::archive_remaining_wal(Done<void> done) {
-    run(unarchived_->archive_with_last_checkpoint(), done);
 }
 
 }  // namespace pgherd::postgres

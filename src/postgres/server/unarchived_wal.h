@@ -9,18 +9,21 @@
 #include <optional>
 #include <string>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/control_file.h"
+#include "postgres/server/host.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
 
 namespace pgherd::postgres {
 
-class Instance::UnarchivedWal {
+class UnarchivedWal {
   public:
-    explicit UnarchivedWal(Instance& server) : server_(server) {}
+    UnarchivedWal(Runtime& runtime, const Host& host, ControlFile& control, const Process& process);
 
     // Called before a stopped instance becomes a standby, is rewound, or is moved aside. A failure is logged.
     asio::awaitable<void> keep();
     // Called at each observation: archives what is kept, in the background.
-    void look(const PostgresState& state);
+    void resume_archiving(const PostgresState& state);
     Async<void> archive_with_last_checkpoint();
     // The same without the file that PostgreSQL would go on with, before a major upgrade.
     Async<void> archive_complete_files();
@@ -34,7 +37,11 @@ class Instance::UnarchivedWal {
     Async<void> archive(Instant deadline);
     asio::awaitable<void> archive_in_background();
 
-    Instance& server_;
+    Runtime& runtime_;
+    const Host& host_;
+    ControlFile& control_;
+    const Process& process_;
+
     std::string directory_;           // empty: nothing waits
     std::optional<SystemId> system_;  // at the last look
     bool archives_ = false;

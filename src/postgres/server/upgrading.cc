@@ -4,12 +4,15 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/wakeup.h"
+#include "postgres/host/child.h"
 #include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/parameters.h"
-#include "postgres/server/unarchived_wal.h"
+#include "postgres/server/rendering.h"
+#include "postgres/upgrade/parameters.h"
 #include "postgres/upgrade/pg_upgrade.h"
 #include "postgres/upgrade/statistics.h"
 
@@ -54,28 +57,31 @@ ConfFiles read_settings(const std::string& config_dir, const std::string& data_d
 
 }  // namespace
 
-void Instance::observe(Instant deadline, Done<PostgresState> done) {
-    run(upgrade_->observe(deadline), done);
-}
+Upgrade::Upgrade(Runtime& runtime, const Host& host, ControlFile& control, const Process& process,
+                 UnarchivedWal& unarchived, Settings& settings, Sessions& sessions, Observer& observer,
+                 Monitor& monitor, Checkpoints& checkpoints, Copying& copying)
+    : runtime_(runtime),
+      host_(host),
+      control_(control),
+      process_(process),
+      unarchived_(unarchived),
+      settings_(settings),
+      sessions_(sessions),
+      observer_(observer),
+      monitor_(monitor),
+      checkpoints_(checkpoints),
+      copying_(copying) {}
 
-void Instance::upgrade(UpgradeStep step, UpgradePlan plan, Progress progress, Done<void> done) {
-    run(upgrade_->step(step, std::move(plan), std::move(progress)), done);
-}
-
-void Instance::upgrade_piece(std::size_t number, Done<std::string> done) {
-    run(upgrade_->piece(number), done);
-}
-
-asio::awaitable<void> Instance::Upgrade::recover() {
+asio::awaitable<void> Upgrade::recover() {
     if (!exists(workspace_.root())) co_return;
     Status recovered = co_await end_processes_with(workspace_.mark());
     if (recovered) recovered = workspace_.restore_control_file();
-    if (!recovered) server_.log_.error("upgrade", recovered.error().message);
+    if (!recovered) runtime_.log().error("upgrade", recovered.error().message);
 }
 
-Async<PostgresState> Instance::Upgrade::observe(Instant deadline) {
+Async<PostgresState> Upgrade::observe(Instant deadline) {
     if (while_converting_) co_return *while_converting_;
-    PGHERD_CO_TRY(PostgresState state, co_await server_.observe(deadline));
+    PGHERD_CO_TRY(PostgresState state, co_await monitor_.poll(deadline));
     state.has_upgrade_files = cancelled_ != nullptr || exists(workspace_.root());
     state.upgraded.reset();
     state.statistics_pending = rehearsed_ && exists(workspace_.statistics());
@@ -86,7 +92,7 @@ Async<PostgresState> Instance::Upgrade::observe(Instant deadline) {
 }
 
 // A step that still runs belongs to an upgrade that has ended, so it is ended, too.
-Async<void> Instance::Upgrade::step(UpgradeStep step, UpgradePlan plan, Progress progress) {
+Async<void> Upgrade::step(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress) {
     while (cancelled_) {
         *cancelled_ = true;
         PGHERD_CO_CHECK(co_await end_processes_with(workspace_.mark()));
@@ -101,7 +107,7 @@ Async<void> Instance::Upgrade::step(UpgradeStep step, UpgradePlan plan, Progress
     co_return done;
 }
 
-Async<void> Instance::Upgrade::run(UpgradeStep step, UpgradePlan plan, Progress progress) {
+Async<void> Upgrade::run(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress) {
     if (step == UpgradeStep::discard) co_return co_await discard();
     if (step == UpgradeStep::exchange) co_return exchange();
     PGHERD_CO_TRY(const upgrade::Job job, job_for(step, plan.upgrade, std::move(progress)));
@@ -112,16 +118,16 @@ Async<void> Instance::Upgrade::run(UpgradeStep step, UpgradePlan plan, Progress 
         if (!rehearsed_) co_return fail("the planner statistics were discarded");
         co_return co_await upgrade::restore_statistics(job, *rehearsed_);
     }
-    PGHERD_CO_CHECK(remember_programs(job.identity, server_.data_dir(),
-                                      {job.target.directory(), job.former.directory()}));
-    co_return co_await server_.quarantine();
+    PGHERD_CO_CHECK(
+        remember_programs(job.identity, host_.data_dir(), {job.target.directory(), job.former.directory()}));
+    co_return co_await copying_.quarantine();
 }
 
-Result<upgrade::Job> Instance::Upgrade::job_for(UpgradeStep step, const UpgradeRecord& upgrade,
-                                                Progress progress) const {
-    PGHERD_TRY(Binaries former, server_.binaries());
+Result<upgrade::Job> Upgrade::job_for(UpgradeStep step, const UpgradeRecord& upgrade,
+                                      Postgres::Progress progress) const {
+    PGHERD_TRY(Binaries former, host_.binaries());
     // The record may be of a later attempt than the upgrade that this member has missed.
-    const PostgresConfig& config = server_.config_.postgres;
+    const PostgresConfig& config = host_.config().postgres;
     const bool later = step == UpgradeStep::abandon && upgrade.phase != UpgradePhase::done;
     Result<Binaries> found = former;  // the statistics go into the version that runs
     if (step != UpgradeStep::statistics)
@@ -129,28 +135,28 @@ Result<upgrade::Job> Instance::Upgrade::job_for(UpgradeStep step, const UpgradeR
                       : find_other_version(config, former, upgrade.to, upgrade.bin_dir);
     if (later && !found) found = find_other_version(config, former, upgrade.from, "");
     PGHERD_TRY(Binaries target, std::move(found));
-    return upgrade::Job{.loop = &server_.loop_,
-                        .identity = server_.identity_,
+    return upgrade::Job{.loop = &runtime_.loop(),
+                        .identity = host_.identity(),
                         .workspace = workspace_,
                         .former = std::move(former),
                         .target = std::move(target),
-                        .superuser = server_.config_.postgres.superuser.username,
-                        .password_file = password_file_path(server_.config_),
+                        .superuser = host_.config().postgres.superuser.username,
+                        .password_file = password_file_path(host_.config()),
                         .progress = std::move(progress),
                         .cancelled = cancelled_};
 }
 
 // --- settings
 
-Result<upgrade::Settings> Instance::Upgrade::settings_in_files() const {
-    const ConfFiles files = read_settings(server_.config_dir(), server_.data_dir());
+Result<upgrade::Settings> Upgrade::settings_in_files() const {
+    const ConfFiles files = read_settings(host_.config_dir(), host_.data_dir());
     if (!files.faults.empty()) return fail(join(files.faults, "; "));
     upgrade::Settings settings;
     for (const auto& [name, setting] : files.settings) settings[name] = setting.value;
     return settings;
 }
 
-Status Instance::Upgrade::write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const {
+Status Upgrade::write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const {
     if (sockets.empty()) return fail("cannot make a directory in /tmp");
     const upgrade::ScratchPlace place{.hba_file = workspace_.path("hba.conf"),
                                       .ident_file = workspace_.path("ident.conf"),
@@ -173,14 +179,14 @@ Status Instance::Upgrade::write_scratch_settings(const upgrade::Job& job, const 
 }
 
 // pgherd converts what it writes itself, and the files in the data directory. Others belong to their owners.
-Async<void> Instance::Upgrade::check_settings(const upgrade::Job& job) {
-    const ConfFiles files = read_settings(server_.config_dir(), server_.data_dir());
-    const std::string own_file = server_.config_dir() + "/postgresql.conf:";
+Async<void> Upgrade::check_settings(const upgrade::Job& job) {
+    const ConfFiles files = read_settings(host_.config_dir(), host_.data_dir());
+    const std::string own_file = host_.config_dir() + "/postgresql.conf:";
     upgrade::Settings converted;
     upgrade::Settings as_they_are;
     for (const auto& [name, setting] : files.settings) {
         const bool converts =
-            setting.place.starts_with(own_file) || setting.place.starts_with(server_.data_dir() + "/");
+            setting.place.starts_with(own_file) || setting.place.starts_with(host_.data_dir() + "/");
         (converts ? converted : as_they_are)[name] = setting.value;
     }
     as_they_are.merge(upgrade::for_version(std::move(converted), job.target.major()));
@@ -202,12 +208,13 @@ Async<void> Instance::Upgrade::check_settings(const upgrade::Job& job) {
 
 // --- steps
 
-Async<void> Instance::Upgrade::rehearse(const upgrade::Job& job, const UpgradePlan& plan) {
+Async<void> Upgrade::rehearse(const upgrade::Job& job, const UpgradePlan& plan) {
     PGHERD_CO_CHECK(co_await discard());
-    upgrade::RunningServer running{.socket_dir = server_.socket_dir(), .port = server_.config_.postgres.port};
+    upgrade::RunningServer running{.socket_dir = settings_.socket_dir(),
+                                   .port = host_.config().postgres.port};
     {
         PGHERD_CO_TRY(const auto session,
-                      co_await server_.connect_local(after(kSurveyLimit), {{"dbname", "postgres"}}));
+                      co_await sessions_.connect(after(kSurveyLimit), {{"dbname", "postgres"}}));
         PGHERD_CO_TRY(running.survey, co_await upgrade::survey(*session, after(kSurveyLimit)));
     }
     const auto obstacles = upgrade::obstacles(running.survey, job.former.major(), plan.member_slots);
@@ -220,20 +227,20 @@ Async<void> Instance::Upgrade::rehearse(const upgrade::Job& job, const UpgradePl
     if (plan.upgrade.check_only) co_return Status{};
     // A standby makes a restartpoint now, so that its stop does not compete with pg_upgrade for the disk. One
     // with an archive_cleanup_command does not, because a restartpoint waits for that command.
-    if (!running.survey.primary && !server_.has_cleanup_command_)
-        if (const Status done = co_await server_.write_dirty_buffers(after(kRestartpointLimit)); !done)
-            server_.log_.warning("checkpoint", done.error().message);
+    if (!running.survey.primary && !observer_.has_cleanup_command())
+        if (const Status done = co_await checkpoints_.write_dirty_buffers(after(kRestartpointLimit)); !done)
+            runtime_.log().warning("checkpoint", done.error().message);
     rehearsed_ = std::move(running);
     // From now on the agent's file may name either version, whichever this member's data has.
-    co_return remember_programs(job.identity, server_.data_dir(),
+    co_return remember_programs(job.identity, host_.data_dir(),
                                 {job.former.directory(), job.target.directory()});
 }
 
-Async<void> Instance::Upgrade::convert(const upgrade::Job& job) {
-    PGHERD_CO_TRY(const bool used, server_.in_use());
+Async<void> Upgrade::convert(const upgrade::Job& job) {
+    PGHERD_CO_TRY(const bool used, process_.in_use());
     if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
     // Afterwards the repository takes only WAL of the new version.
-    PGHERD_CO_CHECK(co_await server_.unarchived_->archive_complete_files());
+    PGHERD_CO_CHECK(co_await unarchived_.archive_complete_files());
     PGHERD_CO_TRY(while_converting_, co_await observe(after(kSurveyLimit)));
     const upgrade::SocketDirectory sockets(job.identity);
     PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
@@ -242,8 +249,8 @@ Async<void> Instance::Upgrade::convert(const upgrade::Job& job) {
     co_return Status{};
 }
 
-Async<void> Instance::Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
-    PGHERD_CO_TRY(const bool used, server_.in_use());
+Async<void> Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
+    PGHERD_CO_TRY(const bool used, process_.in_use());
     if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
     // An agent that was restarted may find half a copy.
     PGHERD_CO_CHECK(co_await job.with_files([this] { return workspace_.discard(); }));
@@ -252,11 +259,11 @@ Async<void> Instance::Upgrade::copy(const upgrade::Job& job, const UpgradePlan& 
                                      [&plan](std::size_t number) { return fetch_piece(plan, number); });
 }
 
-Async<std::string> Instance::Upgrade::piece(std::size_t number) {
+Async<std::string> Upgrade::piece(std::size_t number) {
     const auto manifest = manifest_;
     if (!manifest || number > manifest->pieces()) co_return fail("this member has no such piece");
     std::string bytes;
-    PGHERD_CO_CHECK(co_await upgrade::with_files(server_.loop_, server_.identity_, [&]() -> Status {
+    PGHERD_CO_CHECK(co_await upgrade::with_files(runtime_.loop(), host_.identity(), [&]() -> Status {
         PGHERD_TRY(bytes, number == 0 ? upgrade::write_manifest(*manifest)
                                       : upgrade::read_piece(*manifest, workspace_.beside(), number - 1));
         return {};
@@ -264,29 +271,29 @@ Async<std::string> Instance::Upgrade::piece(std::size_t number) {
     co_return bytes;
 }
 
-Status Instance::Upgrade::exchange() {
-    PGHERD_TRY(const bool used, server_.in_use());
+Status Upgrade::exchange() {
+    PGHERD_TRY(const bool used, process_.in_use());
     if (used) return fail(ErrorCode::conflict, "cannot exchange the data directory: PostgreSQL runs");
-    PGHERD_TRY(const Binaries present, server_.binaries());
+    PGHERD_TRY(const Binaries present, host_.binaries());
     PGHERD_TRY(const std::optional<int> major, data_version(workspace_.beside()));
     if (!major) return fail(fmt::format("there is no instance in {}", workspace_.beside()));
-    PGHERD_TRY(const Binaries next, noted_programs(server_.config_.postgres, *major));
+    PGHERD_TRY(const Binaries next, noted_programs(host_.config().postgres, *major));
     PGHERD_CHECK(
-        remember_programs(server_.identity_, server_.data_dir(), {next.directory(), present.directory()}));
+        remember_programs(host_.identity(), host_.data_dir(), {next.directory(), present.directory()}));
     manifest_.reset();
-    server_.control_.reset();
-    server_.checked_.clear();
-    server_.setback_.reset();
-    server_.answer_holds_ = false;
+    control_.forget();
+    settings_.forget_checks();
+    settings_.drop_setback();
+    observer_.invalidate();
     return workspace_.exchange();
 }
 
-Async<void> Instance::Upgrade::discard() {
+Async<void> Upgrade::discard() {
     manifest_.reset();
     rehearsed_.reset();
     if (!exists(workspace_.root())) co_return Status{};
     PGHERD_CO_CHECK(co_await end_processes_with(workspace_.mark()));
-    co_return co_await upgrade::with_files(server_.loop_, server_.identity_,
+    co_return co_await upgrade::with_files(runtime_.loop(), host_.identity(),
                                            [this] { return workspace_.discard(); });
 }
 

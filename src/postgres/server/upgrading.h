@@ -7,7 +7,17 @@
 #include <optional>
 #include <string>
 
-#include "postgres/server/instance.h"
+#include "postgres/server/checkpoints.h"
+#include "postgres/server/control_file.h"
+#include "postgres/server/copying.h"
+#include "postgres/server/host.h"
+#include "postgres/server/monitor.h"
+#include "postgres/server/observer.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/sessions.h"
+#include "postgres/server/settings.h"
+#include "postgres/server/unarchived_wal.h"
 #include "postgres/upgrade/catalogs.h"
 #include "postgres/upgrade/job.h"
 #include "postgres/upgrade/parameters.h"
@@ -15,30 +25,44 @@
 
 namespace pgherd::postgres {
 
-class Instance::Upgrade {
+class Upgrade {
   public:
-    explicit Upgrade(Instance& server) : server_(server), workspace_(server.data_dir()) {}
+    Upgrade(Runtime& runtime, const Host& host, ControlFile& control, const Process& process,
+            UnarchivedWal& unarchived, Settings& settings, Sessions& sessions, Observer& observer,
+            Monitor& monitor, Checkpoints& checkpoints, Copying& copying);
 
     // Before a running server is adopted: ends the servers that a killed pg_upgrade has left.
     asio::awaitable<void> recover();
     Async<PostgresState> observe(Instant deadline);
-    Async<void> step(UpgradeStep step, UpgradePlan plan, Progress progress);
+    Async<void> step(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress);
     Async<std::string> piece(std::size_t number);
 
   private:
-    Result<upgrade::Job> job_for(UpgradeStep step, const UpgradeRecord& upgrade, Progress progress) const;
+    Result<upgrade::Job> job_for(UpgradeStep step, const UpgradeRecord& upgrade,
+                                 Postgres::Progress progress) const;
     Result<upgrade::Settings> settings_in_files() const;
     Status write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const;
     Async<void> check_settings(const upgrade::Job& job);
-    Async<void> run(UpgradeStep step, UpgradePlan plan, Progress progress);
+    Async<void> run(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress);
     Async<void> rehearse(const upgrade::Job& job, const UpgradePlan& plan);
     Async<void> convert(const upgrade::Job& job);
     Async<void> copy(const upgrade::Job& job, const UpgradePlan& plan);
     Status exchange();
     Async<void> discard();
 
-    Instance& server_;
-    upgrade::Workspace workspace_;
+    Runtime& runtime_;
+    const Host& host_;
+    ControlFile& control_;
+    const Process& process_;
+    UnarchivedWal& unarchived_;
+    Settings& settings_;
+    Sessions& sessions_;
+    Observer& observer_;
+    Monitor& monitor_;
+    Checkpoints& checkpoints_;
+    Copying& copying_;
+
+    upgrade::Workspace workspace_{host_.data_dir()};
     std::shared_ptr<bool> cancelled_;  // of the step that runs; null: none does
     Notifier step_ended_;
     std::optional<PostgresState> while_converting_;  // pg_upgrade's own servers are nobody's business

@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "postgres/formats/wal_format.h"
+#include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/wal_format.h"
-#include "postgres/host/wal_reader.h"
 
 namespace pgherd::postgres {
 

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
+#include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/wal_reader.h"
 #include "postgres/server/wal_directory.h"
 
 namespace pgherd::postgres {

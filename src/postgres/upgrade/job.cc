@@ -69,11 +69,9 @@ Async<void> Job::must_run(std::vector<std::string> argv, Duration limit) const {
 }
 
 Async<ControlData> Job::control(const Binaries& programs, std::string directory) const {
-    PGHERD_CO_TRY(const ChildResult result, co_await run({programs.path("pg_controldata"), directory}));
-    if (!result.succeeded())
-        co_return fail(
-            fmt::format("cannot read pg_control in {}: pg_controldata {}", directory, result.describe()));
-    co_return parse_controldata(result.output);
+    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
+    co_return co_await read_controldata(identity, programs, std::move(directory), kLongestStep,
+                                        {workspace.mark()});
 }
 
 Async<void> Job::with_files(std::function<Status()> work) const {

@@ -15,11 +15,11 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/formats/wal_confinement.h"
 #include "postgres/host/child.h"
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/tablespaces.h"
-#include "postgres/host/wal_confinement.h"
 #include "postgres/server/archive.h"
 #include "postgres/sql/own_session.h"
 
@@ -128,14 +128,7 @@ Async<void> Draft::fetch(int repository, std::string label, std::string tablespa
 Async<postgres::Parameters> Draft::limits() const {
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
-    PGHERD_CO_TRY(const auto result,
-                  co_await postgres::run_child(
-                      identity,
-                      {.argv = {programs.path("pg_controldata"), place_},
-                       .environment = postgres::tool_environment(identity, {"LC_ALL=C", "LANGUAGE=C"})},
-                      after(10s)));
-    if (!result.succeeded()) co_return fail(fmt::format("cannot read pg_control: {}", result.describe()));
-    PGHERD_CO_TRY(const auto control, postgres::parse_controldata(result.output));
+    PGHERD_CO_TRY(const auto control, co_await postgres::read_controldata(identity, programs, place_));
     co_return postgres::Parameters(control.limits.begin(), control.limits.end());
 }
 

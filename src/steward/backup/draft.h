@@ -2,8 +2,8 @@
 //
 // It listens on a socket in that directory only, so nobody else reaches it. It archives nothing, and its
 // subscriptions and background workers rest. Its tablespaces are in directories of its own, also those that
-// were created after the backup (postgres/host/wal_confinement.h). Whoever has made it decides what becomes
-// of the directory.
+// were created after the backup (postgres/formats/wal_confinement.h). Whoever has made it decides what
+// becomes of the directory.
 #pragma once
 
 #include <functional>

@@ -1,0 +1,195 @@
+#include "postgres/server/configuration.h"
+
+#include <algorithm>
+
+#include <sys/statvfs.h>
+
+#include "lib/base/files.h"
+#include "lib/json/json.h"
+#include "postgres/host/datadir.h"
+#include "postgres/server/local_postgres.h"
+#include "postgres/server/parameters.h"
+#include "postgres/server/recovery_commands.h"
+#include "postgres/server/rendering.h"
+#include "postgres/upgrade/parameters.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+std::int64_t size_of_volume(const std::string& path) {
+    struct statvfs volume{};
+    if (::statvfs(path.c_str(), &volume) != 0) return 0;
+    return static_cast<std::int64_t>(volume.f_blocks) * static_cast<std::int64_t>(volume.f_frsize);
+}
+
+std::string dynamic_config_path(const std::string& data_dir) {
+    return data_dir + "/patroni.dynamic.json";
+}
+
+}  // namespace
+
+std::optional<JsonObject> kept_dynamic_config(const std::string& data_dir) {
+    const auto text = read_file(dynamic_config_path(data_dir));
+    auto document = text ? parse_json_object(*text) : std::unexpected(text.error());
+    return document && !document->empty() ? std::optional(std::move(*document)) : std::nullopt;
+}
+
+Configuration::Configuration(Log& log, const Host& host, const ControlFile& control, const Process& process,
+                             const UnarchivedWal& unarchived)
+    : host_(host),
+      control_(control),
+      unarchived_(unarchived),
+      settings_(log, host),
+      passwords_(log, host, process) {}
+
+void Configuration::begin_recovery(Parameters custom_recovery) {
+    restored_ = true;
+    custom_recovery_ = std::move(custom_recovery);
+}
+
+void Configuration::end_recovery() {
+    restored_ = false;
+    custom_recovery_.clear();
+}
+
+void Configuration::confirm_standby_names(const std::string& names) {
+    if (standby_names_ == names) names_in_force_ = names;
+}
+
+RenderInput Configuration::render_input() const {
+    RenderInput input{.agent = host_.config(),
+                      .settings = settings_.in_effect(),
+                      .synchronous_standby_names = standby_names_,
+                      .socket_dir = settings_.socket_dir(),
+                      .user = host_.identity().user};
+    if (spec_) {
+        input.standby = spec_->standby;
+        input.upstream = spec_->upstream;
+    }
+    input.control = control_.last();
+    const auto logical = [](const auto& slot) { return slot.second.logical; };
+    input.logical_slots = std::ranges::any_of(settings_.dynamic().slots, logical);
+    input.keeps_wal_files = unarchived_.waits();
+    input.rewinds = rewinds_;
+    input.paused = settings_.dynamic().pause;
+    input.checkpoint_share = checkpoint_share_;
+    input.awaited_slots = awaited_slots_;
+    input.restored = restored_;
+    input.custom_recovery = custom_recovery_;
+    return input;
+}
+
+Async<void> Configuration::write_for_rewind() {
+    rewinds_ = true;
+    const Status written = co_await write();
+    rewinds_ = false;
+    co_return written;
+}
+
+Async<void> Configuration::write() {
+    PGHERD_CO_CHECK(co_await settings_.leave_out_refused());
+    co_return write_files();
+}
+
+Status Configuration::write_files() {
+    RenderInput input = render_input();
+    PGHERD_TRY(const std::optional<int> major, data_version(host_.data_dir()));
+    input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
+    input.wal_volume = size_of_volume(host_.data_dir() + "/pg_wal");
+    if (names_in_force_ != standby_names_) names_in_force_.reset();
+    PGHERD_CHECK(make_directory(host_.identity(), host_.config_dir()));
+    const std::string conf = host_.config_dir() + "/postgresql.conf";
+    const std::string base = host_.config_dir() + "/postgresql.base.conf";
+    const auto absent = [](const Error& error) { return error.code == ErrorCode::not_found; };
+    PGHERD_CHECK(restore_patronis_copies());
+    PGHERD_TRY(const bool has_base, is_there(base));
+    if (!has_base) {
+        // Before the first start, this is the file from initdb or a previous manager. pgherd's file includes
+        // it.
+        const auto original = read_file(conf);
+        if (!original && !absent(original.error())) return std::unexpected(original.error());
+        PGHERD_CHECK(write_file(host_.identity(), base, original.value_or("")));
+    }
+    const std::string auto_conf = host_.data_dir() + "/postgresql.auto.conf";
+    const auto altered = read_file(auto_conf);
+    // A tool that has restored a backup may have left its settings there for the recovery.
+    const bool needed = restored_ && host_.config().bootstrap.custom_keep_existing_recovery_conf;
+    if (altered && !needed) {
+        const std::string kept = purge_auto_conf(*altered);
+        PGHERD_CHECK(write_file(host_.identity(), auto_conf,
+                                input.standby ? with_interruptible_commands(kept) : kept));
+    }
+    if (!altered && !absent(altered.error())) return std::unexpected(altered.error());
+    PGHERD_CHECK(passwords_.write_password_file());
+    if (!settings_.dynamic().document.empty())
+        PGHERD_CHECK(write_file(host_.identity(), dynamic_config_path(host_.data_dir()),
+                                to_text(settings_.dynamic().document)));
+    // A failover must not wait for a busy disk. The file is rewritten before each start.
+    PGHERD_CHECK(write_file(host_.identity(), conf, postgresql_conf(input), 0600, Sync::later));
+    return write_access_files(input);
+}
+
+// Patroni keeps copies of these files in the data directory, in case the configuration directory is
+// ephemeral. They are stale once pgherd has run the instance.
+Status Configuration::restore_patronis_copies() const {
+    if (exists(host_.config_dir() + "/postgresql.conf") || exists(kept_settings_path(host_.data_dir())))
+        return {};
+    for (const std::string name : {"/postgresql.base.conf", "/pg_hba.conf", "/pg_ident.conf"})
+        if (const auto copy = read_file(host_.data_dir() + name + ".backup");
+            copy && !exists(host_.config_dir() + name))
+            PGHERD_CHECK(write_file(host_.identity(), host_.config_dir() + name, *copy));
+    return {};
+}
+
+// The user maintains the file if the configuration names another one, or has no lines for the existing one.
+bool Configuration::belongs_to_users(const std::string& parameter, const std::string& file,
+                                     const std::vector<std::string>& lines) const {
+    if (settings_.in_effect().parameters.contains(parameter)) return true;
+    if (!lines.empty()) return false;
+    const auto text = read_file(host_.config_dir() + file);
+    return text && !is_written_here(*text);
+}
+
+bool Configuration::users_decide_who_logs_in() const {
+    return belongs_to_users("hba_file", "/pg_hba.conf", settings_.in_effect().hba);
+}
+
+Status Configuration::write_access_files(const RenderInput& input) {
+    const std::string hba = host_.config_dir() + "/pg_hba.conf";
+    const std::string ident = host_.config_dir() + "/pg_ident.conf";
+    if (restored_) PGHERD_CHECK(put_aside(hba));
+    const bool ours = restored_ || !users_decide_who_logs_in();
+    access_left_out_ = !ours && !input.settings.access.empty();
+    if (ours) PGHERD_CHECK(write_file(host_.identity(), hba, hba_conf(input)));
+    if (!belongs_to_users("ident_file", "/pg_ident.conf", input.settings.ident))
+        return write_file(host_.identity(), ident, ident_conf(input));
+    if (input.settings.parameters.contains("ident_file")) return {};
+    PGHERD_TRY(std::string users, read_file(ident));
+    return write_file(host_.identity(), ident, completed_ident_conf(input, std::move(users)));
+}
+
+namespace {
+
+std::string place_aside(const std::string& file) {
+    return file + ".restored";
+}
+
+}  // namespace
+
+// A restored backup has its own file, which applies again when the bootstrap is complete.
+Status Configuration::put_aside(const std::string& file) const {
+    const auto text = read_file(file);
+    if (!text || is_written_here(*text)) return {};
+    return write_file(host_.identity(), place_aside(file), *text);
+}
+
+Status Configuration::put_back_access_file() const {
+    const std::string file = host_.config_dir() + "/pg_hba.conf";
+    const auto text = read_file(place_aside(file));
+    if (!text) return {};
+    PGHERD_CHECK(write_file(host_.identity(), file, *text));
+    return remove_file(place_aside(file));
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,60 @@
+// Fills the data directory with a copy of another member, by pg_basebackup, from a backup or by a
+// user-defined method. Also moves a data directory aside.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/ports/postgres.h"
+#include "lib/ports/log.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/control_file.h"
+#include "postgres/server/data_files.h"
+#include "postgres/server/histories.h"
+#include "postgres/server/host.h"
+#include "postgres/server/password_change.h"
+#include "postgres/server/process.h"
+#include "postgres/server/sessions.h"
+#include "postgres/server/settings.h"
+
+namespace pgherd::postgres {
+
+class Copying {
+  public:
+    Copying(Log& log, const Host& host, ControlFile& control, Process& process, const Settings& settings,
+            PasswordChange& passwords, Configuration& configuration, const Sessions& sessions,
+            DataFiles& files, Histories& histories);
+
+    // See the port Postgres.
+    Async<void> clone(Upstream source, Postgres::Progress progress);
+    Async<void> quarantine();
+
+    // Copies `source` into the directory `place`. Without `slot`, a temporary one is used.
+    Async<void> run_basebackup(const Upstream& source, const std::string& slot,
+                               const Postgres::Progress& progress, std::string place);
+    // Runs a user-defined command that must leave an instance in the data directory.
+    Async<void> run_method(const ReplicaMethod& method, std::string verb, std::vector<std::string> arguments,
+                           Duration limit);
+    Async<std::vector<std::string>> tablespaces_to_fill(const Upstream& source);
+
+  private:
+    Async<void> run_replica_method(const ReplicaMethod& method, const Upstream& source);
+    Async<void> copy_by_any_method(const Upstream& source, const Postgres::Progress& progress);
+
+    // backup_copy.cc
+    bool copies_backups() const;
+    Async<void> copy_backup(const Upstream& source, const Postgres::Progress& progress);
+
+    Log& log_;
+    const Host& host_;
+    ControlFile& control_;
+    Process& process_;
+    const Settings& settings_;
+    PasswordChange& passwords_;
+    Configuration& configuration_;
+    const Sessions& sessions_;
+    DataFiles& files_;
+    Histories& histories_;
+};
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,99 @@
+#include "postgres/server/data_files.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/assert.h"
+#include "lib/eventloop/call_on.h"
+#include "lib/eventloop/worker.h"
+#include "postgres/host/child.h"
+#include "postgres/host/conf_file.h"
+#include "postgres/host/datadir.h"
+#include "postgres/server/common_wal.h"
+#include "postgres/server/rendering.h"
+#include "postgres/server/write_back.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+std::string fill_mark(const std::string& data_dir) {
+    return "PGHERD_FILLS=" + data_dir;
+}
+
+}  // namespace
+
+DataFiles::DataFiles(Runtime& runtime, const Host& host, const Process& process, UnarchivedWal& unarchived,
+                     const Configuration& configuration)
+    : runtime_(runtime),
+      host_(host),
+      process_(process),
+      unarchived_(unarchived),
+      configuration_(configuration) {}
+
+// The tools of a killed agent exit with it, but their children do not: the WAL receiver of pg_basebackup,
+// which holds the slot, or the server that pg_rewind runs for recovery. They would write into the next copy.
+Async<void> DataFiles::take_directory(std::string_view purpose) {
+    PGHERD_CO_TRY(const bool interrupted, is_there(journal_path(host_.data_dir())));
+    if (interrupted || has_rewind_scratch(host_.data_dir()))
+        if (const Status ended = co_await end_processes_with(fill_mark(host_.data_dir())); !ended)
+            co_return std::unexpected(with_context(ended.error(), fmt::format("cannot {}", purpose)));
+    PGHERD_CO_TRY(const bool used, process_.in_use());
+    if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
+    if (inspect(host_.data_dir()) == DataDirectory::valid && !exists(unregistered_path(host_.data_dir())))
+        co_await unarchived_.keep();
+    PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
+    co_return remove_file(secret_path(host_.data_dir()));
+}
+
+Async<void> DataFiles::prepare_directory() {
+    PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
+    if (state != DataDirectory::absent && state != DataDirectory::incomplete)
+        co_return fail(
+            ErrorCode::conflict,
+            fmt::format("cannot fill {}: it is {}", host_.data_dir(),
+                        state == DataDirectory::valid ? "an instance already" : "not empty, and not ours"));
+    PGHERD_ASSERT(process_.gone(), "the data of a running server is about to be removed");
+    if (state == DataDirectory::incomplete) PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
+    co_return make_directory(host_.identity(), host_.data_dir());
+}
+
+std::vector<std::string> DataFiles::filling_environment(std::vector<std::string> extra) const {
+    extra.push_back(fill_mark(host_.data_dir()));
+    return tool_environment(host_.identity(), extra);
+}
+
+Async<void> DataFiles::remove_files(Status (*how)(const std::string&)) {
+    constexpr Duration kRemoval = std::chrono::hours(24);
+    Worker worker(runtime_.loop(), "remove-files", 1);
+    auto done =
+        co_await call_on(worker, [how, directory = host_.data_dir()] { return how(directory); }, kRemoval);
+    if (!done)
+        co_return fail(ErrorCode::timeout,
+                       fmt::format("cannot remove files of {}: the disk does not answer", host_.data_dir()));
+    co_return std::move(*done);
+}
+
+Status DataFiles::remove_former_locks() const {
+    std::vector<std::string> socket_dirs =
+        directories_in(file_parameters(configuration_.render_input())["unix_socket_directories"]);
+    for (std::string& directory : socket_dirs) {
+        directory = host_.socket_path(directory);
+        // A directory under /run disappears at a reboot. If it cannot be created, PostgreSQL reports that.
+        if (directory.starts_with('/')) static_cast<void>(make_directory(host_.identity(), directory, 0755));
+    }
+    return remove_stale_locks(host_.data_dir(), socket_dirs, host_.config().postgres.port);
+}
+
+Async<void> DataFiles::sync_copy(std::string place) {
+    Worker worker(runtime_.loop(), "write-back", 1);
+    static_cast<void>(co_await call_on(
+        worker,
+        [place] {
+            write_back(place);
+            return Status{};
+        },
+        std::chrono::hours(1)));
+    co_return co_await host_.sync_data(std::move(place));
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,44 @@
+// Prepares the data directory of a stopped server for a start or for new contents. Slow file operations run
+// in a worker thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "postgres/server/configuration.h"
+#include "postgres/server/host.h"
+#include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/unarchived_wal.h"
+
+namespace pgherd::postgres {
+
+class DataFiles {
+  public:
+    DataFiles(Runtime& runtime, const Host& host, const Process& process, UnarchivedWal& unarchived,
+              const Configuration& configuration);
+
+    // Ensures that no other process works in the data directory. `purpose` goes into the error message.
+    Async<void> take_directory(std::string_view purpose);
+    // Turns an absent or incomplete data directory into an empty one.
+    Async<void> prepare_directory();
+    // The environment for a tool that fills the data directory. It has a marker by which take_directory()
+    // finds leftover processes.
+    std::vector<std::string> filling_environment(std::vector<std::string> extra) const;
+
+    // Calls `how` with the data directory in a worker thread.
+    Async<void> remove_files(Status (*how)(const std::string& data_dir));
+    Status remove_former_locks() const;
+    // Like Host::sync_data(), but paced, for large amounts of data.
+    Async<void> sync_copy(std::string place);
+
+  private:
+    Runtime& runtime_;
+    const Host& host_;
+    const Process& process_;
+    UnarchivedWal& unarchived_;
+    const Configuration& configuration_;
+};
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,101 @@
+#include "postgres/server/histories.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cluster/model/wal_dir.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/call_on.h"
+#include "lib/eventloop/worker.h"
+#include "postgres/backups/line.h"
+#include "postgres/server/rendering.h"
+#include "postgres/server/stored_wal.h"
+#include "postgres/server/wal_files.h"
+#include "postgres/server/wal_volume.h"
+#include "postgres/sql/connection.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+// Uses the replication session, because the server may have no ordinary connection left.
+Async<bool> in_recovery(sql::Connection& link, Instant deadline) {
+    PGHERD_CO_TRY(const sql::Table answer, co_await link.query("SHOW in_hot_standby", deadline));
+    co_return answer.at(0, "in_hot_standby") == "on";
+}
+
+// Everything except the role.
+Async<UpstreamHistory> identify(sql::Connection& link, Instant deadline) {
+    UpstreamHistory history;
+    PGHERD_CO_TRY(const sql::Table system, co_await link.query("IDENTIFY_SYSTEM", deadline));
+    PGHERD_CO_TRY(const std::uint64_t id, parse_uint(system.at(0, "systemid")));
+    PGHERD_CO_TRY(const std::uint64_t timeline, parse_uint(system.at(0, "timeline")));
+    PGHERD_CO_TRY(history.position, parse_lsn(system.at(0, "xlogpos")));
+    history.system_id = SystemId(id);
+    history.timeline = {static_cast<std::uint32_t>(timeline)};
+    if (timeline > 1) {
+        PGHERD_CO_TRY(const sql::Table lines,
+                      co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), deadline));
+        for (const auto& line : care::parse_history(lines.at(0, "content")))
+            history.switchpoints.emplace_back(line.timeline, line.lsn);
+    }
+    co_return history;
+}
+
+template <class Value>
+Async<Value> on_wal_thread(EventLoop& loop, std::function<Result<Value>()> work) {
+    Worker worker(loop, "read-wal", 1);
+    auto result = co_await call_on(worker, std::move(work), std::chrono::hours(24));
+    if (!result) co_return fail("the disk does not answer");
+    co_return std::move(*result);
+}
+
+}  // namespace
+
+Histories::Histories(Runtime& runtime, const Host& host, ControlFile& control, const Process& process,
+                     PasswordChange& passwords)
+    : runtime_(runtime), host_(host), control_(control), process_(process), passwords_(passwords) {}
+
+// The role is queried before and after the timeline. During a promotion the new timeline appears before the
+// new role, so the answers are consistent only if the role has not changed.
+Async<UpstreamHistory> Histories::upstream_history(Upstream upstream, Instant deadline) {
+    // This standby may have missed a change of passwords that the new leader knows.
+    if (!passwords_.former().empty())
+        PGHERD_CO_CHECK(co_await passwords_.drop_refused_passwords(upstream, deadline));
+    auto parameters = replication_conninfo(host_.config(), upstream);
+    parameters["password"] = passwords_.former().in_force(host_.config().postgres.replication).password;
+    parameters["application_name"] = "pgherd";
+    parameters["replication"] = "true";
+    auto opened = co_await sql::Connection::open(parameters, deadline);
+    // A server that rejects the connection is alive. Only one that does not answer is unreachable.
+    if (!opened && sql::refused_by_running_server(opened.error())) opened.error().code = ErrorCode::denied;
+    PGHERD_CO_TRY(const auto link, std::move(opened));
+    PGHERD_CO_TRY(bool before, co_await in_recovery(*link, deadline));
+    while (true) {
+        PGHERD_CO_TRY(UpstreamHistory history, co_await identify(*link, deadline));
+        PGHERD_CO_TRY(history.in_recovery, co_await in_recovery(*link, deadline));
+        if (history.in_recovery != std::exchange(before, history.in_recovery)) continue;
+        if (const auto& own = control_.last();
+            process_.gone() && own && !own->clean_shutdown() && own->system_id == history.system_id)
+
+            history.continues_own_wal = continues_wal_of(host_.data_dir(), *own, history.switchpoints);
+        PGHERD_CO_TRY(history.own_commits_on,
+                      co_await on_wal_thread<Timeline>(runtime_.loop(), [dir = host_.data_dir(), history] {
+                          return timeline_with_own_commits(dir, history.switchpoints, history.timeline);
+                      }));
+        co_return history;
+    }
+}
+
+Async<WalOnDisk> Histories::read_wal(WalPosition acknowledged) {
+    // An unmounted WAL volume must not be mistaken for lost WAL.
+    PGHERD_CO_CHECK(check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())));
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    co_return co_await on_wal_thread<WalOnDisk>(runtime_.loop(),
+                                                [dir = host_.data_dir(), control, acknowledged] {
+                                                    return read_stored_wal(dir, control, acknowledged);
+                                                });
+}
+
+}  // namespace pgherd::postgres

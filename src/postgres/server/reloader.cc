@@ -1,0 +1,79 @@
+#include "postgres/server/reloader.h"
+
+#include <csignal>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "postgres/host/datadir.h"
+
+namespace pgherd::postgres {
+
+Reloader::Reloader(const Host& host, Process& process, Configuration& configuration, Sessions& sessions,
+                   Replay& replay)
+    : host_(host), process_(process), configuration_(configuration), sessions_(sessions), replay_(replay) {}
+
+// A restarted agent reads from the server what its predecessor configured. The role may also have changed
+// manually, or by a promotion whose end was missed. A stopped standby remains a standby, because it may have
+// crashed during its promotion.
+Async<void> Reloader::learn_upstream() {
+    PGHERD_CO_TRY(const bool standby, is_there(host_.data_dir() + "/standby.signal"));
+    const auto& known = configuration_.spec();
+    if (known && (known->standby == standby || (known->standby && process_.gone()))) co_return Status{};
+    if (process_.gone() || !standby) {
+        configuration_.set_spec(StartSpec{.standby = standby});
+        co_return Status{};
+    }
+    PGHERD_CO_TRY(const Table answer,
+                  co_await sessions_.query("SELECT current_setting('primary_conninfo') AS "
+                                           "conninfo, current_setting('primary_slot_name') AS slot",
+                                           after(std::chrono::seconds(5))));
+    StartSpec spec{.standby = true, .upstream = {.slot = answer.at(0, "slot")}};
+    const auto upstream =
+        sql::parse_connection_string(answer.at(0, "conninfo")).value_or(sql::ConnectionParameters{});
+    if (const auto host = upstream.find("host"); host != upstream.end()) spec.upstream.host = host->second;
+    if (const auto port = upstream.find("port"); port != upstream.end())
+        spec.upstream.port = static_cast<std::uint16_t>(parse_uint(port->second).value_or(5432));
+    if (const auto name = upstream.find("application_name"); name != upstream.end())
+        spec.upstream.application_name = name->second;
+    configuration_.set_spec(std::move(spec));
+    co_return Status{};
+}
+
+Async<void> Reloader::apply() {
+    PGHERD_CO_CHECK(co_await learn_upstream());
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    co_return co_await process_.send_signal(SIGHUP);
+}
+
+Async<void> Reloader::reload() {
+    PGHERD_CO_CHECK(co_await learn_upstream());
+    PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
+    if (state != DataDirectory::valid)
+        co_return fail(ErrorCode::conflict,
+                       fmt::format("cannot reload: {} is no complete instance", host_.data_dir()));
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    if (process_.gone()) co_return Status{};
+    co_return co_await process_.send_signal(SIGHUP);
+}
+
+Async<void> Reloader::follow(Upstream upstream) {
+    if (process_.gone()) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL does not run");
+    PGHERD_CO_TRY(const bool standby, is_there(host_.data_dir() + "/standby.signal"));
+    if (!standby) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL is no standby");
+    configuration_.set_spec(StartSpec{.standby = true, .upstream = std::move(upstream)});
+    // Every supported version accepts a new primary_conninfo on reload.
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    PGHERD_CO_CHECK(co_await process_.send_signal(SIGHUP));
+    if (configuration_.spec()->upstream.none()) co_return co_await replay_.await_receiver_end();
+    replay_.redirected();
+    co_return Status{};
+}
+
+Async<void> Reloader::await_standbys(std::vector<std::string> slots) {
+    if (process_.gone()) co_return fail(ErrorCode::conflict, "PostgreSQL does not run");
+    configuration_.set_awaited_slots(std::move(slots));
+    co_return co_await apply();
+}
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,43 @@
+// Changes the configuration of a running server: writes the files, sends SIGHUP and, where it matters, waits
+// until the change is in effect.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/ports/postgres.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/host.h"
+#include "postgres/server/process.h"
+#include "postgres/server/replay.h"
+#include "postgres/server/sessions.h"
+
+namespace pgherd::postgres {
+
+class Reloader {
+  public:
+    Reloader(const Host& host, Process& process, Configuration& configuration, Sessions& sessions,
+             Replay& replay);
+
+    // Brings Configuration::spec() up to date with the actual role and upstream.
+    Async<void> learn_upstream();
+    // Writes the files for the actual role, and signals the server.
+    Async<void> apply();
+
+    // See the port Postgres.
+    Async<void> reload();
+    Async<void> follow(Upstream upstream);
+    Async<void> await_standbys(std::vector<std::string> slots);
+    Async<Lsn> set_synchronous_standby_names(std::string names);  // in standby_names.cc
+
+  private:
+    Async<Lsn> confirm_standby_names(const std::string& names, bool switched_on, Instant deadline);
+
+    const Host& host_;
+    Process& process_;
+    Configuration& configuration_;
+    Sessions& sessions_;
+    Replay& replay_;
+};
+
+}  // namespace pgherd::postgres

@@ -1,0 +1,72 @@
+// Decides which of the user's settings the server gets. An invalid setting must not take a server down.
+//
+// Before anything is written, the postgres binary checks the parameters, and those that it rejects are
+// omitted. Some mistakes show only at startup, such as too much shared memory or a missing library. In that
+// case the server falls back to the settings with which it last started. They are stored in the data
+// directory.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/model/dynamic_config.h"
+#include "lib/ports/log.h"
+#include "postgres/server/host.h"
+#include "postgres/server/rendering.h"
+
+namespace pgherd::postgres {
+
+class Settings {
+  public:
+    // Settings with which the server failed to start, those used instead, and the server's error.
+    struct Setback {
+        UserSettings wanted;
+        UserSettings instead;
+        std::string why;
+        std::vector<std::string> differences() const;
+    };
+
+    Settings(Log& log, const Host& host);
+
+    void want(const DynamicConfig& dynamic) { dynamic_ = dynamic; }
+    const DynamicConfig& dynamic() const { return dynamic_; }
+    // The settings that the server has, or gets at its next start.
+    UserSettings in_effect() const;
+    std::string socket_dir() const;
+    // Configured settings that do not apply, each with the reason.
+    std::map<std::string, std::string> not_in_force(bool access_left_out) const;
+
+    // Returns the parameters that PostgreSQL rejects, each with the reason.
+    Async<Parameters> check_parameters(std::map<std::string, std::string> parameters);
+    // Checks the configured parameters if they have changed, and omits the rejected ones from now on.
+    Async<void> leave_out_refused();
+    // The major version has changed, so the parameters must be checked again.
+    void forget_checks() { checked_.clear(); }
+
+    // Stores the current settings as the fallback.
+    Status keep_settings() const;
+    Status forget_kept_settings() const;
+    // Falls back to all stored settings, or only to those read at startup. False if that changes nothing.
+    Async<bool> go_back(bool everything, std::string why);
+    // Null if there is no fallback, or if the configuration has changed since.
+    const Setback* setback() const;
+    const std::optional<Setback>& last_setback() const { return setback_; }
+    void drop_setback() { setback_.reset(); }
+
+  private:
+    UserSettings wanted_settings() const;  // without the rejected parameters
+    Async<Parameters> find_refused(Parameters parameters);
+
+    Log& log_;
+    const Host& host_;
+
+    DynamicConfig dynamic_;
+    Parameters checked_;   // the parameters that were checked last
+    Parameters refused_;   // the rejected ones among them, with the reasons
+    unsigned checks_ = 0;  // numbers the temporary files
+    std::optional<Setback> setback_;
+};
+
+}  // namespace pgherd::postgres

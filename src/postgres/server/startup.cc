@@ -1,0 +1,244 @@
+#include "postgres/server/startup.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+
+#include <fmt/format.h>
+
+#include "cluster/model/wal_dir.h"
+#include "lib/eventloop/file_events.h"
+#include "postgres/host/child.h"
+#include "postgres/host/controldata.h"
+#include "postgres/host/datadir.h"
+#include "postgres/server/archive.h"
+#include "postgres/server/common_wal.h"
+#include "postgres/server/rendering.h"
+#include "postgres/server/stored_wal.h"
+#include "postgres/server/wal_files.h"
+#include "postgres/server/wal_volume.h"
+#include "postgres/upgrade/job.h"
+#include "postgres/upgrade/parameters.h"
+
+namespace pgherd::postgres {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Wakes when the guard sends a report or postmaster.pid changes. Its eighth line is the server's status.
+class LockFileWatch {
+  public:
+    LockFileWatch(EventLoop& loop, const std::string& data_dir, Notifier& changed)
+        : changed_(changed), events_(loop, data_dir, Watched::entries, [this] {
+              touched_ = true;
+              changed_.notify();
+          }) {}
+    asio::awaitable<void> wait(Instant deadline) {
+        if (!touched_)
+            co_await changed_.wait(events_.working() ? deadline : std::min(deadline, after(kLook)));
+        touched_ = false;
+    }
+
+  private:
+    // The polling interval if the user's inotify limit is exhausted.
+    static constexpr Duration kLook = milliseconds(20);
+    Notifier& changed_;
+    bool touched_ = false;
+    FileEvents events_;
+};
+
+// The last FATAL message in the server's log, from this position on.
+std::string last_words(const std::string& log_file, std::uintmax_t from) {
+    std::ifstream log(log_file);
+    log.seekg(static_cast<std::streamoff>(from));
+    std::string line, words;
+    while (std::getline(log, line))
+        if (const auto at = line.find("FATAL:  "); at != std::string::npos) words = line.substr(at + 8);
+    return words;
+}
+
+}  // namespace
+
+Startup::Startup(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
+                 UnarchivedWal& unarchived, Settings& settings, Configuration& configuration, Replay& replay,
+                 Slots& slots, LoginWatch& logins, CrashWatch& crashes, Reloader& reloader,
+                 Shutdown& shutdown, DataFiles& files)
+    : runtime_(runtime),
+      host_(host),
+      control_(control),
+      process_(process),
+      unarchived_(unarchived),
+      settings_(settings),
+      configuration_(configuration),
+      replay_(replay),
+      slots_(slots),
+      logins_(logins),
+      crashes_(crashes),
+      reloader_(reloader),
+      shutdown_(shutdown),
+      files_(files) {}
+
+Async<void> Startup::await_ready(Instant deadline) {
+    LockFileWatch watch(runtime_.loop(), host_.data_dir(), process_.changed());
+    while (true) {
+        if (process_.gone())
+            co_return fail(fmt::format("cannot start PostgreSQL: it {}", process_.why_it_ended()));
+        const auto lock = read_lock_file(host_.data_dir());
+        if (lock && *lock && (*lock)->pid == process_.status().postmaster_pid &&
+            ((*lock)->status == "ready" || (*lock)->status == "standby"))
+            co_return Status{};
+        if (boottime_now() >= deadline)
+            co_return fail(ErrorCode::timeout, "PostgreSQL does not accept connections yet");
+        replay_.watch_archive();
+        co_await watch.wait(std::min(deadline, after(milliseconds(250))));
+    }
+}
+
+Async<void> Startup::launch_once(bool as_primary, Instant deadline) {
+    PGHERD_CO_TRY(const Binaries programs, host_.binaries());
+    if (const auto control = co_await control_.read(); !control) co_return std::unexpected(control.error());
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    PGHERD_CO_CHECK(files_.remove_former_locks());
+    if (const Status withdrawn = withdraw_archive_permit(host_.config()); !withdrawn)
+        runtime_.log().warning("archive-permit", withdrawn.error().message);
+    guard::StartOrder order{.argv = {programs.path("postgres"), "-D", host_.data_dir(),
+                                     "--config-file=" + host_.config_dir() + "/postgresql.conf"},
+                            .environment = server_environment(host_.identity()),
+                            .working_directory = host_.data_dir(),
+                            .as_primary = as_primary,
+                            .change_user = host_.identity().change,
+                            .uid = host_.identity().uid,
+                            .gid = host_.identity().gid};
+    order.groups.assign(host_.identity().groups.begin(), host_.identity().groups.end());
+    for (const auto& [name, value] : command_line(configuration_.render_input()))
+        order.argv.push_back(fmt::format("--{}={}", name, value));
+    if (!host_.config().log.dir.empty()) {
+        order.log_file =
+            fmt::format("{}/postgresql-{}.log", host_.config().log.dir, host_.config().name.text());
+        if (!exists(order.log_file)) PGHERD_CO_CHECK(write_file(host_.identity(), order.log_file, ""));
+    }
+    std::error_code ignored;
+    const auto log_begins = std::filesystem::file_size(order.log_file, ignored);
+    // If the server exits before it is ready, this operation fails. The agent needs no event for that.
+    const auto launching = process_.begin_launch(as_primary);
+    if (!as_primary) crashes_.forget();
+    replay_.forget();
+    // The archive would restore the history files of later timelines.
+    const bool without_archive = configuration_.spec() && configuration_.spec()->own_wal_first;
+    if (without_archive) PGHERD_CO_CHECK(replay_.commands().skip_archive(deadline));
+    PGHERD_CO_CHECK(co_await process_.launch(order));
+    auto ready = co_await await_ready(deadline);
+    if (without_archive) replay_.commands().use_archive();
+    if (as_primary) logins_.expect_members();
+    if (ready || !process_.gone()) co_return ready;
+    process_.set_crashed(true);
+    if (const std::string fatal = last_words(order.log_file, log_begins); !fatal.empty())
+        ready.error().message = "cannot start PostgreSQL: " + fatal;
+    co_return ready;
+}
+
+Async<void> Startup::move_wal_to_volume(std::string wal_dir) {
+    PGHERD_CO_TRY(const WalMove move,
+                  WalMove::plan(host_.identity(), host_.data_dir(), wal_dir, host_.config().name.text(),
+                                runtime_.loop().clock().wall()));
+    if (move.has_work())
+        PGHERD_CO_CHECK(co_await upgrade::with_files(runtime_.loop(), host_.identity(),
+                                                     [move] { return move.prepare(); }));
+    if (move.place().empty()) co_return Status{};
+    PGHERD_CO_CHECK(move.finish());
+    runtime_.log().info("wal-moved", "pg_wal is now in " + move.place());
+    co_return co_await upgrade::with_files(runtime_.loop(), host_.identity(), [move] { return move.tidy(); });
+}
+
+// New settings may be the cause of a failed start. First revert those read at startup, then all of them.
+Async<void> Startup::launch(bool as_primary, Instant deadline) {
+    if (const std::string wal_dir = wal_dir_of(host_.config()); !wal_dir.empty()) {
+        const Duration limit = left_until(deadline);  // the time of the copy does not count
+        if (const Status moved = co_await move_wal_to_volume(wal_dir); !moved)
+            co_return std::unexpected(with_context(moved.error(), "cannot keep the WAL in " + wal_dir));
+        deadline = after(limit);
+    }
+    const Status first = co_await launch_once(as_primary, deadline);
+    Status started = first;
+    for (const bool everything : {false, true}) {
+        if (started || process_.crashed() != true) break;
+        const auto other_settings = co_await settings_.go_back(everything, first.error().message);
+        if (other_settings && *other_settings) started = co_await launch_once(as_primary, deadline);
+    }
+    if (started) co_return settings_.keep_settings();
+    settings_.drop_setback();
+    co_return first;
+}
+
+Async<void> Startup::start(StartSpec spec, Duration timeout) {
+    const Instant deadline = after(timeout);
+    if (!process_.gone())
+        co_return fail(ErrorCode::conflict, "cannot start PostgreSQL: it runs already, or is not gone yet");
+    PGHERD_CO_TRY(const auto postmaster, running_postmaster(host_.data_dir()));
+    if (postmaster) {
+        PGHERD_CO_CHECK(co_await process_.adopt(*postmaster));
+        co_return co_await await_ready(deadline);
+    }
+    PGHERD_CO_TRY(const auto single, running_single_user(host_.data_dir()));
+    if (single)
+        co_return fail(ErrorCode::conflict,
+                       fmt::format("cannot start PostgreSQL: process {} works in {} in single-user mode",
+                                   *single, host_.data_dir()));
+    PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
+    if (state != DataDirectory::valid)
+        co_return fail(ErrorCode::conflict,
+                       fmt::format("cannot start PostgreSQL: {} is no complete instance", host_.data_dir()));
+    PGHERD_CO_CHECK(check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())));
+    if (has_rewind_scratch(host_.data_dir()))
+        PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
+    PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));
+    PGHERD_CO_CHECK(complete_first_wal_files(host_.data_dir()));
+    if (spec.own_wal_first) PGHERD_CO_CHECK(forget_later_timelines(host_.data_dir()));
+    configuration_.set_spec(spec);
+    // With standby.signal it has no effect, but it would survive the promotion.
+    if (configuration_.custom_recovery().empty())
+        PGHERD_CO_CHECK(remove_file(host_.data_dir() + "/recovery.signal"));
+    configuration_.set_awaited_slots({});
+    co_await slots_.before_start(spec);
+    if (spec.standby) {
+        if (!exists(host_.data_dir() + "/standby.signal")) co_await unarchived_.keep();
+        PGHERD_CO_CHECK(write_file(host_.identity(), host_.data_dir() + "/standby.signal", ""));
+    } else {
+        PGHERD_CO_CHECK(remove_file(host_.data_dir() + "/standby.signal"));
+    }
+    co_return co_await launch(!spec.standby, deadline);
+}
+
+Async<void> Startup::restart(Duration timeout) {
+    const Instant deadline = after(timeout);
+    PGHERD_CO_CHECK(co_await reloader_.learn_upstream());
+    PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, MemberName(), deadline, AfterStop::start));
+    StartSpec spec = configuration_.spec().value_or(StartSpec{.standby = true});
+    if (!spec.standby && !settings_.dynamic().pause &&
+        control_state(host_.data_dir()) != ControlState::shut_down)
+        co_return fail("PostgreSQL did not shut down cleanly, so the agent recovers it as after a crash");
+    settings_.drop_setback();
+    PGHERD_CO_CHECK(co_await start(std::move(spec), std::max<Duration>(left_until(deadline), seconds(5))));
+    if (const auto& setback = settings_.last_setback())
+        co_return fail(ErrorCode::invalid,
+                       "PostgreSQL runs again, with its former settings: " + setback->why);
+    co_return Status{};
+}
+
+Async<bool> Startup::restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
+    const Instant deadline = after(timeout);
+    PGHERD_CO_TRY(const bool available, co_await slots_.mark_for_copying(source, std::move(names)));
+    if (!available) co_return false;
+    PGHERD_CO_CHECK(co_await reloader_.learn_upstream());
+    PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, MemberName(), deadline));
+    slots_.copy_from(std::move(source));
+    const Status started = co_await start(configuration_.spec().value_or(StartSpec{.standby = true}),
+                                          std::max<Duration>(left_until(deadline), seconds(5)));
+    slots_.copy_from(std::nullopt);
+    PGHERD_CO_CHECK(started);
+    co_return true;
+}
+
+}  // namespace pgherd::postgres

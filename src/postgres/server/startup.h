@@ -1,0 +1,63 @@
+// Starts and restarts the server.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/ports/postgres.h"
+#include "postgres/server/configuration.h"
+#include "postgres/server/control_file.h"
+#include "postgres/server/crash_watch.h"
+#include "postgres/server/data_files.h"
+#include "postgres/server/host.h"
+#include "postgres/server/login_watch.h"
+#include "postgres/server/process.h"
+#include "postgres/server/reloader.h"
+#include "postgres/server/replay.h"
+#include "postgres/server/runtime.h"
+#include "postgres/server/settings.h"
+#include "postgres/server/shutdown.h"
+#include "postgres/server/slots.h"
+#include "postgres/server/unarchived_wal.h"
+
+namespace pgherd::postgres {
+
+class Startup {
+  public:
+    Startup(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
+            UnarchivedWal& unarchived, Settings& settings, Configuration& configuration, Replay& replay,
+            Slots& slots, LoginWatch& logins, CrashWatch& crashes, Reloader& reloader, Shutdown& shutdown,
+            DataFiles& files);
+
+    // See the port Postgres.
+    Async<void> start(StartSpec spec, Duration timeout);
+    Async<void> restart(Duration timeout);
+    // Restarts a standby if that gives it new copies of logical slots. See Postgres::copy_slots.
+    Async<bool> restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout);
+
+    // Starts the postmaster on a prepared data directory. If it exits during startup, tries again with the
+    // last working settings.
+    Async<void> launch(bool as_primary, Instant deadline);
+
+  private:
+    Async<void> move_wal_to_volume(std::string wal_dir);
+    Async<void> launch_once(bool as_primary, Instant deadline);
+    Async<void> await_ready(Instant deadline);
+
+    Runtime& runtime_;
+    const Host& host_;
+    ControlFile& control_;
+    Process& process_;
+    UnarchivedWal& unarchived_;
+    Settings& settings_;
+    Configuration& configuration_;
+    Replay& replay_;
+    Slots& slots_;
+    LoginWatch& logins_;
+    CrashWatch& crashes_;
+    Reloader& reloader_;
+    Shutdown& shutdown_;
+    DataFiles& files_;
+};
+
+}  // namespace pgherd::postgres
