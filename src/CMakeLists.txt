@@ -94,7 +94,7 @@ pgherd_module(NAME platform/local DEPS lib/version lib/command_line lib/json lib
 pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluster/patroni postgres/host postgres/server platform/local)
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout
-  platform/kubernetes)
+  platform/kubernetes platform/operator platform/operator_loop)
 pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
   platform/kubernetes platform/rollout platform/charm)
 

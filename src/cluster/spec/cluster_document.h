@@ -34,9 +34,11 @@ struct ClusterDocument {
 // Gives the parameters of a document that PostgreSQL would refuse, by name, and why.
 using ParameterCheck = std::function<std::map<std::string, std::string>(const ClusterDocument&)>;
 
-// The error has a line for each mistake: file, line and key, and what would be right.
+// The error has a line for each mistake: file, line and key, and what would be right. `each` also
+// gets them one by one, as Mistakes::each() gives them.
 Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
-                                              const ParameterCheck& refused = {});
+                                              const ParameterCheck& refused = {},
+                                              std::vector<Error>* each = nullptr);
 
 // The document's doubts in the order of the file, each in a line of its own with file, line and key.
 std::string warnings_of(const ClusterDocument& document);

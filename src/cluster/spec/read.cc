@@ -294,7 +294,7 @@ void check_parameters(const ClusterDocument& document, const Section& section) {
 }  // namespace
 
 Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::string& source,
-                                              const ParameterCheck& refused) {
+                                              const ParameterCheck& refused, std::vector<Error>* each) {
     PGHERD_TRY(YamlDocument text, read_flawless_yaml(yaml, source));
     Mistakes mistakes(text.places);
     static const JsonObject empty;
@@ -318,6 +318,7 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
     refuse_empty_from(top.section("users"));
     if (refused && !document.parameters.empty())
         for (const auto& [name, why] : refused(document)) top.section("parameters").mistake(name, why);
+    if (each) *each = mistakes.each();
     PGHERD_CHECK(mistakes.all());
     add_doubts(document, top);
     document.places = std::move(text.places);

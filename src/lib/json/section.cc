@@ -16,6 +16,7 @@ namespace pgherd {
 namespace {
 
 constexpr std::size_t kMostMistakes = 200;
+constexpr const char* kCutShort = "further mistakes are not listed";
 
 // YAML 1.1 also writes whole numbers as 1_000 and 0x1F. They arrive as texts, because a name may look so.
 std::optional<std::int64_t> other_yaml_integer(std::string_view text) {
@@ -67,24 +68,42 @@ void Mistakes::add(std::string_view path, std::string_view what) {
     std::string text = place + visible(shortened(key + std::string(what)));
     // Who looks twice finds the same.
     if (std::ranges::find(mistakes_, text, &Mistake::text) == mistakes_.end())
-        mistakes_.push_back({place, std::move(text)});
+        mistakes_.push_back(
+            {place, std::move(text), std::string(path), visible(shortened(std::string(what)))});
 }
 
 Status Mistakes::status() const {
     if (mistakes_.empty()) return {};
-    return fail(ErrorCode::invalid, mistakes_.front().text);
+    const Mistake& first = mistakes_.front();
+    return std::unexpected(Error{.code = ErrorCode::invalid, .message = first.text, .key = first.key});
+}
+
+// Lines of one file in the order of their numbers, and of one line in the order of finding them.
+std::vector<const Mistakes::Mistake*> Mistakes::in_file_order() const {
+    std::multimap<std::pair<std::size_t, std::string>, const Mistake*> sorted;
+    for (const Mistake& mistake : mistakes_)
+        sorted.emplace(std::pair(mistake.place.size(), mistake.place), &mistake);
+    std::vector<const Mistake*> ordered;
+    for (const auto& [place, mistake] : sorted) ordered.push_back(mistake);
+    return ordered;
 }
 
 Status Mistakes::all() const {
     if (mistakes_.empty()) return {};
-    // Lines of one file in the order of their numbers, and of one line in the order of finding them.
-    std::multimap<std::pair<std::size_t, std::string>, std::string> sorted;
-    for (const Mistake& mistake : mistakes_)
-        sorted.emplace(std::pair(mistake.place.size(), mistake.place), mistake.text);
+    const std::vector<const Mistake*> ordered = in_file_order();
     std::vector<std::string> lines;
-    for (const auto& [place, text] : sorted) lines.push_back(text);
-    if (mistakes_.size() == kMostMistakes) lines.emplace_back("further mistakes are not listed");
-    return fail(ErrorCode::invalid, join(lines, "\n"));
+    for (const Mistake* mistake : ordered) lines.push_back(mistake->text);
+    if (mistakes_.size() == kMostMistakes) lines.emplace_back(kCutShort);
+    return std::unexpected(
+        Error{.code = ErrorCode::invalid, .message = join(lines, "\n"), .key = ordered.front()->key});
+}
+
+std::vector<Error> Mistakes::each() const {
+    std::vector<Error> errors;
+    for (const Mistake* mistake : in_file_order())
+        errors.push_back({.code = ErrorCode::invalid, .message = mistake->what, .key = mistake->key});
+    if (mistakes_.size() == kMostMistakes) errors.push_back({ErrorCode::invalid, kCutShort});
+    return errors;
 }
 
 std::optional<std::string> scalar_text(const Json& json) {

@@ -34,17 +34,23 @@ class Mistakes {
     explicit Mistakes(const Places& places) : places_(&places) {}
 
     void add(std::string_view path, std::string_view what);
-    // An error with the first of them.
+    // An error with the first of them, and its key.
     Status status() const;
     // The same with all of them, each on a line of its own, in the order of the file.
     Status all() const;
+    // In that order too, for a caller that names keys differently: a message has neither place nor key.
+    std::vector<Error> each() const;
 
   private:
     const Places* places_ = nullptr;
     struct Mistake {
         std::string place;
         std::string text;
+        std::string key;
+        std::string what;
     };
+    std::vector<const Mistake*> in_file_order() const;
+
     std::vector<Mistake> mistakes_;
 };
 
