@@ -19,12 +19,21 @@
 namespace pgherd {
 namespace {
 
-// A key may be missing because it is misspelt. Then that is the mistake to tell.
-Error with_its_cause(Error mistake, const std::vector<Remark>& remarks) {
+bool has_key(const JsonObject& document, std::string_view path) {
+    const std::size_t dot = path.find('.');
+    const Json* value = document.if_contains(path.substr(0, dot));
+    if (!value || dot == std::string_view::npos) return value && !value->is_null();
+    return value->is_object() && has_key(value->get_object(), path.substr(dot + 1));
+}
+
+// If a key is missing because it is misspelt, the spelling is what the user must hear about. The only mistake
+// without a key is the lack of a store.
+Error with_its_cause(Error mistake, const JsonObject& document, const std::vector<Remark>& remarks) {
     const auto cause = std::ranges::find_if(remarks, [&](const Remark& remark) {
         if (remark.meant.empty()) return false;
-        if (mistake.message.contains(": no store: ")) return !remark.meant.contains('.');
-        return mistake.message.contains("\": missing") && mistake.message.contains("key \"" + remark.meant);
+        if (mistake.key.empty()) return !remark.meant.contains('.');
+        return mistake.key.starts_with(remark.meant) &&
+               !has_key(document, mistake.key.substr(0, mistake.key.find('[')));
     });
     if (cause != remarks.end()) mistake.message = cause->text;
     return mistake;
@@ -32,9 +41,8 @@ Error with_its_cause(Error mistake, const std::vector<Remark>& remarks) {
 
 void read_identity(const Section& root, AgentConfig& config) {
     std::string name;
-    read_line(root, "scope", config.scope);
-    read_line(root, "name", name);
-    root.read("namespace", config.namespace_);
+    read_keys(root, agent_keys::top(config));
+    agent_keys::read_line(root, "name", name);
     for (auto [key, text, what] : {std::tuple{"scope", &config.scope, "the name of the cluster"},
                                    std::tuple{"name", &name, "the name of this member"}}) {
         if (text->empty()) return root.mistake(key, fmt::format("missing; expected {}", what));
@@ -70,7 +78,8 @@ Result<AgentConfig> understand(JsonObject document, Places places, std::vector<R
     config.has_bootstrap = root.has("bootstrap");
     read_bootstrap(root.section("bootstrap"), config.bootstrap);
     if (Status status = mistakes.status(); !status)
-        return std::unexpected(with_its_cause(std::move(status).error(), remarks_on(config, places)));
+        return std::unexpected(
+            with_its_cause(std::move(status).error(), config.document, remarks_on(config, places)));
     if (remarks) *remarks = remarks_on(config, places);
     return config;
 }
@@ -119,21 +128,15 @@ Result<AgentConfig> combine(const std::string& source, const std::vector<Text>& 
 
 }  // namespace
 
-void read_password(const Section& section, std::string& password, std::string& file) {
-    section.read("password", password);
+void read_password_file(const Section& section, std::string& password) {
+    std::string file;
     section.read("password_file", file);
     if (file.empty()) return;
     if (section.has("password"))
-        return section.mistake("password_file", "there is a password as well; keep one of them");
+        return section.mistake("password_file", "cannot be used together with \"password\"");
     auto found = read_secret_file(file, "password file");
     if (!found) return section.mistake("password_file", found.error().message);
     password = std::move(found->secret);
-}
-
-void read_line(const Section& section, std::string_view key, std::string& target) {
-    section.read(key, target);
-    if (target.contains('\n') || target.contains('\0'))
-        section.mistake(key, "must not contain a line end or a null character");
 }
 
 Result<std::vector<std::string>> agent_config_files(const std::string& path) {
@@ -156,7 +159,7 @@ Result<std::vector<std::string>> agent_config_files(const std::string& path) {
                     fmt::format("cannot read configuration {}: {}", path, error.message()));
     if (files.empty())
         return fail(ErrorCode::invalid,
-                    fmt::format("cannot read configuration {}: no *.yml file in it", path));
+                    fmt::format("cannot read configuration {}: the directory contains no *.yml file", path));
     std::ranges::sort(files);
     return files;
 }

@@ -10,8 +10,7 @@
 namespace pgherd {
 namespace {
 
-void read_initdb(const Section& bootstrap, BootstrapConfig& config) {
-    bootstrap.read_arguments("initdb", config.initdb);
+void check_initdb(const Section& bootstrap, const BootstrapConfig& config) {
     for (const auto& argument : config.initdb)
         for (auto own : {"pgdata", "pwfile", "username"})
             if (argument.starts_with(fmt::format("--{}", own)))
@@ -19,15 +18,13 @@ void read_initdb(const Section& bootstrap, BootstrapConfig& config) {
 }
 
 void read_custom_method(const Section& bootstrap, BootstrapConfig& config) {
-    bootstrap.read("method", config.method);
     if (config.method.empty() || config.method == "initdb") return config.method.clear();
     if (!bootstrap.has(config.method))
         return bootstrap.mistake(config.method,
                                  "missing; \"method\" names it, so it needs a section with a \"command\"");
     Section method = bootstrap.section(config.method);
     config.custom = read_method(method, config.method);
-    method.read("keep_existing_recovery_conf", config.custom_keep_existing_recovery_conf);
-    method.read("recovery_conf", config.custom_recovery_conf);
+    read_keys(method, agent_keys::bootstrap_method(config));
 }
 
 // What not everybody may read of `dcs`.
@@ -39,7 +36,7 @@ void read_dcs_file(const Section& bootstrap, BootstrapConfig& config) {
     if (!text) return bootstrap.mistake("dcs_file", text.error().message);
     const auto more = parse_yaml(*text, file);
     if (!more) return bootstrap.mistake("dcs_file", more.error().message);
-    if (!more->is_object()) return bootstrap.mistake("dcs_file", file + " holds no mapping of settings");
+    if (!more->is_object()) return bootstrap.mistake("dcs_file", file + " does not contain a mapping");
     merge_patch(config.dcs, more->get_object());
     if (const auto whole = parse_dynamic_config(config.dcs); !whole)
         bootstrap.mistake("dcs_file", whole.error().message);
@@ -52,11 +49,9 @@ void read_bootstrap(const Section& bootstrap, BootstrapConfig& config) {
     config.dcs = dcs.object();
     read_dynamic_config(dcs);  // reports mistakes now, and not after initdb
     read_dcs_file(bootstrap, config);
-    read_initdb(bootstrap, config);
+    read_keys(bootstrap, agent_keys::bootstrap(config));
+    check_initdb(bootstrap, config);
     read_custom_method(bootstrap, config);
-    bootstrap.read("pg_hba", config.pg_hba);
-    bootstrap.read("post_init", config.post_bootstrap);
-    bootstrap.read("post_bootstrap", config.post_bootstrap);
 }
 
 }  // namespace pgherd

@@ -16,8 +16,6 @@
 namespace pgherd {
 namespace {
 
-constexpr std::uint16_t kPostgresPort = 5432;
-
 // "host[,host…]:port"; the port belongs to all of them.
 void read_listen(const Section& postgresql, PostgresConfig& config) {
     const Json* value = postgresql.find("listen");
@@ -26,7 +24,7 @@ void read_listen(const Section& postgresql, PostgresConfig& config) {
         return postgresql.mistake("listen", fmt::format("expected host:port, got {}", describe(*value)));
     config.listen_hosts.clear();
     for (const auto& part : split(value->get_string(), ',')) {
-        auto endpoint = parse_endpoint(part, kPostgresPort);
+        auto endpoint = parse_endpoint(part, agent_keys::kPostgresPort);
         if (!endpoint)
             return postgresql.mistake("listen",
                                       fmt::format("expected host:port, but {}", endpoint.error().message));
@@ -37,39 +35,31 @@ void read_listen(const Section& postgresql, PostgresConfig& config) {
 
 void read_addresses(const Section& postgresql, PostgresConfig& config) {
     read_listen(postgresql, config);
-    postgresql.read("connect_address", config.connect_address, kPostgresPort);
-    postgresql.read("proxy_address", config.proxy_address, kPostgresPort);
     if (postgresql.has("connect_address") || config.listen_hosts.empty()) return;
     if (config.listen_hosts.size() == 1 && is_concrete_host(config.listen_hosts[0]))
         config.connect_address = {config.listen_hosts[0], config.port};
     else
-        postgresql.mistake("connect_address",
-                           fmt::format("missing; \"listen\" ({}) does not tell where others connect to",
-                                       fmt::join(config.listen_hosts, ",")));
+        postgresql.mistake("connect_address", fmt::format("missing; cannot be derived from \"listen\" ({})",
+                                                          fmt::join(config.listen_hosts, ",")));
 }
 
 void read_directories(const Section& postgresql, const MemberName& name, PostgresConfig& config) {
-    read_line(postgresql, "data_dir", config.data_dir);
     if (config.data_dir.empty())
         return postgresql.mistake("data_dir", "missing; expected the path of the data directory");
     while (config.data_dir.size() > 1 && config.data_dir.back() == '/') config.data_dir.pop_back();
     std::string wal_dir;
-    read_line(postgresql, "wal_dir", wal_dir);
+    agent_keys::read_line(postgresql, "wal_dir", wal_dir);
     if (!wal_dir.empty() && !may_keep_wal(wal_dir, config.data_dir))
         postgresql.mistake("wal_dir",
-                           fmt::format("expected an absolute path outside of data_dir, got \"{}\"", wal_dir));
-    config.config_dir = config.data_dir;
-    postgresql.read("config_dir", config.config_dir);
-    postgresql.read("bin_dir", config.bin_dir);
-    postgresql.read("bin_name", config.bin_name);
-    config.pgpass =
-        (std::filesystem::path(config.data_dir).parent_path() / (".pgpass_" + name.text())).string();
-    postgresql.read("pgpass", config.pgpass);
+                           fmt::format("expected an absolute path outside data_dir, got \"{}\"", wal_dir));
+    if (!postgresql.has("config_dir")) config.config_dir = config.data_dir;
+    if (!postgresql.has("pgpass"))
+        config.pgpass = std::filesystem::path(config.data_dir).parent_path() / (".pgpass_" + name.text());
 }
 
 void read_credentials(const Section& section, Credentials& credentials) {
-    read_line(section, "username", credentials.username);
-    read_password(section, credentials.password, credentials.password_file);
+    read_keys(section, agent_keys::login(credentials));
+    read_password_file(section, credentials.password);
     for (const auto& [key, value] : section.object()) {
         std::string_view option = key;
         if (option == "username" || option.starts_with("password") || value.is_null()) continue;
@@ -97,24 +87,9 @@ void read_replica_methods(const Section& postgresql, PostgresConfig& config) {
     postgresql.read_list_or_text(
         postgresql.has("create_replica_methods") ? "create_replica_methods" : "create_replica_method", names);
     config.create_replica_methods = find_methods(postgresql, names);
-    postgresql.read_arguments("basebackup", config.basebackup);
-    postgresql.read_arguments("rewind", config.rewind_options);
 }
 
-void read_callbacks(const Section& postgresql, PostgresConfig& config) {
-    static constexpr std::array<std::string_view, 5> events{"on_start", "on_stop", "on_restart", "on_reload",
-                                                            "on_role_change"};
-    Section callbacks = postgresql.section("callbacks");
-    for (auto event : events)
-        if (callbacks.has(event)) callbacks.read(event, config.callbacks[std::string(event)]);
-}
-
-void read_server_settings(const Section& postgresql, PostgresConfig& config) {
-    postgresql.read("custom_conf", config.custom_conf);
-    postgresql.read("parameters", config.parameters);
-    postgresql.read("pg_hba", config.pg_hba);
-    postgresql.read("pg_ident", config.pg_ident);
-    postgresql.read("recovery_conf", config.recovery_conf);
+void find_socket_dir(PostgresConfig& config) {
     if (auto found = config.parameters.find("unix_socket_directories"); found != config.parameters.end())
         config.socket_dir = std::string(trim(split(found->second, ',').front()));
     if (config.socket_dir.size() > 1 && config.socket_dir.starts_with('"') &&
@@ -126,12 +101,8 @@ void read_server_settings(const Section& postgresql, PostgresConfig& config) {
 
 ReplicaMethod read_method(const Section& section, std::string name) {
     ReplicaMethod method{.name = std::move(name)};
-    section.read("command", method.command);
+    read_keys(section, agent_keys::method(method));
     if (method.command.empty()) section.mistake("command", "missing; expected the command to run");
-    section.read("keep_data", method.keep_data);
-    section.read("no_params", method.no_params);
-    section.read("no_leader", method.no_leader);
-    section.read("no_master", method.no_leader);  // a former spelling
     constexpr std::array<std::string_view, 4> own{"command", "no_params", "keep_existing_recovery_conf",
                                                   "recovery_conf"};
     for (const auto& [key, value] : section.object()) {
@@ -145,46 +116,23 @@ ReplicaMethod read_method(const Section& section, std::string name) {
 }
 
 void read_postgres(const Section& postgresql, const MemberName& name, PostgresConfig& config) {
+    read_keys(postgresql, agent_keys::postgresql(config));
     read_addresses(postgresql, config);
     read_directories(postgresql, name, config);
     Section authentication = postgresql.section("authentication");
     read_credentials(authentication.section("superuser"), config.superuser);
     read_credentials(authentication.section("replication"), config.replication);
     read_credentials(authentication.section("rewind"), config.rewind);
-    postgresql.read("use_unix_socket", config.use_unix_socket);
-    read_callbacks(postgresql, config);
     read_replica_methods(postgresql, config);
-    postgresql.read("remove_data_directory_on_rewind_failure",
-                    config.remove_data_directory_on_rewind_failure);
-    postgresql.read("remove_data_directory_on_diverged_timelines",
-                    config.remove_data_directory_on_diverged_timelines);
-    postgresql.read("pg_ctl_timeout", config.pg_ctl_timeout);
-    postgresql.read("before_stop", config.before_stop);
-    postgresql.read("pre_promote", config.pre_promote);
-    read_server_settings(postgresql, config);
-    postgresql.read("run_as", config.run_as);
+    find_socket_dir(config);
 }
-
-namespace {
-
-// Settings that only a member's own file can have, and those that are more than the sum of both documents
-// (postgres/server/rendering.h, DynamicConfig).
-bool stands_apart(std::string_view key) {
-    constexpr std::array<std::string_view, 14> keys{
-        "connect_address", "proxy_address",  "listen",     "config_dir", "data_dir",
-        "pgpass",          "authentication", "parameters", "pg_hba",     "pg_ident",
-        "recovery_conf",   "use_pg_rewind",  "use_slots",  "wal_dir"};
-    return std::ranges::find(keys, key) != keys.end();
-}
-
-}  // namespace
 
 Result<PostgresConfig> complete_postgres(const AgentConfig& member, const PostgresConfig& own,
                                          const DynamicConfig& dynamic) {
     JsonObject all = object_or_empty(member.document, "postgresql");
     bool more = false;
     for (const auto& [key, value] : object_or_empty(dynamic.document, "postgresql"))
-        if (!stands_apart(key) && !all.contains(key)) {
+        if (is_inherited_postgres_key(key) && !all.contains(key)) {
             all[key] = value;
             more = true;
         }

@@ -1,8 +1,8 @@
-// The sections of the agent's configuration, one reader each. Mistakes go to the Section.
+// The sections of the agent's configuration, one reader each. A reader reads its table (keys.h), and adds the
+// Custom keys and the rules that involve several keys. Mistakes go to the Section.
 #pragma once
 
-#include "cluster/model/agent_config.h"
-#include "lib/json/section.h"
+#include "cluster/patroni/keys.h"
 
 namespace pgherd {
 
@@ -16,10 +16,8 @@ void read_log(const Section& log, LogConfig& config);
 
 // A user's way to fill a data directory: command, flags, and options that are passed on.
 ReplicaMethod read_method(const Section& section, std::string name);
-// `password`, or the first line of the file that `password_file` names (a Secret that is mounted).
-void read_password(const Section& section, std::string& password, std::string& file);
-// A text that goes into files with one entry on each line, such as pg_hba.conf and postmaster.pid.
-void read_line(const Section& section, std::string_view key, std::string& target);
+// Sets `password` to the first line of the file that `password_file` names, if the section has that key.
+void read_password_file(const Section& section, std::string& password);
 // Where others reach what listens on `host`: only a concrete address tells.
 bool is_concrete_host(std::string_view host);
 

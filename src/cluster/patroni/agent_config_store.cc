@@ -10,7 +10,8 @@
 namespace pgherd {
 namespace {
 
-constexpr std::uint16_t kEtcdPort = 2379;
+using agent_keys::kEtcdPort;
+
 constexpr std::string_view kSupported[] = {"sqlite", "etcd3", "etcd", "kubernetes"};
 constexpr std::string_view kUnsupported[] = {"consul", "zookeeper", "exhibitor", "raft"};
 
@@ -53,14 +54,8 @@ void read_etcd(const Section& etcd, StoreConfig& store) {
     for (const auto& entry : hosts) add_endpoint(etcd, "hosts", entry, port, store);
     if (store.endpoints.empty()) etcd.mistake("hosts", "missing; expected a list of host:port");
 
-    etcd.read("cacert", store.tls.ca_file);
-    etcd.read("cert", store.tls.cert_file);
-    etcd.read("key", store.tls.key_file);
-    etcd.read("key_password", store.tls.key_password);
-    etcd.read("username", store.username);
-    std::string password_file;
-    read_password(etcd, store.password, password_file);
-    etcd.read("compact", store.compact);
+    read_keys(etcd, agent_keys::etcd(store));
+    read_password_file(etcd, store.password);
 }
 
 // Port names and numbers that the leader's Endpoints offer; Patroni's default is one nameless 5432.
@@ -78,9 +73,7 @@ void read_ports(const Section& kubernetes, std::vector<KubernetesPort>& ports) {
         Mistakes mistakes;
         Section section(entry.get_object(), "", mistakes);
         KubernetesPort port;
-        section.read("name", port.name);
-        section.read("port", port.port);
-        section.read("protocol", port.protocol);
+        read_keys(section, agent_keys::kubernetes_port(port));
         if (auto status = mistakes.status(); !status)
             return kubernetes.mistake("ports", status.error().message);
         ports.push_back(std::move(port));
@@ -99,7 +92,7 @@ void read_http_codes(const Section& kubernetes, std::vector<int>& codes) {
         auto code = parse_int(trim(text));
         if (!code || *code < 400 || *code > 599)
             return kubernetes.mistake(
-                kKey, fmt::format("expected statuses of HTTP (400 to 599), got \"{}\"", text));
+                kKey, fmt::format("expected HTTP status codes (400 to 599), got \"{}\"", text));
         codes.push_back(int(*code));
     }
 }
@@ -115,39 +108,22 @@ bool names_an_object(std::string_view text) {
 void read_kubernetes(const Section& root, const Section& kubernetes, StoreConfig& store) {
     store.kind = StoreKind::kubernetes;
     KubernetesConfig& config = store.kubernetes;
-    kubernetes.read("namespace", config.namespace_);
-    kubernetes.read("labels", config.labels);
-    kubernetes.read("object_labels", config.object_labels);
-    kubernetes.read("scope_label", config.scope_label);
-    kubernetes.read("role_label", config.role_label);
-    kubernetes.read("leader_label_value", config.leader_label_value);
-    kubernetes.read("follower_label_value", config.follower_label_value);
-    kubernetes.read("standby_leader_label_value", config.standby_leader_label_value);
-    kubernetes.read("tmp_role_label", config.tmp_role_label);
-    kubernetes.read("bootstrap_labels", config.bootstrap_labels);
-    kubernetes.read("use_endpoints", config.use_endpoints);
-    kubernetes.read("leases", config.leases);
-    kubernetes.read("pod_ip", config.pod_ip);
+    read_keys(kubernetes, agent_keys::kubernetes(config));
     read_ports(kubernetes, config.ports);
-    kubernetes.read_list_or_text("hosts", config.hosts);
-    kubernetes.read("bypass_api_service", config.bypass_api_service);
     read_http_codes(kubernetes, config.retriable_http_codes);
-    kubernetes.read("cacert", config.cacert);
-    kubernetes.read("kubeconfig", config.kubeconfig);
-    kubernetes.read("context", config.context);
     for (auto& host : config.hosts)
         if (host.find("://") == std::string::npos) host.insert(0, "https://");
     std::string scope;
     root.read("scope", scope);
     if (!scope.empty() && !names_an_object(scope))
-        root.mistake("scope", fmt::format("\"{}\" cannot be a part of names of Kubernetes objects: expected "
-                                          "small letters, digits, \"-\" and \".\"",
+        root.mistake("scope", fmt::format("\"{}\" cannot be used in names of Kubernetes objects: expected "
+                                          "lowercase letters, digits, \"-\" and \".\"",
                                           scope));
 }
 
 void read_sqlite(const Section& sqlite, StoreConfig& store) {
     store.kind = StoreKind::sqlite;
-    sqlite.read("path", store.path);
+    read_keys(sqlite, agent_keys::sqlite(store));
     if (store.path.empty()) sqlite.mistake("path", "missing; expected the path of the database file");
 }
 
@@ -166,8 +142,9 @@ void read_store(const Section& root, StoreConfig& store) {
     if (found.empty())
         return root.mistake("", "no store: expected one of the sections sqlite, etcd3 (or etcd), kubernetes");
     if (found.size() > 1)
-        return root.mistake(found[1],
-                            fmt::format("a second store beside \"{}\"; expected exactly one", found[0]));
+        return root.mistake(
+            found[1],
+            fmt::format("cannot be used together with \"{}\"; expected exactly one store", found[0]));
     Section section = root.section(found[0]);
     if (found[0] == "kubernetes")
         read_kubernetes(root, section, store);

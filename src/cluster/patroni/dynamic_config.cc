@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "cluster/patroni/dynamic_config_section.h"
+#include "cluster/patroni/keys.h"
 #include "cluster/patroni/patroni_spellings.h"
 #include "lib/base/text.h"
 
@@ -63,15 +64,14 @@ void read_synchronous_mode(const Section& section, SynchronousMode& mode) {
 
 SlotSpec read_slot(const Section& slot) {
     SlotSpec spec;
-    slot.read("database", spec.database);
-    slot.read("plugin", spec.plugin);
+    read_keys(slot, agent_keys::slot(spec));
     std::string type = spec.database.empty() || spec.plugin.empty() ? "physical" : "logical";
     slot.read_choice("type", type, {"physical", "logical"});
     spec.logical = type == "logical";
     if (spec.logical && spec.database.empty())
-        slot.mistake("database", "missing; a logical slot belongs to a database");
+        slot.mistake("database", "missing; a logical slot requires a database");
     if (spec.logical && spec.plugin.empty())
-        slot.mistake("plugin", "missing; a logical slot has an output plugin");
+        slot.mistake("plugin", "missing; a logical slot requires an output plugin");
     return spec;
 }
 
@@ -119,23 +119,15 @@ void read_standby_cluster(const Section& section, DynamicConfig& config) {
     std::vector<std::string> hosts;
     standby.read_list_or_text("host", hosts);
     spec.host = fmt::format("{}", fmt::join(hosts, ","));
-    standby.read("port", spec.port);
-    standby.read("primary_slot_name", spec.primary_slot_name);
-    standby.read("restore_command", spec.restore_command);
-    standby.read("archive_cleanup_command", spec.archive_cleanup_command);
-    standby.read("recovery_min_apply_delay", spec.recovery_min_apply_delay);
-    standby.read_list_or_text("create_replica_methods", spec.create_replica_methods);
+    read_keys(standby, agent_keys::standby_cluster(spec));
     // Without any source there is nothing to follow: not a standby cluster.
     if (standby.has("host") || standby.has("port") || standby.has("restore_command"))
         config.standby_cluster = std::move(spec);
 }
 
 void read_postgresql(const Section& postgresql, DynamicConfig& config) {
-    postgresql.read("use_pg_rewind", config.use_pg_rewind);
-    postgresql.read("use_slots", config.use_slots);
+    read_keys(postgresql, agent_keys::dynamic_postgresql(config));
     if (has_section(postgresql, "parameters")) postgresql.read("parameters", config.parameters);
-    postgresql.read("pg_hba", config.pg_hba);
-    postgresql.read("pg_ident", config.pg_ident);
     if (has_section(postgresql, "recovery_conf")) postgresql.read("recovery_conf", config.recovery_conf);
 }
 
@@ -144,26 +136,14 @@ void read_postgresql(const Section& postgresql, DynamicConfig& config) {
 DynamicConfig read_dynamic_config(const Section& section) {
     DynamicConfig config;
     config.document = section.object();
-    section.read("ttl", config.ttl);
-    section.read("loop_wait", config.loop_wait);
-    section.read("retry_timeout", config.retry_timeout);
-    section.read_bytes("maximum_lag_on_failover", config.maximum_lag_on_failover);
-    section.read_bytes("maximum_lag_on_syncnode", config.maximum_lag_on_syncnode);
-    section.read("max_timelines_history", config.max_timelines_history);
-    section.read("check_timeline", config.check_timeline);
-    const std::string_view start_timeout =
-        spelled(section, std::array<std::string_view, 2>{"primary_start_timeout", "master_start_timeout"});
-    section.read(start_timeout, config.primary_start_timeout);
-    config.primary_start_timeout_is_set = section.has(start_timeout);
-    section.read(
-        spelled(section, std::array<std::string_view, 2>{"primary_stop_timeout", "master_stop_timeout"}),
-        config.primary_stop_timeout);
+    read_keys(section, agent_keys::dynamic(config));
+    if (!section.has("primary_start_timeout"))
+        section.read("master_start_timeout", config.primary_start_timeout);
+    if (!section.has("primary_stop_timeout"))
+        section.read("master_stop_timeout", config.primary_stop_timeout);
+    config.primary_start_timeout_is_set =
+        section.has("primary_start_timeout") || section.has("master_start_timeout");
     read_synchronous_mode(section, config.synchronous_mode);
-    section.read("synchronous_mode_strict", config.synchronous_mode_strict);
-    section.read("synchronous_node_count", config.synchronous_node_count);
-    section.read("failsafe_mode", config.failsafe_mode);
-    section.read("member_slots_ttl", config.member_slots_ttl);
-    section.read("pause", config.pause);
     read_standby_cluster(section, config);
     read_slots(section, config);
     read_ignore_slots(section, config);

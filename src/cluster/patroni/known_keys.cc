@@ -2,123 +2,125 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
+
+#include <fmt/format.h>
 
 namespace pgherd {
 namespace {
 
-constexpr KnownSection kLogin{
-    "postgresql.authentication.*",
-    "username password password_file sslmode sslcert sslkey sslpassword sslrootcert sslcrl sslcrldir "
+constexpr std::string_view kLibpqOptions =
+    "password sslmode sslcert sslkey sslpassword sslrootcert sslcrl sslcrldir "
     "sslnegotiation sslcertmode sslcompression sslsni sslkeylogfile ssl_min_protocol_version "
     "ssl_max_protocol_version requiressl gssencmode gsslib gssdelegation krbsrvname channel_binding "
     "require_auth requirepeer host hostaddr port dbname user passfile service connect_timeout "
     "client_encoding options application_name fallback_application_name keepalives keepalives_idle "
     "keepalives_interval keepalives_count tcp_user_timeout replication target_session_attrs "
     "load_balance_hosts min_protocol_version max_protocol_version scram_client_key scram_server_key "
-    "oauth_issuer oauth_client_id oauth_client_secret oauth_scope"};
+    "oauth_issuer oauth_client_id oauth_client_secret oauth_scope";
 
-constexpr std::string_view kEtcdKeys =
-    "hosts host port url protocol cacert cert key key_password username password password_file compact srv "
-    "srv_suffix proxy use_proxies";
-constexpr std::string_view kRestLoginKeys = "username password password_file";
-constexpr std::string_view kCallbackKeys = "on_start on_stop on_restart on_reload on_role_change";
-constexpr std::string_view kSlotKeys = "type database plugin cluster_type failover";
+std::vector<std::string_view> names_in(std::string_view text) {
+    std::vector<std::string_view> names;
+    for (; !text.empty(); text.remove_prefix(std::min(names.back().size() + 1, text.size())))
+        names.push_back(text.substr(0, text.find(' ')));
+    return names;
+}
 
-constexpr auto kKnownSections = std::to_array<KnownSection>({
-    {"",
-     "name scope namespace postgresql restapi bootstrap etcd3 etcd kubernetes sqlite tags log ctl watchdog "
-     "steward consul zookeeper exhibitor raft citus thread_pool_size thread_stack_size"},
-    {"sqlite", "path"},
-    {"etcd3", kEtcdKeys},
-    {"etcd", kEtcdKeys},
-    {"kubernetes",
-     "namespace labels object_labels scope_label role_label leader_label_value follower_label_value "
-     "standby_leader_label_value tmp_role_label bootstrap_labels use_endpoints pod_ip ports leases hosts "
-     "bypass_api_service retriable_http_codes cacert kubeconfig context"},
-    {"restapi",
-     "listen connect_address authentication allowlist allowlist_include_members certfile keyfile "
-     "keyfile_password cafile verify_client ciphers accept_http http_extra_headers https_extra_headers "
-     "request_queue_size server_tokens thread_pool_size"},
-    {"restapi.authentication", kRestLoginKeys},
-    {"ctl", "authentication cacert certfile keyfile keyfile_password insecure verify_host"},
-    {"ctl.authentication", kRestLoginKeys},
-    {"postgresql",
-     "listen connect_address proxy_address data_dir wal_dir config_dir bin_dir bin_name pgpass run_as "
-     "use_unix_socket use_unix_socket_repl authentication parameters custom_conf pg_hba pg_ident "
-     "recovery_conf pg_ctl_timeout callbacks before_stop pre_promote create_replica_methods "
-     "create_replica_method basebackup rewind use_pg_rewind use_slots "
-     "remove_data_directory_on_rewind_failure remove_data_directory_on_diverged_timelines database name "
-     "scope"},
-    {"postgresql.authentication", "superuser replication rewind"},
-    kLogin,
-    {"postgresql.callbacks", kCallbackKeys},
-    {"postgresql.bin_name", "postgres initdb pg_basebackup pg_controldata pg_rewind pg_ctl pg_isready"},
-    {"bootstrap", "dcs dcs_file initdb method pg_hba post_bootstrap post_init users"},
-    {"bootstrap.dcs",
-     "ttl loop_wait retry_timeout pause failsafe_mode synchronous_mode synchronous_mode_strict "
-     "synchronous_node_count maximum_lag_on_failover maximum_lag_on_syncnode check_timeline "
-     "max_timelines_history primary_start_timeout primary_stop_timeout master_start_timeout "
-     "master_stop_timeout postgresql standby_cluster slots permanent_slots permanent_replication_slots "
-     "ignore_slots member_slots_ttl pgherd former_users",
-     true},
-    {"bootstrap.dcs.postgresql",
-     "parameters pg_hba pg_ident recovery_conf use_pg_rewind use_slots bin_dir bin_name run_as "
-     "use_unix_socket use_unix_socket_repl custom_conf pg_ctl_timeout callbacks before_stop pre_promote "
-     "create_replica_methods create_replica_method basebackup rewind remove_data_directory_on_rewind_failure "
-     "remove_data_directory_on_diverged_timelines"},
-    {"bootstrap.dcs.postgresql.callbacks", kCallbackKeys},
-    {"bootstrap.dcs.slots.*", kSlotKeys},
-    {"bootstrap.dcs.permanent_slots.*", kSlotKeys},
-    {"bootstrap.dcs.permanent_replication_slots.*", kSlotKeys},
-    {"bootstrap.dcs.ignore_slots.*", "name type database plugin"},
-    {"bootstrap.dcs.standby_cluster",
-     "host port primary_slot_name restore_command archive_cleanup_command recovery_min_apply_delay "
-     "create_replica_methods"},
-    {"kubernetes.ports.*", "name port protocol"},
-    {"tags",
-     "nofailover failover_priority nosync sync_priority clonefrom noloadbalance nostream replicatefrom "
-     "plain_application_name",
-     true},
-    {"watchdog", "mode device safety_margin driver"},
-    {"log",
-     "level type dir traceback_level format dateformat static_fields max_queue_size mode file_num file_size "
-     "loggers deduplicate_heartbeat_logs"},
-    {"steward",
-     "directory supervisor_socket outer_supervisor_socket service_prefix pooler standby_pooler pgbouncer "
-     "metrics pooler_metrics tls_cert_file tls_key_file tls_ca_file ca_key_file backup_directory "
-     "backup_server backup_cert_file backup_key_file backup_ca_file postgres"},
-});
+void accept_name(KnownSection& section, std::string_view name) {
+    if (name != "NAME" && !section.has(name)) section.names.push_back(name);
+}
 
 }  // namespace
 
-std::vector<std::string_view> KnownSection::names() const {
-    std::vector<std::string_view> result;
-    for (std::string_view rest = keys; !rest.empty();
-         rest.remove_prefix(std::min(result.back().size() + 1, rest.size())))
-        result.push_back(rest.substr(0, rest.find(' ')));
-    return result;
-}
-
 bool KnownSection::has(std::string_view key) const {
-    const auto all = names();
-    return std::ranges::find(all, key) != all.end();
+    return std::ranges::find(names, key) != names.end();
 }
 
-std::span<const KnownSection> known_sections() {
-    return kKnownSections;
+std::string KnownSection::path_of(std::string_view key) const {
+    return path.empty() ? std::string(key) : fmt::format("{}.{}", path, key);
 }
 
-const KnownSection* known_section(std::string_view path) {
+// A misplaced key is referred to the first of these sections that has it.
+KnownKeys::KnownKeys(Values values) : values_(std::move(values)) {
+    AgentConfig& agent = values_.agent;
+    add("", agent_keys::top(agent));
+    add("sqlite", agent_keys::sqlite(agent.store));
+    add("etcd3", agent_keys::etcd(agent.store));
+    add("etcd", agent_keys::etcd(agent.store));
+    add("kubernetes", agent_keys::kubernetes(agent.store.kubernetes));
+    add("kubernetes.ports.*", agent_keys::kubernetes_port(values_.port));
+    add("restapi", agent_keys::restapi(agent.restapi));
+    add("ctl", agent_keys::ctl(agent.ctl));
+    add("postgresql", agent_keys::postgresql(agent.postgres));
+    add("postgresql.authentication", {.others = "superuser replication rewind"});
+    add("postgresql.authentication.*", agent_keys::login(agent.postgres.superuser));
+    add("postgresql.authentication.*", {.others = kLibpqOptions});
+    add("postgresql.bin_name",
+        {.others = "postgres initdb pg_basebackup pg_controldata pg_rewind pg_ctl pg_isready"});
+    add("bootstrap", agent_keys::bootstrap(agent.bootstrap));
+    add_dynamic_sections();
+    add("tags", agent_keys::tags(agent.tags));
+    section("tags").takes_own_keys = true;
+    add("watchdog", agent_keys::watchdog(agent.watchdog));
+    add("log", agent_keys::log(agent.log));
+    add("steward", agent_keys::steward(values_.steward));
+}
+
+void KnownKeys::add_dynamic_sections() {
+    add("bootstrap.dcs", agent_keys::dynamic(values_.dynamic));
+    section("bootstrap.dcs").takes_own_keys = true;
+    add("bootstrap.dcs.postgresql", agent_keys::dynamic_postgresql(values_.dynamic));
+    agent_keys::Table inherited = agent_keys::postgresql(values_.agent.postgres);
+    std::erase_if(inherited.keys, [](const auto& key) { return !is_inherited_postgres_key(key.name); });
+    for (agent_keys::Key& key : inherited.keys) key.traits = agent_keys::kPlain;
+    add("bootstrap.dcs.postgresql", {.keys = std::move(inherited.keys)});
+    for (const char* slots : {"slots", "permanent_slots", "permanent_replication_slots"})
+        add(fmt::format("bootstrap.dcs.{}.*", slots), agent_keys::slot(values_.slot));
+    add("bootstrap.dcs.ignore_slots.*", {.others = "name type database plugin"});
+    add("bootstrap.dcs.standby_cluster", agent_keys::standby_cluster(values_.remote));
+}
+
+KnownSection& KnownKeys::section(const std::string& path) {
+    const auto found = std::ranges::find(sections_, path, &KnownSection::path);
+    return found != sections_.end() ? *found : sections_.emplace_back(KnownSection{.path = path});
+}
+
+void KnownKeys::add(const std::string& path, const agent_keys::Table& table) {
+    for (agent_keys::Key key : table.keys) {
+        const std::size_t dot = key.name.find('.');
+        const std::string_view first = key.name.substr(0, dot);
+        accept_name(section(path), first);
+        if (dot == std::string_view::npos) {
+            section(path).keys.push_back(std::move(key));
+            continue;
+        }
+        key.name.remove_prefix(dot + 1);
+        add(section(path).path_of(first), {.keys = {key}});
+    }
+    for (const std::string_view name : names_in(table.others)) accept_name(section(path), name);
+}
+
+const KnownSection* KnownKeys::find(std::string_view path) const {
     const std::string_view around = path.substr(0, std::min(path.find_last_of(".["), path.size()));
-    for (const KnownSection& section : kKnownSections)
-        if (section.path == path || (section.path.ends_with(".*") && around != path &&
-                                     section.path.substr(0, section.path.size() - 2) == around))
-            return &section;
+    for (const KnownSection& known : sections_)
+        if (known.path == path || (known.path.ends_with(".*") && around != path &&
+                                   known.path.substr(0, known.path.size() - 2) == around))
+            return &known;
     return nullptr;
 }
 
 bool is_libpq_option(std::string_view name) {
-    return name != "username" && name != "password_file" && kLogin.has(name);
+    return std::ranges::count(names_in(kLibpqOptions), name) > 0;
+}
+
+// The exceptions are the settings that only a member's own file can have, and those that DynamicConfig holds
+// itself, because they are merged by other rules (postgres/server/rendering.h).
+bool is_inherited_postgres_key(std::string_view key) {
+    constexpr auto kApart = std::to_array<std::string_view>(
+        {"connect_address", "proxy_address", "listen", "config_dir", "data_dir", "wal_dir", "pgpass",
+         "authentication", "parameters", "pg_hba", "pg_ident", "recovery_conf", "use_pg_rewind",
+         "use_slots"});
+    return std::ranges::find(kApart, key) == kApart.end();
 }
 
 }  // namespace pgherd

@@ -1,6 +1,6 @@
-// The variables come in three kinds: the ones of known sections (PATRONI_POSTGRESQL_LISTEN), users
-// (PATRONI_SUPERUSER_PASSWORD), and the generic rule for stores, where the name's first word is the section
-// (PATRONI_ETCD3_HOSTS). Empty values count as unset; variables that fit nowhere are left alone.
+// The variables come in three kinds: those that the tables in keys.h declare (PATRONI_POSTGRESQL_LISTEN),
+// users (PATRONI_SUPERUSER_PASSWORD), and the generic rule for stores, where the name's first word is the
+// section (PATRONI_ETCD3_HOSTS). Empty values count as unset; variables that fit nowhere are left alone.
 #include "cluster/patroni/patroni_variables.h"
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/known_keys.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 
@@ -24,54 +25,23 @@ struct Variable {
     Kind kind = Kind::text;
 };
 
-constexpr Variable kVariables[] = {
-    {"name"},
-    {"namespace"},
-    {"scope"},
+// Patroni's keys that pgherd accepts and ignores.
+constexpr Variable kIgnoredVariables[] = {
     {"thread_pool_size"},
     {"thread_stack_size"},
-    {"restapi.listen"},
-    {"restapi.connect_address"},
-    {"restapi.certfile"},
-    {"restapi.keyfile"},
-    {"restapi.keyfile_password"},
-    {"restapi.cafile"},
-    {"restapi.ciphers"},
-    {"restapi.verify_client"},
-    {"restapi.http_extra_headers", Kind::mapping},
-    {"restapi.https_extra_headers", Kind::mapping},
-    {"restapi.allowlist", Kind::list},
-    {"restapi.allowlist_include_members"},
     {"restapi.request_queue_size"},
     {"restapi.server_tokens"},
     {"restapi.thread_pool_size"},
-    {"ctl.insecure"},
-    {"ctl.cacert"},
-    {"ctl.certfile"},
-    {"ctl.keyfile"},
-    {"ctl.keyfile_password"},
-    {"postgresql.listen"},
-    {"postgresql.connect_address"},
-    {"postgresql.proxy_address"},
-    {"postgresql.config_dir"},
-    {"postgresql.data_dir"},
-    {"postgresql.pgpass"},
-    {"postgresql.bin_dir"},
-    {"postgresql.run_as"},
-    {"log.type"},
-    {"log.level"},
     {"log.traceback_level"},
     {"log.format"},
     {"log.dateformat"},
     {"log.static_fields", Kind::mapping},
     {"log.max_queue_size"},
-    {"log.dir"},
     {"log.mode"},
     {"log.file_num"},
     {"log.file_size"},
     {"log.loggers", Kind::mapping},
     {"log.deduplicate_heartbeat_logs"},
-    {"sqlite.path"},
 };
 
 constexpr std::string_view kUserParameters[] = {
@@ -139,6 +109,11 @@ std::string upper(std::string_view text) {
     return result;
 }
 
+Kind kind_of(const agent_keys::Key& key) {
+    const std::string_view type = type_of(key.field);
+    return type == "mapping" ? Kind::mapping : type.starts_with("list") ? Kind::list : Kind::text;
+}
+
 class Reader {
   public:
     explicit Reader(const Environment& environment) : environment_(environment) {
@@ -147,7 +122,14 @@ class Reader {
 
     Status known_variables() {
         PGHERD_CHECK(take("LOGLEVEL", "log.level", Kind::text));  // a former name
-        for (const Variable& variable : kVariables)
+        const KnownKeys known;
+        for (const KnownSection& section : known.sections())
+            for (const agent_keys::Key& key : section.keys)
+                if (key.traits & agent_keys::kVariable) {
+                    const std::string path = section.path_of(key.name);
+                    PGHERD_CHECK(take(upper(path), path, kind_of(key)));
+                }
+        for (const Variable& variable : kIgnoredVariables)
             PGHERD_CHECK(take(upper(variable.path), variable.path, variable.kind));
         for (auto binary : kBinaries)
             PGHERD_CHECK(take("POSTGRESQL_BIN_" + upper(binary),
@@ -165,11 +147,6 @@ class Reader {
             for (auto parameter : {"username", "password", "password_file"})
                 PGHERD_CHECK(take(upper(fmt::format("{}_{}", section, parameter)),
                                   fmt::format("{}.authentication.{}", section, parameter), Kind::text));
-        for (auto parameter : {"username", "password"}) {
-            for (auto section : {"etcd", "etcd3"})
-                PGHERD_CHECK(take(upper(fmt::format("{}_{}", section, parameter)),
-                                  fmt::format("{}.{}", section, parameter), Kind::text));
-        }
         return {};
     }
 

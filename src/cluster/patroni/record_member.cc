@@ -82,7 +82,8 @@ Result<Member> parse_legacy_member(const MemberName& name, std::string_view url)
             if (option.starts_with(kApiUrl))
                 member.api_url = percent_decoded(std::string_view(option).substr(kApiUrl.size()));
     if (!std::ranges::all_of(member.conn_url + member.api_url, [](char c) { return c > ' ' && c < 0x7f; }))
-        return fail(ErrorCode::invalid, "cannot read the member's record: its URL has bytes that no URL has");
+        return fail(ErrorCode::invalid,
+                    "cannot read the member's record: its URL contains invalid characters");
     return member;
 }
 

@@ -116,7 +116,8 @@ Result<TimelineClaim> parse_timeline(std::string_view value) {
     auto json = parse_json_object(value);
     if (!json) return std::unexpected(with_context(json.error(), "cannot read the timeline record"));
     const auto timeline = timeline_in(*json, "timeline");
-    if (!timeline) return fail(ErrorCode::invalid, "cannot read the timeline record: no timeline in it");
+    if (!timeline)
+        return fail(ErrorCode::invalid, "cannot read the timeline record: it contains no timeline");
     const Json* member = json->if_contains("member");
     const Json* for_restore = json->if_contains("for_restore");
     return TimelineClaim{.timeline = *timeline,

@@ -25,7 +25,7 @@ Result<UpgradeRecord> parse_upgrade(std::string_view value) {
     PGHERD_TRY(const JsonObject fields, parse_json_object(value));
     PGHERD_TRY(const WallTime began, parse_iso(text_in(fields, "began")));
     const auto phase = parse_upgrade_phase(text_in(fields, "phase"));
-    if (!phase) return invalid("an upgrade has no such phase: " + text_in(fields, "phase"));
+    if (!phase) return invalid("unrecognized upgrade phase: " + text_in(fields, "phase"));
     UpgradeRecord upgrade{.began = began,
                           .phase = *phase,
                           .from = static_cast<int>(number_in(fields, "from")),

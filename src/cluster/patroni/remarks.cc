@@ -26,7 +26,7 @@ std::string letters_of(std::string_view key) {
 
 // A key that the section has already was not meant.
 std::string_view key_meant(std::string_view key, const KnownSection& known, const JsonObject& section) {
-    std::vector<std::string_view> names = known.names();
+    std::vector<std::string_view> names = known.names;
     std::erase_if(names, [&](std::string_view name) {
         return section.contains(name) || (known.takes_own_keys && name == fmt::format("no{}", key));
     });
@@ -44,14 +44,14 @@ std::string_view key_meant(std::string_view key, const KnownSection& known, cons
 }
 
 // Wrong indentation puts a key into a section around the right one, or into one within it.
-std::string_view proper_section(std::string_view key, const KnownSection& here) {
+std::string_view proper_section(const KnownKeys& all, std::string_view key, const KnownSection& here) {
     const auto within = [](std::string_view inner, std::string_view outer) {
         return outer.empty() || inner.starts_with(fmt::format("{}.", outer));
     };
-    for (const KnownSection& other : known_sections())
+    for (const KnownSection& other : all.sections())
         if (!other.path.ends_with('*') && other.has(key) &&
             (within(other.path, here.path) || within(here.path, other.path)))
-            return other.path.empty() ? "the top of the file" : other.path;
+            return other.path.empty() ? "the top level" : std::string_view(other.path);
     return {};
 }
 
@@ -91,7 +91,7 @@ class Review {
     }
 
     void look_at(const JsonObject& section, const std::string& path) {
-        const KnownSection* known = known_section(path);
+        const KnownSection* known = known_.find(path);
         for (const auto& [key, value] : section) {
             const std::string inner = key_path(path, key);
             const bool is_known = known && known->has(key);
@@ -114,15 +114,16 @@ class Review {
         // Kubernetes sets variables such as PATRONI_SERVICE_HOST for a Service that is called patroni.
         const std::string place = places_.of(inner);
         if (place.starts_with("PATRONI_") && !place.contains(':')) return;
-        const std::string_view home = proper_section(key, known), meant = key_meant(key, known, section);
+        const std::string_view home = proper_section(known_, key, known),
+                               meant = key_meant(key, known, section);
         // "ttl" at the top is no misspelt "ctl".
         const bool misplaced = path.empty() && !home.empty() && !section.at(key).is_object();
         if (!meant.empty() && !misplaced)
             object(inner, fmt::format("unknown; did you mean \"{}\"?", meant), key_path(path, meant));
         else if (!home.empty() && path != "tags")
-            warn(inner, fmt::format("has no effect here; its place is {}", home));
+            warn(inner, fmt::format("has no effect here; move it to {}", home));
         else if (!known.takes_own_keys)
-            warn(inner, "unknown, so it has no effect");
+            warn(inner, "unknown and ignored");
     }
 
     void look_at_text(const std::string& path, std::string_view key, const Json& value) {
@@ -130,9 +131,10 @@ class Review {
         if ((is_password || key == "name" || key == "scope" || key == "username") &&
             (value.is_bool() || value.is_double()))
             warn(path, fmt::format("YAML reads it as {}, which may change its spelling; put it in quotes",
-                                   value.is_bool() ? "true or false" : "a fraction"));
+                                   value.is_bool() ? "a boolean" : "a floating-point number"));
         if (is_password && value.is_string() && std::string_view(value.get_string()).contains('\n'))
-            object(path, "has a line end, which a password file cannot hold; in YAML, write `|-` for `|`");
+            object(path,
+                   "contains a newline, which a password file cannot hold; in YAML, use `|-` instead of `|`");
     }
 
     void look_at_store() {
@@ -140,10 +142,10 @@ class Review {
             const JsonObject& etcd = object_or_empty(config_.document, name);
             if (config_.store.endpoints.size() == 1 && !etcd.empty() && !etcd.contains("hosts") &&
                 !etcd.contains("use_proxies"))
-                warn(
-                    key_path(name, etcd.contains("url") ? "url" : "host"),
-                    "Patroni finds the other servers of etcd through this one, but pgherd does not; list all "
-                    "of them under \"hosts\"");
+                warn(key_path(name, etcd.contains("url") ? "url" : "host"),
+                     "Patroni discovers the other etcd servers through this one, but pgherd does not; list "
+                     "all "
+                     "of them under \"hosts\"");
         }
         if (object_in(config_.document, "etcd"))
             warn("etcd", fmt::format("pgherd reads it as etcd3, and does not see what Patroni writes with it "
@@ -162,14 +164,14 @@ class Review {
         if (const std::string name = text_in(postgresql, "database"); !name.empty() && name != "postgres")
             warn("postgresql.database", "has no effect; the agent connects to the database postgres");
         if (postgresql.contains("use_slots"))
-            warn("postgresql.use_slots", "has no effect here; its place is bootstrap.dcs.postgresql");
+            warn("postgresql.use_slots", "has no effect here; move it to bootstrap.dcs.postgresql");
         const JsonObject& watchdog = object_or_empty(document, "watchdog");
         if (!watchdog.empty() && !watchdog.contains("mode"))
             warn("watchdog", "has no mode, so the watchdog is off; Patroni's default is `mode: automatic`");
         for (const std::string& entry : config_.restapi.allowlist)
             if (!is_an_address(entry))
                 warn("restapi.allowlist",
-                     fmt::format("host names are not resolved, so \"{}\" lets nobody in", entry));
+                     fmt::format("host names are not resolved, so \"{}\" matches no client", entry));
         const JsonObject& shared =
             object_or_empty(object_or_empty(object_or_empty(document, "bootstrap"), "dcs"), "postgresql");
         for (const ReplicaMethod& method : config_.postgres.create_replica_methods)
@@ -181,6 +183,7 @@ class Review {
 
     const AgentConfig& config_;
     const Places& places_;
+    const KnownKeys known_;
     std::vector<Remark> remarks_;
 };
 

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include <fmt/format.h>
+#include "cluster/patroni/keys.h"
 
 namespace pgherd {
 namespace {
@@ -11,10 +11,9 @@ constexpr std::array<std::string_view, 5> kPlainTags{"nofailover", "nosync", "cl
                                                      "nostream"};
 
 // "nofailover" and "failover_priority" say the same in two ways.
-void settle(const Section& section, std::string_view flag, bool& no, std::string_view priority_key,
+void settle(const Section& section, std::string_view flag, bool no, std::string_view priority_key,
             std::optional<int>& priority) {
     int number = 1;
-    section.read(flag, no);
     section.read(priority_key, number);
     if (section.has(priority_key)) priority = number;
     if (section.has(flag) && !no && number <= 0) priority.reset();
@@ -25,12 +24,9 @@ void settle(const Section& section, std::string_view flag, bool& no, std::string
 Tags read_tags(const Section& section) {
     Tags tags;
     tags.all = section.object();
+    read_keys(section, agent_keys::tags(tags));
     settle(section, "nofailover", tags.nofailover, "failover_priority", tags.failover_priority);
     settle(section, "nosync", tags.nosync, "sync_priority", tags.sync_priority);
-    section.read("clonefrom", tags.clonefrom);
-    section.read("noloadbalance", tags.noloadbalance);
-    section.read("nostream", tags.nostream);
-    section.read("plain_application_name", tags.plain_application_name);
     std::string replicatefrom;
     section.read("replicatefrom", replicatefrom);
     tags.replicatefrom = MemberName(std::move(replicatefrom));
