@@ -4,7 +4,7 @@
 # The same objects are linked in three ways. A program chooses by a property:
 #
 #   PGHERD_SHARED  Every library is shared, so that packaging tools see it and the distribution updates it. This program is installed.
-#   none           Only libc and OpenSSL are shared, and libpq is loaded on demand. It runs on later releases of Debian too, as in the image.
+#   none           Only libc, OpenSSL and libpq are shared. It runs on later releases of Debian too, as in the image.
 #                  Where the distribution has no static form of a library, the shared one is taken.
 #   PGHERD_STATIC  Nothing is shared. The charm's program is linked so.
 add_compile_definitions(
@@ -55,12 +55,9 @@ add_library(third_party_asio STATIC ${CMAKE_SOURCE_DIR}/cmake/boost_asio.cc)
 target_include_directories(third_party_asio SYSTEM PUBLIC ${Boost_INCLUDE_DIRS})
 target_link_libraries(third_party_asio PUBLIC ${OPENSSL_EITHER} Threads::Threads)
 
-add_library(third_party_pq_on_demand STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/libpq.cc)
-target_include_directories(third_party_pq_on_demand SYSTEM PRIVATE ${PostgreSQL_INCLUDE_DIRS})
-target_link_libraries(third_party_pq_on_demand PUBLIC ${CMAKE_DL_LIBS})
 add_library(third_party_pq INTERFACE)
 target_include_directories(third_party_pq SYSTEM INTERFACE ${PostgreSQL_INCLUDE_DIRS})
-target_link_libraries(third_party_pq INTERFACE $<IF:${shared},${PostgreSQL_LIBRARIES},third_party_pq_on_demand>)
+target_link_libraries(third_party_pq INTERFACE ${PostgreSQL_LIBRARIES})
 
 add_library(third_party_sqlite INTERFACE)
 pgherd_find_library(sqlite sqlite3)
