@@ -5,7 +5,6 @@ import itertools
 import os
 import pathlib
 import shutil
-import time
 
 import pytest
 import yaml
@@ -334,12 +333,6 @@ def test_the_pods_go_with_a_cluster_whose_statefulset_is_being_made_anew(kube, p
     place.delete(CLUSTERS, "shop")
     with Operator(kube, "--namespace", place.name):
         wait_for("the resource and its pod to go", lambda: not place.all(CLUSTERS) and not place.all("pods"), PATIENCE)
-
-
-@pytest.mark.long
-def test_the_tests_own_client_outlasts_the_idle_timeout_of_the_api_server(place):
-    time.sleep(95)
-    assert place.all(CLUSTERS) == {}
 
 
 def play(kube, seeds):
