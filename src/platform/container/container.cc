@@ -232,6 +232,13 @@ int container_main(const std::vector<std::string>& args, std::string_view versio
         "init-secret", "make a Secret with the cluster's passwords where there is none (a Job calls it)");
     secret.word("NAME", secret_name, "name of the Secret").required = true;
     secret.option("--namespace", "NAME", kubernetes.namespace_, "its namespace").otherwise = "this pod's own";
+    TlsWish tls;
+    const auto lifetime = [&](std::string_view name, Duration& value, std::string help) {
+        secret.option(name, "DURATION", value, std::move(help)).otherwise =
+            fmt::format("{}d", std::chrono::floor<std::chrono::days>(value).count());
+    };
+    lifetime("--ca-lifetime", tls.ca_lifetime, "validity of the CA certificate, as in tls.ca_lifetime");
+    lifetime("--lifetime", tls.lifetime, "validity of the members' certificates, as in tls.lifetime");
     std::string agent_config;
     ArgumentParser& rollout = parser.subcommand(
         "rollout", "replace the pods of a changed StatefulSet, one at a time (a service beside the agent)");
@@ -239,7 +246,7 @@ int container_main(const std::vector<std::string>& args, std::string_view versio
     if (const auto code = parser.read(args)) return *code;
     if (!parser.chosen()) return run(version);
     if (parser.chosen() == &secret) {
-        const auto outcome = make_first_secret(secret_name, kubernetes);
+        const auto outcome = make_first_secret(secret_name, tls, kubernetes);
         if (!outcome) return failed(outcome.error());
         fmt::print("{}\n", *outcome == SecretOutcome::made ? "the Secret is made"
                            : *outcome == SecretOutcome::renewed

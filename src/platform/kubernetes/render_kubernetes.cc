@@ -46,15 +46,21 @@ Status check_plain(std::string_view what, const std::string& text) {
 
 // It makes the Secret once, and renews its CA when it runs again after years. So members never read or write
 // Secrets through the API.
-std::vector<JsonObject> passwords_job(const Shape& shape) {
+std::vector<JsonObject> passwords_job(const Shape& shape, const TlsWish& tls) {
     const std::string name = shape.name + "-passwords";
+    std::vector<std::string> command{"pgherd", "container", "init-secret", name};
+    const auto pass_on = [&](std::string_view option, Duration TlsWish::* lifetime) {
+        if (tls.*lifetime != TlsWish{}.*lifetime)
+            command.push_back(fmt::format("{}={}s", option,
+                                          std::chrono::ceil<std::chrono::seconds>(tls.*lifetime).count()));
+    };
+    pass_on("--ca-lifetime", &TlsWish::ca_lifetime);
+    pass_on("--lifetime", &TlsWish::lifetime);
     std::vector<JsonObject> objects = kubernetes::account(
         shape.name, name, {{"", "secrets", {"create"}}, {"", "secrets", {"get", "patch"}, {name}}});
     objects.push_back(kubernetes::cluster_object(Kind::job, shape.name, name));
-    objects.back()["spec"] = JsonObject{
-        {"ttlSecondsAfterFinished", 60},
-        {"template",
-         kubernetes::job_pod(shape, name, "passwords", {"pgherd", "container", "init-secret", name})}};
+    objects.back()["spec"] = JsonObject{{"ttlSecondsAfterFinished", 60},
+                                        {"template", kubernetes::job_pod(shape, name, "passwords", command)}};
     return objects;
 }
 
@@ -120,7 +126,7 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
     hashes["stringData"] =
         JsonObject{{kubernetes::kHashesFile, kubernetes::settings_file(take_hashes(dynamic), 0)}};
     const std::string settings = kubernetes::settings_file(dynamic, document.postgres);
-    std::vector<JsonObject> objects = passwords_job(shape);
+    std::vector<JsonObject> objects = passwords_job(shape, document.care.tls);
     objects.push_back(std::move(hashes));
     std::ranges::move(kubernetes::cluster_objects(shape, settings), std::back_inserter(objects));
     std::ranges::move(spec_job(shape, document.care, settings), std::back_inserter(objects));

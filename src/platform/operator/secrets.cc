@@ -21,7 +21,20 @@ std::string generated(const Observed& observed, const std::string& purpose, std:
     return derived_password(observed.entropy, purpose).substr(0, length);
 }
 
-// Other keys stay. A Secret that the user has made gets no label, and is therefore never deleted.
+// Other keys stay. `fresh` is the object to create if the Secret does not exist.
+void plan_values(const JsonObject& secret, JsonObject fresh, const SecretValues& values, Plan& plan) {
+    JsonObject data;
+    for (const auto& [key, value] : values)
+        if (value != secret_value(secret, key))
+            data[key] = value.empty() ? Json() : Json(base64_encode(value));
+    if (data.empty()) return;
+    if (!secret.empty()) return plan.patch(Kind::secret, secret, {{"data", std::move(data)}});
+    const std::string name = kubernetes::name_of(fresh);
+    fresh["data"] = std::move(data);
+    plan.write(Write::Verb::create, Kind::secret, name, std::move(fresh));
+}
+
+// A Secret that the user has made gets no label, and is therefore never deleted.
 Status plan_secret(const Observed& observed, const std::string& name, const SecretValues& values,
                    Plan& plan) {
     const JsonObject& secret = observed.find(Kind::secret, name);
@@ -29,19 +42,17 @@ Status plan_secret(const Observed& observed, const std::string& name, const Secr
     if (const std::string cluster = kubernetes::label_of(secret, kubernetes::kClusterLabel);
         !cluster.empty() && cluster != observed.name)
         return invalid(fmt::format("the Secret {} belongs to the cluster {}", name, cluster));
-    JsonObject data;
-    for (const auto& [key, value] : values)
-        if (value != secret_value(secret, key))
-            data[key] = value.empty() ? Json() : Json(base64_encode(value));
-    if (data.empty()) return {};
-    if (!secret.empty()) {
-        plan.patch(Kind::secret, secret, {{"data", std::move(data)}});
-        return {};
-    }
-    JsonObject made = kubernetes::cluster_object(Kind::secret, observed.name, name);
-    made["data"] = std::move(data);
-    plan.write(Write::Verb::create, Kind::secret, name, std::move(made));
+    plan_values(secret, kubernetes::cluster_object(Kind::secret, observed.name, name), values, plan);
     return {};
+}
+
+// The CA, and the passwords that `secret` lacks.
+SecretValues cluster_secret_values(const Observed& observed, const JsonObject& secret) {
+    SecretValues values = observed.authority;
+    for (const char* key :
+         {"superuser-password", "replication-password", "rewind-password", "restapi-password"})
+        if (secret_value(secret, key).empty()) values[key] = generated(observed, key, kPasswordLength);
+    return values;
 }
 
 Result<std::string> referred_value(const Observed& observed, const SecretKey& source) {
@@ -126,12 +137,14 @@ std::string first_line(const std::string& bytes) {
 
 Status plan_cluster_secret(const Observed& observed, Plan& plan) {
     const std::string name = observed.name + "-passwords";
-    SecretValues values = observed.authority;
-    for (const char* key :
-         {"superuser-password", "replication-password", "rewind-password", "restapi-password"})
-        if (secret_value(observed.find(Kind::secret, name), key).empty())
-            values[key] = generated(observed, key, kPasswordLength);
-    return plan_secret(observed, name, values, plan);
+    return plan_secret(observed, name, cluster_secret_values(observed, observed.find(Kind::secret, name)),
+                       plan);
+}
+
+void plan_unmanaged_cluster_secret(const Observed& observed, const std::string& name, Plan& plan) {
+    const JsonObject& secret = observed.find(Kind::secret, name);
+    plan_values(secret, kubernetes::new_object(Kind::secret, name),
+                secret.empty() ? cluster_secret_values(observed, secret) : observed.authority, plan);
 }
 
 Status plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan) {

@@ -17,6 +17,9 @@ namespace pgherd::kube_operator {
 std::string first_line(const std::string& bytes);
 
 Status plan_cluster_secret(const Observed& observed, Plan& plan);
+// The same for plain manifests, whose Secret may have any name. An existing one gets no further passwords,
+// and a new one no label.
+void plan_unmanaged_cluster_secret(const Observed& observed, const std::string& name, Plan& plan);
 
 struct UserSecrets {
     std::map<std::string, SecretKey> passwords;  // by user, where the user names a Secret

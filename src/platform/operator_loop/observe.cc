@@ -6,10 +6,10 @@
 #include "lib/base/endpoint.h"
 #include "lib/base/random_password.h"
 #include "lib/base/text.h"
-#include "lib/x509/authorities.h"
 #include "platform/operator/reconcile.h"
 #include "platform/operator/resource.h"
 #include "platform/operator/secrets.h"
+#include "platform/operator_loop/cluster_ca.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -157,17 +157,13 @@ Async<void> find_lost_claims(World& world, Observed& observed) {
     co_return Status{};
 }
 
-// A CA whose key somebody else keeps is left alone, and so is one that cannot be read: the members say so.
+// A CA that cannot be read is left alone: the members report it.
 void tend_authority(Observed& observed) {
-    const std::string name = observed.name + "-passwords";
-    const std::string certificates = secret_value(observed.find(Kind::secret, name), "ca.crt");
-    const std::string keys = secret_value(observed.find(Kind::secret, name), "ca.key");
     const Result<Resource> resource = read_resource(observed.resource);
-    auto authorities = Authorities::read(certificates, keys, name);
-    if (!resource || !authorities || (keys.empty() && !certificates.empty())) return;
-    const TlsWish& tls = resource->document.care.tls;
-    if (authorities->tend("pgherd " + observed.name, {tls.lifetime, tls.ca_lifetime}, observed.now))
-        observed.authority = {{"ca.crt", authorities->certificates()}, {"ca.key", authorities->keys()}};
+    if (!resource) return;
+    const JsonObject& secret = observed.find(Kind::secret, observed.name + "-passwords");
+    if (auto ca = current_ca(observed.name, secret, resource->document.care.tls, observed.now))
+        observed.authority = std::move(*ca);
 }
 
 }  // namespace

@@ -34,6 +34,12 @@ TEST(RenderKubernetes, MakesTheQuickstart) {
     EXPECT_EQ(written.str(), now) << "run platform_kubernetes_test with REWRITE=1";
 }
 
+TEST(RenderKubernetes, PassesTheLifetimesOfCertificatesToTheJobThatCreatesTheCa) {
+    const std::string text = rendered("tls: {ca_lifetime: 90d, lifetime: 1h}");
+    EXPECT_TRUE(text.contains("--ca-lifetime=7776000s"));
+    EXPECT_TRUE(text.contains("--lifetime=3600s"));
+}
+
 TEST(RenderKubernetes, PrintsTheChoicesAsGoodYaml) {
     const std::string text = rendered("{name: shop, members: 5, parameters: {work_mem: 16MB}}",
                                       {.image = "registry/pgherd:1", .storage = "50Gi"});
