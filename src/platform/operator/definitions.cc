@@ -7,6 +7,7 @@
 #include "platform/kubernetes/object.h"
 #include "platform/operator/definition_texts.h"
 #include "platform/operator/document_keys.h"
+#include "platform/operator/resource_fields.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -19,10 +20,12 @@ JsonObject outline_of(std::string_view resource) {
 
 JsonObject cluster_outline() {
     JsonObject outline = outline_of("cluster");
-    JsonObject& own = kubernetes::make_section(outline, {"schema", "properties", "spec", "properties"});
+    JsonObject& spec = kubernetes::make_section(outline, {"schema", "properties", "spec"});
+    JsonObject& own = kubernetes::make_section(spec, {"properties"});
     JsonObject all = document_properties();
     merge_patch(all, own);
     own = std::move(all);
+    add_resource_keys(spec);
     return outline;
 }
 

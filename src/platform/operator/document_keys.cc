@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/characters.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 #include "platform/kubernetes/shape.h"
@@ -137,15 +138,13 @@ class Translation {
         return out;
     }
 
-    // The document's messages read `:LINE: key "PATH": WHAT`.
-    std::string respell(const std::string& message) const {
-        const std::size_t begin = message.find("key \"");
-        const std::size_t end = message.find("\": ", begin);
-        if (end == std::string::npos) return message;
-        const std::string path = message.substr(begin + 5, end - begin - 5);
-        const auto spelled = spellings_.find(path);
-        return fmt::format("spec.{}{}", spelled == spellings_.end() ? path : spelled->second,
-                           message.substr(end + 1));
+    // Names the key of a mistake as the resource spells it.
+    std::string respell(const Error& mistake) const {
+        if (mistake.key.empty()) return mistake.message;
+        const auto spelled = spellings_.find(mistake.key);
+        return fmt::format("spec.{}: {}",
+                           visible(spelled == spellings_.end() ? mistake.key : spelled->second),
+                           mistake.message);
     }
 
     DocumentInResource read;
@@ -172,12 +171,13 @@ JsonObject document_properties() {
 
 Result<DocumentInResource> read_document_keys(const JsonObject& spec) {
     Translation translation;
-    auto document =
-        read_cluster_document(to_yaml(translation.translate(spec, document_schema(), "", "")), "");
+    const std::string yaml = to_yaml(translation.translate(spec, document_schema(), "", ""));
+    std::vector<Error> mistakes;
+    auto document = read_cluster_document(yaml, "", {}, &mistakes);
     if (!document) {
-        std::vector<std::string> lines = split(document.error().message, '\n');
-        for (std::string& line : lines) line = translation.respell(line);
-        return invalid(join(lines, "\n"));
+        std::vector<std::string> lines;
+        for (const Error& mistake : mistakes) lines.push_back(translation.respell(mistake));
+        return invalid(lines.empty() ? document.error().message : join(lines, "\n"));
     }
     translation.read.document = std::move(*document);
     return std::move(translation.read);

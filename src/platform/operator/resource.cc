@@ -10,61 +10,13 @@
 #include "lib/json/difference.h"
 #include "platform/kubernetes/user_secret.h"
 #include "platform/operator/quantity.h"
+#include "platform/operator/resource_fields.h"
 
 namespace pgherd::kube_operator {
 namespace {
 
-using kubernetes::Spread;
-
 constexpr std::int64_t kMegabyte = std::int64_t{1} << 20U;
 constexpr std::int64_t kLeastMegabytes = 128;  // for a member with its agent, pooler and exporters
-
-kubernetes::Volume read_volume(const JsonObject& keys) {
-    kubernetes::Volume volume;
-    if (keys.contains("size")) volume.size = text_in(keys, "size");
-    if (keys.contains("storageClassName")) volume.storage_class = text_in(keys, "storageClassName");
-    return volume;
-}
-
-kubernetes::Placement read_placement(const JsonObject& keys) {
-    kubernetes::Placement placement{.node_selector = object_or_empty(keys, "nodeSelector"),
-                                    .node_affinity = object_or_empty(keys, "nodeAffinity"),
-                                    .tolerations = list_in(keys, "tolerations"),
-                                    .priority_class = text_in(keys, "priorityClassName")};
-    for (const auto& [key, spread] :
-         {std::pair{"acrossNodes", &placement.nodes}, {"acrossZones", &placement.zones}})
-        if (const std::string word = text_in(keys, key); !word.empty())
-            *spread = word == "Required"    ? Spread::required
-                      : word == "Preferred" ? Spread::preferred
-                                            : Spread::ignored;
-    return placement;
-}
-
-JsonObject service_patch(const JsonObject& keys) {
-    JsonObject patch;
-    for (const auto& [key, value] : keys)
-        kubernetes::make_section(patch, {value.is_object() ? "metadata" : "spec"})[key] = value;
-    return patch;
-}
-
-kubernetes::Shape read_shape(const JsonObject& spec) {
-    const JsonObject& tls = object_or_empty(spec, "tls");
-    kubernetes::Shape shape{.image = text_in(spec, "image"),
-                            .pull_secrets = list_in(spec, "imagePullSecrets"),
-                            .data = read_volume(object_or_empty(spec, "storage")),
-                            .resources = object_or_empty(spec, "resources"),
-                            .placement = read_placement(object_or_empty(spec, "placement")),
-                            .assigned_user_ids = flag_in(spec, "assignedUserIds"),
-                            .tls_secret = text_in(tls, "secretName"),
-                            .pod_labels = object_or_empty(spec, "podLabels"),
-                            .pod_annotations = object_or_empty(spec, "podAnnotations")};
-    if (spec.contains("imagePullPolicy")) shape.pull_policy = text_in(spec, "imagePullPolicy");
-    if (const JsonObject* wal = object_in(spec, "walStorage")) shape.wal = read_volume(*wal);
-    for (const Json& name : list_in(tls, "hostNames")) shape.host_names.emplace_back(name.as_string());
-    for (const auto& [purpose, keys] : object_or_empty(spec, "services"))
-        shape.services[std::string(purpose)] = service_patch(keys.as_object());
-    return shape;
-}
 
 // shared_buffers goes with the pod. In the cluster's configuration, it would reach a small pod that restarts
 // before its turn.
@@ -103,12 +55,8 @@ Status check_nothing_was_dropped(const JsonObject& object) {
 
 // Only what the resource has counts, so that a key of a later version changes no hash.
 std::string hash_of_pod_keys(const JsonObject& spec, const kubernetes::Shape& shape) {
-    JsonObject keys;
-    for (const char* key : {"image", "imagePullPolicy", "imagePullSecrets", "postgres", "resources",
-                            "placement", "podLabels", "podAnnotations", "assignedUserIds"})
-        if (const Json* value = spec.if_contains(key)) keys[key] = *value;
-    for (const char* key : {"secretName", "hostNames"})
-        if (const Json* value = object_or_empty(spec, "tls").if_contains(key)) keys[key] = *value;
+    JsonObject keys = values_that_replace_pods(spec);
+    if (const Json* postgres = spec.if_contains("postgres")) keys["postgres"] = *postgres;
     if (shape.wal) keys["walStorage"] = true;
     if (shape.pod_parameters.contains("shared_buffers")) keys["shared_buffers"] = true;
     return fmt::format("{:016x}", hash_of(to_text(sorted_keys(keys))));
@@ -120,12 +68,10 @@ Result<Resource> read_resource(const JsonObject& object) {
     const JsonObject& spec = object_or_empty(object, "spec");
     PGHERD_CHECK(check_nothing_was_dropped(object));
     PGHERD_TRY(DocumentInResource keys, read_document_keys(spec));
-    Resource resource{std::move(keys), read_shape(spec)};
+    Resource resource{std::move(keys)};
+    read_resource_keys(spec, resource);
     resource.shape.name = kubernetes::name_of(object);
     resource.shape.members = resource.document.members;
-    resource.allow_upgrade_to = static_cast<int>(number_in(spec, "allowUpgradeTo"));
-    resource.hibernated = flag_in(spec, "hibernated");
-    resource.deletes_data = text_in(spec, "deletionPolicy") == "Delete";
     PGHERD_CHECK(kubernetes::check_cluster_name(resource.shape.name));
     PGHERD_CHECK(kubernetes::check_user_secret_names(resource.shape.name, resource.document.care));
     for (const char* user : {"postgres", "replicator", "rewind"})

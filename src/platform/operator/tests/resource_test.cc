@@ -26,6 +26,23 @@ TEST(Resource, HasTheKeysOfTheClusterSpecInCamelCase) {
     EXPECT_EQ(read->backup_files.at("copy_s3_key").secret, "s3");
 }
 
+TEST(Resource, HasTheKeysOfKubernetes) {
+    const auto read = resource_with(
+        R"({walStorage: {size: 1Gi, storageClassName: ""}, placement: {acrossZones: Required, tolerations: [{key: a}]},
+        services: {pooler: {type: NodePort, labels: {a: b}}}, tls: {hostNames: [db]}, deletionPolicy: Delete})");
+    ASSERT_TRUE(read) << read.error().message;
+    const kubernetes::Shape& shape = read->shape;
+    EXPECT_EQ(shape.wal.value().storage_class, "");
+    EXPECT_FALSE(shape.data.storage_class);
+    EXPECT_EQ(shape.placement.zones, kubernetes::Spread::required);
+    EXPECT_EQ(shape.placement.nodes, kubernetes::Spread::preferred);
+    EXPECT_EQ(shape.placement.tolerations.size(), 1U);
+    EXPECT_EQ(shape.services.at("pooler"), yaml("{metadata: {labels: {a: b}}, spec: {type: NodePort}}"));
+    EXPECT_EQ(shape.host_names, std::vector<std::string>{"db"});
+    EXPECT_TRUE(read->deletes_data);
+    EXPECT_FALSE(resource_with("{}")->shape.wal);
+}
+
 TEST(Resource, NamesAMistakeAsTheResourceSpellsIt) {
     const auto read = resource_with("{pooler: {maxLag: lots}, backup: {full: daily}}");
     ASSERT_FALSE(read);
