@@ -6,18 +6,18 @@ imagePullPolicy: IfNotPresent
 # As in a pod. They serve the operator only; a cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
-# The image of new clusters that name none. Default: the operator's.
+# The image of new clusters that specify none. Default: the operator's.
 memberImage: ""
 
-# The one namespace to manage, which must exist. The operator then gets a Role there in place of a ClusterRole. Default: all.
+# The one namespace to manage, which must exist. The operator then gets a Role there instead of a ClusterRole. Default: all.
 watchNamespace: ""
 
-# Whether the operator may list Nodes and read PersistentVolumes, which belong to no namespace.
+# Whether the operator can list Nodes and read PersistentVolumes, which belong to no namespace.
 # Without that, it does not replace a member whose volume was on a node that is gone.
 readNodes: true
 
 # Whether this release holds the CustomResourceDefinitions, and the roles that add the two resources to view, edit and admin.
-# Only one release in a Kubernetes can, so set it to false for the others. `helm uninstall` leaves the definitions and all clusters.
+# Only one release per Kubernetes cluster can, so set it to false for the others. `helm uninstall` leaves the definitions and all clusters.
 crds: true
 
 # As in a container.

@@ -48,7 +48,7 @@ bool has(std::uint64_t bits, unsigned value) {
 // "*", "5", "1-5", each with "/2" or without it.
 Result<std::uint64_t> parse_item(std::string_view item, const Field& field) {
     const auto wrong = [&] {
-        return invalid(fmt::format("expected as {} a number from {} to {}, got \"{}\"", field.name,
+        return invalid(fmt::format("the {} must be a number from {} to {}, got \"{}\"", field.name,
                                    field.least, field.most, item));
     };
     const auto slash = item.find('/');
@@ -97,8 +97,8 @@ Result<Cron> parse_cron(std::string_view line) {
         if (!word.empty()) words.push_back(word == "?" ? "*" : std::move(word));
     if (words.size() != kFields.size())
         return invalid(
-            fmt::format("expected a line of cron with five fields, such as \"0 1 * * 0\" (Sundays at 01:00 "
-                        "UTC), got \"{}\"",
+            fmt::format("expected a cron expression with five fields, such as \"0 1 * * 0\" (Sundays at "
+                        "01:00 UTC), got \"{}\"",
                         line));
     std::array<std::uint64_t, 5> bits{};
     for (std::size_t at = 0; at < kFields.size(); ++at)

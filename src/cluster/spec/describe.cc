@@ -144,9 +144,9 @@ ClusterDocument usual_document() {
 std::string cluster_document_schema() {
     ClusterDocument document = usual_document();
     JsonObject schema{{"$schema", "https://json-schema.org/draft/2020-12/schema"},
-                      {"title", "A PostgreSQL cluster of pgherd"}};
+                      {"title", "pgherd cluster spec"}};
     for (const auto& [key, value] : schema_of(document)) schema[key] = value;
-    schema["patternProperties"] = {{"^x-", JsonObject{{"description", "Holds anchors, and is not read."}}}};
+    schema["patternProperties"] = {{"^x-", JsonObject{{"description", "Ignored; can hold YAML anchors."}}}};
     return to_pretty(schema) + "\n";
 }
 

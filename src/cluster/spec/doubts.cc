@@ -19,9 +19,9 @@ void doubt_reference(ClusterDocument& document, const std::string& key, const st
     if (document.doubts.size() < kMostSuggestions)
         for (const auto& entry : listed) names.emplace_back(entry.first);
     const std::string_view near = nearest_word(name, names);
-    document.doubts.emplace(key,
-                            fmt::format("the spec has no {} \"{}\", so it must exist already{}", kind, name,
-                                        near.empty() ? "" : fmt::format("; did you mean \"{}\"?", near)));
+    document.doubts.emplace(
+        key, fmt::format("the spec does not define the {} \"{}\", so it must already exist{}", kind, name,
+                         near.empty() ? "" : fmt::format("; did you mean \"{}\"?", near)));
 }
 
 void doubt_users(ClusterDocument& document, const Section& users) {
@@ -45,16 +45,16 @@ void doubt_backup(ClusterDocument& document) {
                                     {"backup.incremental", &backup.incremental},
                                     {"backup.verify", &backup.verify}})
         if (const auto schedule = parse_cron(*line); schedule && !latest_moment(*schedule, WallTime{}))
-            document.doubts.emplace(key, "there is no such day in any year");
+            document.doubts.emplace(key, "this schedule matches no date");
     if (backup.queue < 16 << 20)
         document.doubts.emplace("backup.queue",
-                                "at most one WAL file of 16MB will wait, and further ones are dropped");
+                                "at most one 16MB WAL segment can be queued, and the rest are discarded");
 }
 
 }  // namespace
 
 void add_doubts(ClusterDocument& document, const Section& top) {
-    if (top.object().empty()) document.doubts.emplace("", "the spec is empty, so everything has its default");
+    if (top.object().empty()) document.doubts.emplace("", "the spec is empty, so all defaults apply");
     for (const auto& [name, database] : document.care.databases)
         if (!database.absent)
             doubt_reference(document, fmt::format("databases.{}.owner", name), database.owner,

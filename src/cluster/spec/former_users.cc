@@ -60,8 +60,7 @@ void refuse_empty_from(const Section& users) {
         const Json* from = object_or_empty(users.object(), name).if_contains("from");
         if (from && (from->is_null() || (from->is_array() && from->get_array().empty())))
             users.section(name).mistake(
-                "from",
-                "expected at least one network, address or host name; leave the key out to allow all");
+                "from", "expected at least one network, address or host name; omit the key to allow all");
     }
 }
 

@@ -125,7 +125,7 @@ void check_name_lengths(const Section& section, std::string_view key, const std:
     for (const std::string& name : names)
         if (name.size() > kLongestName)
             section.mistake(key,
-                            fmt::format("\"{}\" is longer than PostgreSQL's {} bytes", name, kLongestName));
+                            fmt::format("\"{}\" exceeds PostgreSQL's limit of {} bytes", name, kLongestName));
 }
 
 void check_new_user(const std::string& name, const UserWish& user, const Section& section) {
@@ -133,10 +133,9 @@ void check_new_user(const std::string& name, const UserWish& user, const Section
     if (name == "public" || name == "none")
         section.mistake("", "PostgreSQL reserves this name; choose another one");
     if (user.password.starts_with("SCRAM-SHA-256$") && !is_whole_verifier(user.password))
-        section.mistake(
-            "password",
-            "this begins like a SCRAM hash but is not a whole one, so PostgreSQL would take it for "
-            "the password itself; copy all of rolpassword from pg_authid");
+        section.mistake("password",
+                        "incomplete SCRAM hash, which PostgreSQL would treat as a clear-text password; copy "
+                        "the complete value of pg_authid.rolpassword");
     check_name_lengths(section, "reads", user.reads);
     check_name_lengths(section, "writes", user.writes);
     check_name_lengths(section, "roles", user.roles);
@@ -164,8 +163,7 @@ void check_new_values(const Care& care, const Section& section) {
     }
     if (const std::string& hash = care.monitoring.password;
         hash.starts_with("$2") && !is_whole_bcrypt_hash(hash))
-        section.mistake("monitoring.password",
-                        "this begins like a bcrypt hash but is not a whole one, which has 60 characters");
+        section.mistake("monitoring.password", "incomplete bcrypt hash; expected 60 characters");
 }
 
 void check_access_rules(const Section& postgresql) {

@@ -62,10 +62,10 @@ std::map<std::string, std::string> overruled_by_platform(const AgentConfig& memb
     }
     if (scalar_bool(Json(parameter_in(dynamic.parameters, "ssl"))) == false &&
         parameter_in(local, "ssl") == "on" && encryption(dynamic.document).offered)
-        overruled["ssl"] = "the member has a certificate; pgherd.tls.enabled switches TLS off";
+        overruled["ssl"] = "the member has a certificate; use pgherd.tls.enabled to disable TLS";
     if (!dynamic.pg_hba.empty() && !member.postgres.pg_hba.empty() &&
         dynamic.pg_hba != member.postgres.pg_hba)
-        overruled["pg_hba"] = "the member's own configuration has other lines";
+        overruled["pg_hba"] = "the member's own configuration has different lines";
     return overruled;
 }
 

@@ -42,7 +42,7 @@ constexpr std::array<std::string_view, 6> kSetByTheSteward{"auth_file", "conffil
 std::string pooler_setting_mistake(std::string_view name, std::string_view value) {
     const auto in_names = [](char c) { return (c >= 'a' && c <= 'z') || is_digit(c) || c == '_'; };
     if (name.empty() || !std::ranges::all_of(name, in_names))
-        return "expected the name of a PgBouncer setting, which has only small letters, digits and _";
+        return "expected the name of a PgBouncer setting, which consists of lowercase letters, digits and _";
     if (std::ranges::find(kSetByTheSteward, name) != kSetByTheSteward.end())
         return "pgherd manages this setting itself; remove it";
     if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' && c != '\t'; }))

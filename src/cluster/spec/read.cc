@@ -54,8 +54,7 @@ class Reader {
         const Section settings = section_.section(key);
         for (const auto& [name, json] : settings.object()) {
             const std::string inner = fmt::format("{}.{}", key, std::string_view(name));
-            if (json.is_null())
-                doubt(inner, "it has no value, so it is not set; an empty text is written \"\"");
+            if (json.is_null()) doubt(inner, "has no value and is not set; for an empty string, write \"\"");
             if (json.is_number() || (json.is_bool() && name.contains('.'))) respell(inner, field[name]);
         }
     }
@@ -105,7 +104,7 @@ class Reader {
         const Section entries = section_.section(key);
         for (const auto& [name, json] : entries.object()) {
             if (name.empty() || name.size() > kLongestName)
-                entries.mistake(name, fmt::format("a name has 1 to {} bytes", kLongestName));
+                entries.mistake(name, fmt::format("a name must be 1 to {} bytes long", kLongestName));
             read_form(entries.section(std::string_view(name)), field[std::string(name)], written_);
         }
     }
@@ -128,7 +127,7 @@ class Reader {
 
     void expect_value(std::string_view key) {
         known_.emplace_back(key);
-        if (is_left_empty(key)) doubt(key, "it has no value, so the default applies");
+        if (is_left_empty(key)) doubt(key, "has no value, so the default applies");
     }
 
     // YAML takes `no` for a boolean and `1.10` for a number, but as names they must stay what was typed.
@@ -166,9 +165,9 @@ class Reader {
             if (written_ && section_.path_of(key).starts_with("x-"))
                 continue;  // at the top, it holds anchors
             const std::string_view near = nearest_word(key, known_);
-            section_.mistake(
-                key, near.empty() ? fmt::format("there is no such key; there are {}", fmt::join(known_, ", "))
-                                  : fmt::format("there is no such key; did you mean \"{}\"?", near));
+            section_.mistake(key, near.empty() ? fmt::format("unrecognized key; valid keys are {}",
+                                                             fmt::join(known_, ", "))
+                                               : fmt::format("unrecognized key; did you mean \"{}\"?", near));
         }
     }
 
@@ -186,40 +185,40 @@ bool is_absent(const auto& wishes, const std::string& name) {
 void check_databases(const Care& care, const Section& section) {
     for (const auto& [name, database] : care.databases) {
         if (name == "pgbouncer" || name == "template0" || name == "template1")
-            section.mistake(name, "this name is taken by PostgreSQL or PgBouncer");
+            section.mistake(name, "this name is reserved by PostgreSQL or PgBouncer");
         if (is_absent(care.users, database.owner))
             section.mistake(
                 name + ".owner",
-                fmt::format("the user \"{}\" is to be absent; name another owner", database.owner));
+                fmt::format("the user \"{}\" is marked absent; specify another owner", database.owner));
     }
 }
 
 void check_users(const Care& care, const Section& section) {
     for (const auto& [name, user] : care.users) {
         if (name.starts_with("pg_") || name.starts_with("pgherd_"))
-            section.mistake(name, "names that begin with pg_ or pgherd_ are taken");
+            section.mistake(name, "names that begin with pg_ or pgherd_ are reserved");
         if (!has_plain_name(name))
-            section.mistake(name, "a name has no control characters and does not begin with \"/\"");
+            section.mistake(name, "a name must not contain control characters or begin with \"/\"");
         for (const std::string& place : user.from)
             if (!is_place(place))
                 section.mistake(
                     name + ".from",
-                    fmt::format("\"{}\" is no network (10.0.0.0/8), address or host name", place));
+                    fmt::format("\"{}\" is not a network (10.0.0.0/8), address or host name", place));
         for (const std::string& right : user.rights)
             if (std::ranges::find(kRights, std::string_view(right)) == kRights.end())
                 section.mistake(name + ".rights",
-                                fmt::format("\"{}\" is none of {}", right, fmt::join(kRights, ", ")));
+                                fmt::format("\"{}\" is not one of {}", right, fmt::join(kRights, ", ")));
         if (!user.password.empty() && !user.password.starts_with("SCRAM-SHA-256$"))
             section.mistake(
                 name + ".password",
-                "expected the password as PostgreSQL stores it (SCRAM-SHA-256$…); write one in clear into a "
-                "file of its own and name that as password_file");
+                "expected a SCRAM hash (SCRAM-SHA-256$…); for a clear-text password, use password_file");
         if (!user.password.empty() && !user.password_file.empty())
-            section.mistake(name + ".password_file", "there is a password already; leave one of the two out");
+            section.mistake(name + ".password_file", "cannot be used together with \"password\"");
         for (const auto& [key, databases] : {std::pair{".reads", &user.reads}, {".writes", &user.writes}})
             for (const std::string& database : *databases)
                 if (is_absent(care.databases, database))
-                    section.mistake(name + key, fmt::format("the database \"{}\" is to be absent", database));
+                    section.mistake(name + key,
+                                    fmt::format("the database \"{}\" is marked absent", database));
     }
 }
 
@@ -231,9 +230,9 @@ void check_repositories(const BackupWish& backup, const Section& section) {
         if (!repository.path.starts_with('/'))
             section.mistake(name + ".path", "expected a path that begins with \"/\"");
         if (repository.bucket.empty()) continue;
-        missing("endpoint", repository.endpoint, "a bucket needs the address of its S3 server");
-        missing("key_file", repository.key_file, "a bucket needs a file with the name of the access key");
-        missing("secret_file", repository.secret_file, "a bucket needs a file with the secret access key");
+        missing("endpoint", repository.endpoint, "a bucket requires an S3 endpoint");
+        missing("key_file", repository.key_file, "a bucket requires a file with the access key ID");
+        missing("secret_file", repository.secret_file, "a bucket requires a file with the secret access key");
     }
 }
 
@@ -246,7 +245,7 @@ void check_backup(const BackupWish& backup, const Section& section) {
         if (const auto schedule = parse_cron(*line); !line->empty() && !schedule)
             section.mistake(key, schedule.error().message);
     if (backup.keep < std::chrono::hours(24))
-        section.mistake("keep", "expected at least a day, with its unit, as in 14d");
+        section.mistake("keep", "expected at least one day, with a unit, such as 14d");
 }
 
 void check_care(const Care& care, const Section& section) {
@@ -257,8 +256,7 @@ void check_care(const Care& care, const Section& section) {
         !password.empty() && !password.starts_with("$2"))
         section.section("monitoring")
             .mistake("password",
-                     "expected the password as bcrypt stores it ($2y$…); `htpasswd -nB prometheus` prints it "
-                     "behind the colon");
+                     "expected a bcrypt hash ($2y$…); `htpasswd -nB prometheus` prints one after the colon");
 }
 
 // For documents and for configurations that are about to be written, but not for stored ones.
@@ -284,7 +282,7 @@ void check_parameters(const ClusterDocument& document, const Section& section) {
     std::map<std::string, std::string_view> names;
     for (const auto& [name, value] : document.parameters) {
         check_one_line(section, name, name);
-        if (value.contains('\0')) section.mistake(name, "a value cannot have a zero byte");
+        if (value.contains('\0')) section.mistake(name, "a value must not contain a null character");
         if (const auto [first, fresh] = names.emplace(to_lower(name), name); !fresh)
             section.mistake(name,
                             fmt::format("\"{}\" is the same parameter; keep one of them", first->second));

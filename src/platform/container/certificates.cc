@@ -30,8 +30,8 @@ Status take_mounted(Settings& settings) {
     for (const std::string& file : {member.tls.key_file, member.tls.ca_file})
         if (!is_there(file))
             return fail(ErrorCode::not_found,
-                        fmt::format("there is a {} but no {}; members verify one another, so mount a Secret "
-                                    "with the keys tls.crt, tls.key and ca.crt",
+                        fmt::format("{} exists, but {} does not; members verify one another, so mount a "
+                                    "Secret with the keys tls.crt, tls.key and ca.crt",
                                     member.tls.cert_file, file));
     return {};
 }
@@ -69,7 +69,7 @@ Status prepare_certificates(Settings& settings) {
     const auto tended = tend_member({member.tls.cert_file, member.tls.key_file, member.tls.ca_file},
                                     authority, names, {usual.lifetime, usual.ca_lifetime}, now);
     if (!tended)
-        return std::unexpected(with_context(tended.error(), "cannot make this member's certificate"));
+        return std::unexpected(with_context(tended.error(), "cannot create this member's certificate"));
     return {};
 }
 

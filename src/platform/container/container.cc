@@ -35,11 +35,12 @@ namespace fs = std::filesystem;
 constexpr const char* kFooter =
     "Without a subcommand: writes the member's files and runs them under the supervisor, as PID 1 of a "
     "container.\n"
-    "\nvariables:\n"
+    "\n"
+    "variables:\n"
     "  POSTGRES_PASSWORD, POSTGRES_PASSWORD_FILE   the superuser's password\n"
     "  POSTGRES_USER, POSTGRES_DB                  the superuser's name (postgres), a first database (the "
     "user's name)\n"
-    "  POSTGRES_INITDB_ARGS, PGDATA                as of the postgres image\n"
+    "  POSTGRES_INITDB_ARGS, PGDATA                as in the postgres image\n"
     "  POSTGRES_INITDB_WALDIR                      a directory on another volume, where the WAL is kept\n"
     "  POSTGRES_HOST_AUTH_METHOD                   scram-sha-256, md5 or trust: how clients log in over TCP\n"
     "  PATRONI_SCOPE, PATRONI_NAME                 the cluster, and this member (the host's name)\n"
@@ -49,15 +50,16 @@ constexpr const char* kFooter =
     "rewind-password\n"
     "                                              and restapi-password (/etc/pgherd/secrets)\n"
     "  PGHERD_TLS                                  directory of tls.crt, tls.key and ca.crt, for a "
-    "certificate "
-    "that is\n"
-    "                                              given (/etc/pgherd/tls)\n"
-    "  PGHERD_HOST_NAMES                           names that clients call this member by, for its own "
+    "certificate that you\n"
+    "                                              provide (/etc/pgherd/tls)\n"
+    "  PGHERD_HOST_NAMES                           host names by which clients reach this member, for its "
     "certificate\n"
     "  PGHERD_CONFIG                               directory of *.yml in patroni.yml's format "
     "(/etc/pgherd/conf.d)\n"
-    "\nScripts in /docker-entrypoint-initdb.d are run once, by the first member of a new cluster.\n"
-    "\nexamples:\n"
+    "\n"
+    "Scripts in /docker-entrypoint-initdb.d are run once, by the first member of a new cluster.\n"
+    "\n"
+    "examples:\n"
     "  pgherd container\n"
     "  docker run -e POSTGRES_PASSWORD=secret pgherd";
 
@@ -102,8 +104,8 @@ class Passwords {
         if (settings_.shared)
             return fail(
                 ErrorCode::not_found,
-                fmt::format("there is no {}; members share their passwords, so mount a Secret with the keys "
-                            "superuser-password, replication-password and restapi-password at {}",
+                fmt::format("{} does not exist; members share their passwords, so mount a Secret with the "
+                            "keys superuser-password, replication-password and restapi-password at {}",
                             mounted.string(), settings_.secrets_dir));
         return make(name, password);
     }
@@ -129,10 +131,9 @@ Status find_passwords(Settings& settings) {
     const Passwords passwords(settings);
     if (!settings.shared && cluster.superuser_password.empty() && cluster.client_authentication != "trust" &&
         ::access((settings.secrets_dir + "/superuser-password").c_str(), F_OK) != 0)
-        return fail(
-            ErrorCode::not_found,
-            "no password for the superuser; set POSTGRES_PASSWORD, or POSTGRES_PASSWORD_FILE to a file that "
-            "holds it");
+        return fail(ErrorCode::not_found,
+                    "superuser password is not specified; set POSTGRES_PASSWORD, or POSTGRES_PASSWORD_FILE "
+                    "to a file that holds it");
     PGHERD_CHECK(passwords.find("superuser-password", cluster.superuser_password));
     PGHERD_CHECK(passwords.find("replication-password", cluster.replication_password));
     PGHERD_CHECK(passwords.find("restapi-password", cluster.rest_password));
@@ -147,7 +148,7 @@ Status write_files(Settings& settings) {
     fs::create_directories(run, error);
     if (error) return fail(fmt::format("cannot create {}: {}", run.string(), error.message()));
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
-    if (error) return fail(fmt::format("cannot find this program's own file: {}", error.message()));
+    if (error) return fail(fmt::format("cannot locate the pgherd executable: {}", error.message()));
     PGHERD_CHECK(name_own_user());
     PGHERD_CHECK(find_passwords(settings));
     PGHERD_CHECK(prepare_certificates(settings));
@@ -197,9 +198,9 @@ int run(std::string_view version) {
     auto settings = read_settings(*environment, host);
     if (!settings) return failed(settings.error());
     if (settings->cluster.client_authentication == "trust")
-        fmt::print(
-            stderr,
-            "pgherd container: POSTGRES_HOST_AUTH_METHOD=trust lets everybody in who reaches the port\n");
+        fmt::print(stderr,
+                   "pgherd container: POSTGRES_HOST_AUTH_METHOD=trust allows anyone who can reach the port "
+                   "to connect without a password\n");
     ::umask(077);
     if (auto written = write_files(*settings); !written) return failed(written.error());
     // A mistake in the configuration ends the container here. As a service, the agent would be started again
@@ -219,17 +220,18 @@ int container_main(const std::vector<std::string>& args, std::string_view versio
     ArgumentParser parser("pgherd container", "Runs one member of a cluster in a container.", kFooter);
     parser.subcommand_required = false;
     FirstDatabase wanted;
-    ArgumentParser& first =
-        parser.subcommand("init-database", "what a new cluster's first member does; the agent calls it");
+    ArgumentParser& first = parser.subcommand(
+        "init-database", "create the first database and run the init scripts (called by the agent)");
     first.option("--superuser", "NAME", wanted.superuser, "the superuser's name").required = true;
     first.option("--database", "NAME", wanted.database, "a database to create");
     first.option("--scripts", "DIR", wanted.scripts_dir, "directory of scripts to run");
-    first.option("--data-dir", "DIR", wanted.data_dir, "where the cluster is");
-    first.word("CONNECTION", wanted.connection, "how psql connects as the superuser").required = true;
+    first.option("--data-dir", "DIR", wanted.data_dir, "the data directory");
+    first.word("CONNECTION", wanted.connection, "connection string for the superuser").required = true;
     std::string secret_name;
     KubernetesConfig kubernetes;
     ArgumentParser& secret = parser.subcommand(
-        "init-secret", "make a Secret with the cluster's passwords where there is none (a Job calls it)");
+        "init-secret",
+        "create the Secret with the cluster's passwords and CA, or renew the CA (called by a Job)");
     secret.word("NAME", secret_name, "name of the Secret").required = true;
     secret.option("--namespace", "NAME", kubernetes.namespace_, "its namespace").otherwise = "this pod's own";
     TlsWish tls;
@@ -241,17 +243,17 @@ int container_main(const std::vector<std::string>& args, std::string_view versio
     lifetime("--lifetime", tls.lifetime, "validity of the members' certificates, as in tls.lifetime");
     std::string agent_config;
     ArgumentParser& rollout = parser.subcommand(
-        "rollout", "replace the pods of a changed StatefulSet, one at a time (a service beside the agent)");
+        "rollout", "replace the pods of a changed StatefulSet, one at a time (runs alongside the agent)");
     rollout.word("CONFIG", agent_config, "the agent's configuration").required = true;
     if (const auto code = parser.read(args)) return *code;
     if (!parser.chosen()) return run(version);
     if (parser.chosen() == &secret) {
         const auto outcome = make_first_secret(secret_name, tls, kubernetes);
         if (!outcome) return failed(outcome.error());
-        fmt::print("{}\n", *outcome == SecretOutcome::made ? "the Secret is made"
+        fmt::print("{}\n", *outcome == SecretOutcome::made ? "the Secret was created"
                            : *outcome == SecretOutcome::renewed
-                               ? "the Secret has a new certificate authority"
-                               : "the Secret exists already and stays as it is");
+                               ? "the CA in the Secret was updated"
+                               : "the Secret already exists and is unchanged");
         return 0;
     }
     if (parser.chosen() == &rollout) {

@@ -69,7 +69,7 @@ Status run_script(const fs::path& script, const std::string& connection) {
                              "bash", unpack, path},
                             psql(connection)),
                        what);
-    fmt::print("leaving out {}: neither *.sh nor *.sql, *.sql.gz, *.sql.xz, *.sql.zst\n", path);
+    fmt::print("ignoring {}: neither *.sh nor *.sql, *.sql.gz, *.sql.xz, *.sql.zst\n", path);
     return {};
 }
 

@@ -100,7 +100,7 @@ Async<void> KeptServices::put_back(const JsonObject& service) {
     if (made || made.error().code == ErrorCode::conflict) co_return Status{};
     const std::string name = text_in(object_or_empty(service, "metadata"), "name");
     co_return std::unexpected(
-        with_context(std::move(made).error(), fmt::format("cannot put back the Service {}", name)));
+        with_context(std::move(made).error(), fmt::format("cannot restore the Service {}", name)));
 }
 
 Async<JsonObject> KeptServices::call(std::string method, std::string path, std::string body) {

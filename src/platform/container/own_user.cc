@@ -23,7 +23,7 @@ Status name_own_user() {
         file, fmt::format("postgres:x:{}:999:PostgreSQL:/var/lib/postgresql:/bin/bash\n", id), 0644));
     if (find_user(id)) return {};
     return fail(
-        fmt::format("the user id {} has no name, which PostgreSQL needs; choose one from 500 up", id));
+        fmt::format("user ID {} has no name, which PostgreSQL requires; use an ID of 500 or higher", id));
 }
 
 }  // namespace pgherd::container

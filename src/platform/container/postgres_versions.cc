@@ -45,8 +45,8 @@ Result<std::string> programs_for_new_cluster(const AgentConfig& config, const st
         if (!major || installed.contains(*major)) return "";
         const std::int64_t newest = *installed.rbegin();
         return invalid(fmt::format(
-            "the data in {0} is of PostgreSQL {1}, and this image has only {2}; nothing was changed. Use an "
-            "image that has {1}: `./dev image --postgres {3}` builds one",
+            "the data directory {0} was initialized by PostgreSQL {1}, but this image has only {2}; nothing "
+            "was changed. Use an image that has {1}: `./dev image --postgres {3}` builds one",
             config.postgres.data_dir, *major, fmt::join(installed, ", "),
             *major < newest ? fmt::format("{} --from {}", newest, *major) : std::to_string(*major)));
     }
@@ -54,7 +54,7 @@ Result<std::string> programs_for_new_cluster(const AgentConfig& config, const st
     if (asked == 0) return "";
     if (installed.contains(asked)) return fmt::format("{}/{}/bin", root, asked);
     return invalid(
-        fmt::format("the configuration has `postgres: {0}`, and this image has only PostgreSQL {1}. Use an "
+        fmt::format("the configuration has `postgres: {0}`, but this image has only PostgreSQL {1}. Use an "
                     "image that has {0}: `./dev image --postgres {0}` builds one",
                     asked, fmt::join(installed, ", ")));
 }

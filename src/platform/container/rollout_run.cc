@@ -114,11 +114,11 @@ class Rollout {
         // The note comes before the step, which may remove the pod by which a rollback is known.
         if (progress != noted)
             co_return co_await tell({"PATCH", "config", to_text(rollout::progress_patch(noted, progress))},
-                                    "cannot note the progress");
+                                    "cannot record the progress");
         const rollout::Step step = rollout::next_step(facts, progress);
         say(step.text.empty() ? kUpToDate : step.text);
         if (step.action == rollout::Step::Action::replace) co_return co_await evict(step.member);
-        if (step.acts()) co_return co_await tell(rolling::request_for(step), "cannot hand over");
+        if (step.acts()) co_return co_await tell(rolling::request_for(step), "cannot switch over");
         co_return step.rests;
     }
 
@@ -144,7 +144,7 @@ class Rollout {
         // The controller has not looked at the newest template yet.
         if (number_in(status, "observedGeneration", 0) !=
             number_in(object_or_empty(*set, "metadata"), "generation", 0))
-            co_return fail("the StatefulSet's change is not observed yet");
+            co_return fail("the StatefulSet controller has not observed the change yet");
         for (const Json& entry : list_in(*pods, "items")) {
             if (!entry.is_object()) continue;
             const JsonObject& metadata = object_or_empty(entry.get_object(), "metadata");
@@ -215,7 +215,7 @@ class Rollout {
 Status run_rollout(const std::string& agent_config) {
     PGHERD_TRY(AgentConfig config, load_agent_config(agent_config, current_environment()));
     if (config.store.kind != StoreKind::kubernetes)
-        return fail(ErrorCode::invalid, "a rollout needs Kubernetes, and this cluster is not there");
+        return fail(ErrorCode::invalid, "a rollout requires a cluster that runs on Kubernetes");
     PGHERD_TRY(kube::Access access, kube::find_access(config.store.kubernetes, current_environment()));
     EventLoop loop;
     LogWriter log("rollout");

@@ -106,7 +106,7 @@ Status read_wal_directory(const Reader& variables, MemberSpec& member) {
     member.wal_dir = variables.get("POSTGRES_INITDB_WALDIR");
     if (member.wal_dir.empty() || may_keep_wal(member.wal_dir, member.data_dir)) return {};
     return fail(ErrorCode::invalid,
-                fmt::format("POSTGRES_INITDB_WALDIR: expected an absolute path outside of PGDATA, got \"{}\"",
+                fmt::format("POSTGRES_INITDB_WALDIR: expected an absolute path outside PGDATA, got \"{}\"",
                             member.wal_dir));
 }
 

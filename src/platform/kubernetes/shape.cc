@@ -14,8 +14,8 @@ Status check_cluster_name(std::string_view name) {
         name.front() >= 'a' && name.back() != '-')
         return {};
     return invalid(
-        fmt::format("\"{}\" cannot be the name of a cluster on Kubernetes: expected at most {} small "
-                    "letters, digits and \"-\", a letter first",
+        fmt::format("\"{}\" is not a valid cluster name on Kubernetes: expected at most {} lowercase "
+                    "letters, digits and \"-\", beginning with a letter",
                     name, kLongestClusterName));
 }
 

@@ -38,7 +38,8 @@ std::optional<JsonObject> status_of_order(const JsonObject& backup, const Observ
     for (const auto& [member, answers] : cluster.answers) {
         const auto operation = api::find_operation(answers.steward, member, kubernetes::uid_of(backup));
         if (!operation) continue;
-        if (operation->open()) return backup_status(backup, cluster.now, "Running", member + " is at work.");
+        if (operation->open())
+            return backup_status(backup, cluster.now, "Running", member + " is taking the backup.");
         const bool done = operation->state == api::OperationState::done;
         JsonObject status =
             backup_status(backup, cluster.now, done ? "Completed" : "Failed", operation->text);
@@ -68,7 +69,7 @@ BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster) {
     const std::string leader = cluster.leader();
     if (leader.empty()) return without_order("Pending", "has no primary");
     if (read_care(cluster.answers_of(leader).config).value_or(Care{}).backup.repositories.empty())
-        return without_order("Pending", "does not work with its repositories yet");
+        return without_order("Pending", "has not applied its repository settings yet");
     // New credentials may be on their way to the pod, and the steward would refuse the order.
     const WallTime created =
         parse_iso(text_in(object_or_empty(backup, "metadata"), "creationTimestamp")).value_or(WallTime());
@@ -78,7 +79,7 @@ BackupStep reconcile_backup(const JsonObject& backup, const Observed& cluster) {
     api::Order order = api::Order::of(api::OperationKind::backup, kubernetes::uid_of(backup));
     order.type = text_in(object_or_empty(backup, "spec"), "type").substr(0, 4);
     return {Call{leader, api::post_order(order)},
-            backup_status(backup, cluster.now, "Pending", leader + " is being asked.")};
+            backup_status(backup, cluster.now, "Pending", leader + " has been asked to take the backup.")};
 }
 
 JsonObject undelivered_status(const JsonObject& backup, const std::string& why, WallTime now) {

@@ -60,22 +60,22 @@ void plan_config_check(const Observed& observed, const JsonObject& wanted, Plan&
 
 void plan_config(const Observed& observed, const JsonObject& wanted, Plan& plan) {
     const std::string member = member_to_tell(observed);
-    if (member.empty()) return plan.wait("Starting", "No member runs yet.");
+    if (member.empty()) return plan.wait("Starting", "No member is running yet.");
     if (wanted != observed.config) {
         plan.changes.emplace_back(
             Call{member, {"PATCH", "config", to_text(merge_difference(observed.config, wanted))}});
-        return plan.wait("Configuring", "The members are getting the new configuration.");
+        return plan.wait("Configuring", "The new configuration is being applied.");
     }
     for (const auto& [name, answers] : observed.answers) {
         if (!answers.status.running()) continue;
         if (answers.config != wanted || answers.status.settings_due ||
             steward_is_behind(answers.steward, care_mark(wanted)))
             return plan.wait("Configuring",
-                             fmt::format("{} does not work with the new configuration yet.", name));
+                             fmt::format("{} has not applied the new configuration yet.", name));
         if (const auto& refused = answers.status.parameters_not_in_force; !refused.empty())
             return plan.wait("ParameterRefused",
-                             fmt::format("{}: PostgreSQL runs without {}: {}", name, refused.begin()->first,
-                                         refused.begin()->second));
+                             fmt::format("{}: the parameter {} is not applied: {}", name,
+                                         refused.begin()->first, refused.begin()->second));
     }
     wait_for_users(observed, plan);
 }

@@ -26,13 +26,13 @@ struct FileKey {
 };
 constexpr auto kFileKeys = std::to_array<FileKey>({
     {"password_file", "passwordSecretRef",
-     "A Secret of your own with the password. A change of it is a rotation. Without it, a password is "
+     "Your own Secret with the password. Changing it rotates the password. If omitted, a password is "
      "generated."},
-    {"key_file", "accessKeySecretRef", "The ID of the access key."},
+    {"key_file", "accessKeySecretRef", "The access key ID."},
     {"secret_file", "secretKeySecretRef", "The secret access key."},
     {"ca_file", "caSecretRef", "The CA certificate that verifies the S3 server."},
     {"passphrase_file", "passphraseSecretRef",
-     "Backups are encrypted with this. Keep a copy of it elsewhere."},
+     "The passphrase that encrypts the backups. Keep a copy of it elsewhere."},
 });
 
 const FileKey* file_key(std::string_view key) {

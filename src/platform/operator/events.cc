@@ -11,7 +11,7 @@ Write event_of_change(const Observed& observed, const JsonObject& change) {
     std::string message = fmt::format("{} has taken over from {}. {}", text_in(change, "to"),
                                       text_in(change, "from"), text_in(change, "text"));
     if (const Json* seconds = change.if_contains("seconds_without_primary"); seconds && seconds->is_number())
-        message += fmt::format(" No member took writes for {:.2f} s.", seconds->to_number<double>());
+        message += fmt::format(" Writes were unavailable for {:.2f} s.", seconds->to_number<double>());
     const bool planned = text_in(change, "cause") == "switchover";
     return event(observed, planned ? "Normal" : "Warning", planned ? "Switchover" : "Failover",
                  text_in(change, "time"), message);
@@ -65,7 +65,7 @@ PrimaryNews primary_news(const Observed& observed) {
         return {.announced = before};
     news.events.push_back(
         event(observed, "Warning", "PrimaryChanged", text_in(before, "time"),
-              fmt::format("{} has taken over from {}. No member remembers why.", leader, former)));
+              fmt::format("{} has taken over from {}. The reason is unknown.", leader, former)));
     return news;
 }
 

@@ -66,15 +66,16 @@ void add_member(const Observed& observed, const std::string& name, std::vector<F
     if (pod.empty())
         return findings.push_back(
             {"PodMissing",
-             fmt::format("There is no pod {}. If that lasts, `kubectl describe statefulset {}` says why.",
-                         name, observed.name)});
+             fmt::format(
+                 "The pod {} does not exist. If this persists, see `kubectl describe statefulset {}`.", name,
+                 observed.name)});
     if (kubernetes::is_being_deleted(pod))
         return findings.push_back(
             {"PodTerminating",
-             fmt::format("The pod {} is being deleted. If its node {} is gone for good, delete the node.",
+             fmt::format("The pod {} is being deleted. If its node {} is permanently lost, delete the node.",
                          name, text_in(object_or_empty(pod, "spec"), "nodeName"))});
     if (!answers.silence.empty())
-        return findings.push_back({"NoAnswer", about(name + " does not answer", answers.silence)});
+        return findings.push_back({"NoAnswer", about(name + " is unreachable", answers.silence)});
     for (const health::Check& check : health::check_member(name, {answers.status, answers.steward}, true))
         if (check.failed()) findings.push_back({as_reason(check.name) + "Failing", about(name, check.text)});
 }
@@ -92,8 +93,8 @@ std::vector<Finding> stuck_pods(const Observed& observed) {
         const JsonObject& waiting = kubernetes::section_at(
             kubernetes::entry_with(containers, "name", kubernetes::kContainer), {"state", "waiting"});
         if (text_in(waiting, "reason") == "CrashLoopBackOff")
-            findings.push_back({"CrashLoopBackOff",
-                                fmt::format("{0} ends again and again; `kubectl logs {0}` says why.", name)});
+            findings.push_back(
+                {"CrashLoopBackOff", fmt::format("{0} keeps crashing; see `kubectl logs {0}`.", name)});
         else if (waiting.contains("message"))
             findings.push_back({text_in(waiting, "reason"), about(name, text_in(waiting, "message"))});
     }
@@ -102,12 +103,12 @@ std::vector<Finding> stuck_pods(const Observed& observed) {
 
 std::vector<Finding> health_findings(const Observed& observed) {
     std::vector<Finding> findings = stuck_pods(observed);
-    if (observed.replicas() == 0) findings.push_back({"NoMembers", "No member runs."});
+    if (observed.replicas() == 0) findings.push_back({"NoMembers", "No member is running."});
     for (int ordinal = 0; ordinal < observed.replicas(); ++ordinal)
         add_member(observed, observed.member_name(ordinal), findings);
     add_problems(observed, "", findings);
     if (!findings.empty()) return findings;
-    if (!observed.problems) return {{"NoAnswer", "No member tells how the cluster is."}};
+    if (!observed.problems) return {{"NoAnswer", "No member reports the state of the cluster."}};
     add_problems_in_answers(observed, findings);
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (!is_ready(*pod))
@@ -121,7 +122,7 @@ std::vector<Finding> availability_findings(const Observed& observed) {
     add_problems(observed, to_string(health::Kind::no_writes), findings);
     if (!findings.empty()) return findings;
     const std::string leader = observed.leader();
-    if (leader.empty()) return {{"NoLeader", "No member says that it leads."}};
+    if (leader.empty()) return {{"NoLeader", "The cluster has no leader."}};
     const JsonObject& pod = observed.find(Kind::pod, leader);
     if (!is_ready(pod) || kubernetes::label_of(pod, "role") == "replica" ||
         kubernetes::label_of(pod, "role").empty())

@@ -24,7 +24,7 @@ void plan_restarts(const Observed& observed, Plan& plan) {
     if (step.acts())
         plan.changes.emplace_back(Call{step.member, rolling::request_for(step), generation + step.attempt});
     plan.wait("Restarting", fmt::format("The rolling restart {} {}.",
-                                        step.acts() ? "is about to" : "waits, because", step.text));
+                                        step.acts() ? "is about to" : "is waiting because", step.text));
 }
 
 // A failed upgrade may have stopped the cluster for a while, so each generation gets one attempt. The status
@@ -36,12 +36,13 @@ void plan_upgrade(const Observed& observed, int postgres, Plan& plan) {
     const bool noted = number_in(order, "generation") == generation;
     if (noted && began != text_in(order, "after") && observed.upgrade &&
         observed.upgrade->phase == UpgradePhase::failed)
-        return plan.wait("UpgradeFailed", observed.upgrade->text + " Any change of the spec tries again.");
+        return plan.wait("UpgradeFailed", observed.upgrade->text + " Change the spec in any way to retry.");
     if (observed.cluster.pause || !observed.is_whole())
-        return plan.wait("Upgrading", fmt::format("The upgrade to PostgreSQL {} waits, because {}.", postgres,
-                                                  observed.cluster.pause ? "the cluster is paused"
-                                                                         : "not all members are ready"));
-    plan.wait("Upgrading", fmt::format("The upgrade to PostgreSQL {} begins.", postgres));
+        return plan.wait(
+            "Upgrading",
+            fmt::format("The upgrade to PostgreSQL {} is waiting because {}.", postgres,
+                        observed.cluster.pause ? "the cluster is paused" : "not all members are ready"));
+    plan.wait("Upgrading", fmt::format("The upgrade to PostgreSQL {} is starting.", postgres));
     if (noted)
         plan.changes.emplace_back(Call{observed.leader(), api::begin_upgrade(postgres)});
     else
@@ -51,12 +52,12 @@ void plan_upgrade(const Observed& observed, int postgres, Plan& plan) {
 void wait_for_rollout(const Observed& observed, Plan& plan) {
     const JsonObject& stateful_set = observed.stateful_set();
     if (!is_seen_by_controller(stateful_set))
-        return plan.wait("Applying", "Kubernetes has not seen the changed StatefulSet yet.");
+        return plan.wait("Applying", "The StatefulSet controller has not observed the change yet.");
     const auto outdated = std::ranges::count_if(
         observed.all(Kind::pod), [&](const JsonObject* pod) { return is_outdated(*pod, stateful_set); });
     if (outdated > 0)
         plan.wait("RollingUpdate",
-                  fmt::format("{} of {} pods are still to be replaced.", outdated, observed.replicas()));
+                  fmt::format("{} of {} pods remain to be replaced.", outdated, observed.replicas()));
 }
 
 }  // namespace

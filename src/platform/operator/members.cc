@@ -40,7 +40,7 @@ std::string obstacle_to_removal(const Observed& observed, const Resource& resour
     if (step.action == rolling::Step::Action::remove) return {};
     if (!step.acts()) return step.text;
     plan.changes.emplace_back(Call{step.member, rolling::request_for(step)});
-    return fmt::format("{} is handing over", step.member);
+    return fmt::format("{} is switching over", step.member);
 }
 
 }  // namespace

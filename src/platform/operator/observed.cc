@@ -25,7 +25,7 @@ std::vector<const JsonObject*> Observed::all(Kind kind) const {
 }
 
 const Answers& Observed::answers_of(const std::string& member) const {
-    static const Answers none{.silence = "its agent has not begun to work"};
+    static const Answers none{.silence = "its agent has not started yet"};
     const auto found = answers.find(member);
     return found == answers.end() ? none : found->second;
 }

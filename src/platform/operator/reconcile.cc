@@ -29,12 +29,12 @@ Refusal check_version(const Observed& observed, const Resource& resource) {
     if (wanted < running)
         return Finding{
             "InvalidSpec",
-            fmt::format("The cluster runs PostgreSQL {0}, and cannot go back. Write `postgres: {0}`.",
+            fmt::format("The cluster runs PostgreSQL {0} and cannot be downgraded. Set `postgres: {0}`.",
                         running)};
     if (resource.allow_upgrade_to == wanted) return std::nullopt;
     return Finding{"UpgradeNotAllowed",
-                   fmt::format("The cluster runs PostgreSQL {}. A major upgrade cannot be undone, so "
-                               "take a backup, and write `allowUpgradeTo: {}`.",
+                   fmt::format("The cluster runs PostgreSQL {}. A major upgrade cannot be undone, so take a "
+                               "backup, and then set `allowUpgradeTo: {}`.",
                                running, wanted)};
 }
 
@@ -49,8 +49,8 @@ Refusal check_certificate(const Observed& observed, const Resource& resource) {
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (tls_secret_of(*pod) != wanted && !resource.hibernated && !observed.config.empty())
             return Finding{"HibernationNeeded",
-                           "Members with different CAs would refuse one another. Change spec.tls.secretName "
-                           "together with `hibernated: true`, and wake the cluster when it has stopped."};
+                           "Members with different CAs would reject each other. Change spec.tls.secretName "
+                           "together with `hibernated: true`, and resume the cluster after it has stopped."};
     return std::nullopt;
 }
 
@@ -60,21 +60,20 @@ Refusal check_inheritance(const Observed& observed, const Resource& resource) {
         if (const std::string name = kubernetes::name_of(*claim);
             name.starts_with("wal-") && !resource.shape.wal)
             return Finding{"InvalidSpec",
-                           fmt::format("The cluster has WAL in the volume {}. Write walStorage.", name)};
+                           fmt::format("The cluster has WAL in the volume {}. Set spec.walStorage.", name)};
     if (is_managed(observed)) return std::nullopt;
     const JsonObject& first = observed.find(Kind::claim, "data-" + observed.member_name(0));
     const std::string size =
         text_in(kubernetes::section_at(first, {"spec", "resources", "requests"}), "storage");
     if (quantity_of(Json(size)) > quantity_of(Json(resource.shape.data.size)))
-        return Finding{"InvalidSpec",
-                       fmt::format("The cluster has volumes of {0}, and new members would get less. Write "
-                                   "`storage: {{size: {0}}}`.",
-                                   size)};
+        return Finding{"InvalidSpec", fmt::format("The cluster has volumes of {0}, and new members would get "
+                                                  "smaller ones. Set `storage: {{size: {0}}}`.",
+                                                  size)};
     const bool has_backups = !read_care(observed.config).value_or(Care{}).backup.repositories.empty();
     if (has_backups && !resource.document.names_backup)
         return Finding{"InvalidSpec",
-                       "The cluster has backups, and the spec has none. Write them into spec.backup, or "
-                       "write `backup: {}` to end them."};
+                       "The cluster has backups configured, but the spec does not. Add them to spec.backup, "
+                       "or set `backup: {}` to disable them."};
     return std::nullopt;
 }
 

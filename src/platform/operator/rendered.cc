@@ -54,10 +54,11 @@ Result<std::set<std::pair<Kind, std::string>>> rendered_objects_to_read(const st
 
 Result<Plan> reconcile_rendered(const Observed& observed) {
     const JsonObject& settings = observed.find(Kind::config_map, observed.name + "-settings");
-    if (settings.empty()) return invalid(fmt::format("there is no ConfigMap {}-settings", observed.name));
+    if (settings.empty())
+        return invalid(fmt::format("the ConfigMap {}-settings does not exist", observed.name));
     Plan plan;
     if (observed.find(Kind::secret, observed.name + "-passwords").empty()) {
-        plan.wait("Starting", fmt::format("There is no Secret {}-passwords yet.", observed.name));
+        plan.wait("Starting", fmt::format("The Secret {}-passwords does not exist yet.", observed.name));
         return plan;
     }
     PGHERD_TRY(const JsonObject spec, rendered_spec(settings));
@@ -83,7 +84,7 @@ Result<Plan> reconcile_rendered(const Observed& observed) {
     if (config == observed.config && applied != to_text(spec))
         plan.patch(Kind::config_map, settings,
                    {{"metadata", JsonObject{{"annotations", JsonObject{{kAppliedSpec, to_text(spec)}}}}}});
-    if (observed.leader().empty()) plan.wait("Starting", "No member leads.");
+    if (observed.leader().empty()) plan.wait("Starting", "The cluster has no leader.");
     for (const auto& [name, answers] : observed.answers)
         if (const std::string parameters = parameters_awaiting_restart(answers); !parameters.empty())
             plan.wait("RestartNeeded",

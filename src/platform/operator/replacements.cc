@@ -17,13 +17,13 @@ void replace_lost_member(const Observed& observed, const std::string& member, Pl
     if (std::ranges::none_of(claims, is_lost)) return;
     if (observed.leader().empty())
         return plan.wait("VolumeLost",
-                         fmt::format("The node of {}'s volume is gone, and no other member leads. The "
-                                     "volume stays, since it may have the last commits.",
+                         fmt::format("The node of {}'s volume is gone, and no other member is the leader. "
+                                     "The volume is kept because it may hold the latest commits.",
                                      member));
     if (is_lost(claims.front())) std::ranges::reverse(claims);
     plan.changes.emplace_back(event(
         observed, "Warning", "MemberReplaced", kubernetes::uid_of(observed.find(Kind::claim, claims.back())),
-        fmt::format("The node of {}'s volume is gone. The member gets a new volume, and is copied anew.",
+        fmt::format("The node of {}'s volume is gone. The member gets a new volume and is re-cloned.",
                     member)));
     for (const std::string& name : claims)
         if (const JsonObject& claim = observed.find(Kind::claim, name); !claim.empty())

@@ -48,7 +48,7 @@ Status check_nothing_was_dropped(const JsonObject& object) {
         for (const auto& [name, value] : kubernetes::section_at(written, {"spec", section}))
             if (value.is_null() && !kubernetes::section_at(object, {"spec", section}).contains(name))
                 return invalid(fmt::format(
-                    "spec.{0}.{1}: kubectl has dropped it, because it has no value; write `{1}: {{}}`",
+                    "spec.{0}.{1}: kubectl dropped this key because it has no value; write `{1}: {{}}`",
                     section, std::string_view(name)));
     return {};
 }
@@ -76,12 +76,14 @@ Result<Resource> read_resource(const JsonObject& object) {
     PGHERD_CHECK(kubernetes::check_user_secret_names(resource.shape.name, resource.document.care));
     for (const char* user : {"postgres", "replicator", "rewind"})
         if (resource.document.care.users.contains(user))
-            return invalid(fmt::format(
-                "spec.users.{}: the agents use this account, and the Secret {}-passwords has its password",
-                user, resource.shape.name));
+            return invalid(
+                fmt::format("spec.users.{}: this role is reserved for the agents; its password is in the "
+                            "Secret {}-passwords",
+                            user, resource.shape.name));
     if (resource.shape.pod_labels.contains("role") || resource.shape.pod_annotations.contains("status"))
         return invalid(
-            "the agents set the pods' label `role` and their annotation `status`; remove that key");
+            "the pod label `role` and the pod annotation `status` are reserved for the agents; remove that "
+            "key");
     PGHERD_CHECK(follow_memory(resource));
     resource.pod_keys = hash_of_pod_keys(spec, resource.shape);
     return resource;

@@ -57,10 +57,10 @@ SecretValues cluster_secret_values(const Observed& observed, const JsonObject& s
 
 Result<std::string> referred_value(const Observed& observed, const SecretKey& source) {
     const JsonObject& secret = observed.find(Kind::secret, source.secret);
-    if (secret.empty()) return invalid(fmt::format("there is no Secret {}", source.secret));
+    if (secret.empty()) return invalid(fmt::format("the Secret {} does not exist", source.secret));
     std::string value = secret_value(secret, source.key);
     if (first_line(value).empty())
-        return invalid(fmt::format("the Secret {} has nothing under the key {}", source.secret, source.key));
+        return invalid(fmt::format("the Secret {} has no value for the key {}", source.secret, source.key));
     return value;
 }
 
@@ -72,11 +72,10 @@ bool may_have_password(const Observed& observed, const std::string& user, const 
     const auto& passwords = observed.answers_of(observed.leader()).steward.duty("accounts").passwords;
     const std::string told = passwords && passwords->contains(user) ? passwords->at(user) : "";
     if (told.empty())
-        plan.wait(
-            "PasswordUnknown",
-            fmt::format("No member tells whether the user \"{}\" has a password. Put one into its Secret {}, "
-                        "or wait for a primary with the present image.",
-                        user, kubernetes::user_secret_name(observed.name, user)));
+        plan.wait("PasswordUnknown",
+                  fmt::format("No member reports whether the user \"{}\" has a password. Add one to its "
+                              "Secret {}, or wait until the primary runs the current image.",
+                              user, kubernetes::user_secret_name(observed.name, user)));
     return told != "none";
 }
 

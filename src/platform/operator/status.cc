@@ -56,9 +56,8 @@ JsonArray conditions(const Observed& observed, std::vector<Finding> unsynced) {
         fmt::format("{} leads, with {} standby{}.", observed.leader(), standbys, standbys == 1 ? "" : "s");
     const JsonObject& resource = observed.resource;
     return {condition(resource, "Ready", all, {"Ready", serves}, observed.now),
-            condition(resource, "Synced", unsynced, {"Synced", "The spec is at work."}, observed.now),
-            condition(resource, "Healthy", unhealthy, {"Healthy", "Nothing needs an administrator."},
-                      observed.now),
+            condition(resource, "Synced", unsynced, {"Synced", "The spec is applied."}, observed.now),
+            condition(resource, "Healthy", unhealthy, {"Healthy", "No action is required."}, observed.now),
             condition(resource, "Available", unavailable, {"Available", observed.leader() + " leads."},
                       observed.now)};
 }

@@ -185,9 +185,9 @@ std::optional<Finding> foreign_object(const Observed& observed, const std::vecto
         const JsonObject& seen = observed.find(kind_of(object), name_of(object));
         if (!seen.empty() && !is_owned(seen, observed) &&
             kubernetes::label_of(seen, kubernetes::kClusterLabel) != observed.name)
-            return Finding{"NameTaken",
-                           fmt::format("The {} {} belongs to something else. Give the cluster another name.",
-                                       to_string(kind_of(object)), name_of(object))};
+            return Finding{"NameTaken", fmt::format("The {} {} already exists and does not belong to this "
+                                                    "cluster. Choose another name for the cluster.",
+                                                    to_string(kind_of(object)), name_of(object))};
     }
     return std::nullopt;
 }
@@ -228,9 +228,10 @@ void plan_growth(const Observed& observed, const Resource& resource, Plan& plan)
         if (!volume || !in_use || text_in(status, "phase") != "Bound") continue;
         const JsonObject wanted{{"storage", volume->size}};
         if (size_in(object_or_empty(status, "capacity")) >= size_in(wanted)) continue;
-        plan.wait("Resizing",
-                  fmt::format("The volume {} is growing to {}. `kubectl describe pvc {}` tells more.", name,
-                              volume->size, name));
+        plan.wait(
+            "Resizing",
+            fmt::format("The volume {} is being expanded to {}. See `kubectl describe pvc {}` for details.",
+                        name, volume->size, name));
         if (size_in(section_at(*claim, {"spec", "resources", "requests"})) >= size_in(wanted)) continue;
         JsonObject patch;
         make_section(patch, {"spec", "resources", "requests"}) = wanted;

@@ -68,7 +68,7 @@ Async<std::optional<T>> fetch(World& world, std::string api_url, std::string rou
 Async<Answers> ask_member(World& world, std::string api_url, std::string name) {
     PGHERD_CO_TRY(auto status,
                   api::status_in(co_await world.ask(api_url, api::get("patroni", kAnswerLimit))));
-    if (status.agent.name != name) co_return fail("something else answers at its address");
+    if (status.agent.name != name) co_return fail("another server responds at its address");
     PGHERD_CO_TRY(auto steward,
                   api::steward_report_in(co_await world.ask(api_url, api::get("steward", kAnswerLimit))));
     PGHERD_CO_TRY(auto config, co_await fetch<JsonObject>(world, api_url, "config"));

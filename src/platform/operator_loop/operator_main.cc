@@ -16,9 +16,10 @@ namespace pgherd::kube_operator {
 namespace {
 
 constexpr const char* kOperatorFooter =
-    "It takes no part in a failover, so clusters go on while it is stopped. It must reach the members' port "
-    "8008.\n"
-    "\nexamples:\n"
+    "The operator takes no part in failovers, so clusters keep running while it is stopped. It must be able "
+    "to reach port 8008 of the members.\n"
+    "\n"
+    "examples:\n"
     "  kubectl apply -f deploy/kubernetes/operator.yaml     runs it in Kubernetes\n"
     "  pgherd operator --namespace shop                     for one namespace";
 
@@ -54,15 +55,15 @@ int operator_main(const std::vector<std::string>& args) {
     std::string name_space;
     std::string image = kubernetes::kUsualImage;
     ArgumentParser parser("pgherd operator",
-                          "Manages the PostgresCluster and PostgresBackup resources of a Kubernetes.",
+                          "Manages the PostgresCluster and PostgresBackup resources of a Kubernetes cluster.",
                           kOperatorFooter);
     parser.option("--namespace", "NAME", name_space, "manage only this namespace").otherwise = "all";
     parser
         .option("--image", "IMAGE", image,
-                "for new clusters that name none; -MAJOR is added for another version than 15")
+                "image for new clusters that specify none; -MAJOR is appended for versions other than 15")
         .otherwise = image;
-    parser.option("--kubeconfig", "FILE", config.kubeconfig, "how to reach the API").otherwise =
-        "the pod's account, or kubectl's file";
+    parser.option("--kubeconfig", "FILE", config.kubeconfig, "kubeconfig file for the Kubernetes API")
+        .otherwise = "the pod's service account, or kubectl's kubeconfig";
     if (const auto code = parser.read(args)) return *code;
     auto access = kube::find_access(config, current_environment());
     if (!access) return give_up("pgherd operator", access.error());
@@ -80,10 +81,10 @@ int operator_main(const std::vector<std::string>& args) {
 int apply_rendered_main(const std::vector<std::string>& args) {
     std::string cluster;
     ArgumentParser parser("pgherd apply-rendered",
-                          "Brings the spec of `render --for kubernetes` into its running cluster.");
+                          "Applies the spec of `render --for kubernetes` to the running cluster.");
     parser.word("CLUSTER", cluster, "its name").required = true;
     if (const auto code = parser.read(args)) return *code;
-    constexpr std::string_view kFailed = "The spec is not at work";
+    constexpr std::string_view kFailed = "The spec is not applied";
     const KubernetesConfig config;
     auto access = kube::find_access(config, current_environment());
     if (!access) return give_up(kFailed, access.error());

@@ -55,12 +55,13 @@ Async<void> carry_out(World& world, Call call, const Observed& observed, Subject
     call.request.timeout = kCallLimit;
     auto answer = co_await world.ask(url, call.request);
     if (!answer)
-        co_return fail(fmt::format("{} does not answer {}: {}", call.member, what, answer.error().message));
+        co_return fail(
+            fmt::format("{} did not respond to {}: {}", call.member, what, answer.error().message));
     if (answer->status == 400 && call.request.path.starts_with("config"))
         co_return invalid(std::string(trim(answer->body)));
     if (!answer->ok())
-        co_return fail(
-            fmt::format("{} answers {} to {}: {}", call.member, answer->status, what, trim(answer->body)));
+        co_return fail(fmt::format("{} returned status {} for {}: {}", call.member, answer->status, what,
+                                   trim(answer->body)));
     if (!call.restart.empty()) subject.restarts.insert(call.restart);
     if (call.request.path != "config/check")
         log.info("changed",
@@ -84,7 +85,7 @@ asio::awaitable<std::optional<Finding>> carry_out(World& world, const Plan& plan
         const Status done = co_await carry_out(world, std::get<Write>(change), subject, log);
         if (done) continue;
         if (done.error().code == ErrorCode::conflict)
-            co_return Finding{"Applying", "An object has changed meanwhile."};
+            co_return Finding{"Applying", "An object was modified concurrently."};
         co_return Finding{"ApplyFailed", done.error().message};
     }
     co_return failure;
@@ -177,7 +178,7 @@ Async<std::optional<Finding>> pass_over_rendered(World& world, Subject& subject,
     if (failure) co_return failure;
     if (!plan.pending.empty()) co_return plan.pending.front();
     co_return plan.changes.empty() ? std::nullopt
-                                   : std::optional(Finding{"Applying", "The changes are being made."});
+                                   : std::optional(Finding{"Applying", "The changes are being applied."});
 }
 
 }  // namespace pgherd::kube_operator
