@@ -139,8 +139,8 @@ def test_the_usual_roles_cover_the_two_resources(kube, place, role, may_change):
     ("shop", "{member: 3}", 'unknown field "spec.member"'),
     ("shop", "{users: {app: {read: [shop]}}}", 'unknown field "spec.users.app.read"'),
     ("shop", "{members: 0}", "spec.members.*greater than or equal to 1"),
-    ("1shop", "{}", "the name .* begins with a letter"),
-    ("s" * 41, "{}", "the name has at most 40"),
+    ("1shop", "{}", "the name .* begin with a letter"),
+    ("s" * 41, "{}", "the name must consist of at most 40"),
     ("shop", "{backup: {repositories: {near: {path: /backups}}}}", "spec.backup.repositories.near.bucket: Required"),
 ])
 def test_a_new_cluster_with_a_mistake_is_refused(kube, place, name, spec, cause):
@@ -280,7 +280,7 @@ def test_a_backup_says_why_the_leader_does_not_take_its_order(kube, place):
         with refusing_leader(place, "shop-0", {"pgherd": {"backup": {"repositories": {"near": {"path": "/backups"}}}}}):
             apply(kube, place, "{cluster: {name: shop}}", kind="PostgresBackup")
             wait_for("an order", lambda: message().startswith("shop-0"), PATIENCE, hint=message)
-            assert message() == "shop-0 answers 401 to POST /steward: wrong password."
+            assert message() == "shop-0 returned status 401 for POST /steward: wrong password."
 
 
 def test_a_secret_that_comes_late_is_taken_up(kube, place):
@@ -300,7 +300,7 @@ def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, 
     with Operator(kube, "--namespace", place.name):
         place.create_cluster("shop", {"members": 1})
         ready = condition(after_a_pass(place), "Ready")
-    assert (ready["status"], ready["reason"]) == ("False", "NameTaken") and f"{name} belongs to something else" in ready["message"]
+    assert (ready["status"], ready["reason"]) == ("False", "NameTaken") and f"{name} already exists and does not belong" in ready["message"]
     assert versions(place) == before
 
 

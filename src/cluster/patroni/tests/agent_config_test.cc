@@ -364,7 +364,7 @@ TEST(AgentConfig, SaysWhichFileCannotBeRead) {
     EXPECT_EQ(load_agent_config(missing, {}).error().message,
               "cannot read configuration " + missing + ": No such file or directory");
     EXPECT_EQ(load_agent_config(directory.path(), {}).error().message,
-              "cannot read configuration " + directory.path() + ": no *.yml file in it");
+              "cannot read configuration " + directory.path() + ": the directory contains no *.yml file");
 }
 
 // Cuts, swaps and repeats pieces of a good file: whatever comes out is understood or refused, never a crash.

@@ -136,7 +136,7 @@ TEST(DynamicConfig, NamesTheKeyOfAMistake) {
     EXPECT_EQ(mistake(R"({"postgresql":{"pg_hba":"x"}})"),
               "key \"postgresql.pg_hba\": expected a list, got \"x\"");
     EXPECT_EQ(mistake(R"({"slots":{"a":{"type":"logical"}}})"),
-              "key \"slots.a.database\": missing; a logical slot belongs to a database");
+              "key \"slots.a.database\": missing; a logical slot requires a database");
     EXPECT_EQ(mistake(R"({"slots":{"a":{"type":"odd"}}})"),
               "key \"slots.a.type\": expected one of physical, logical, got \"odd\"");
     EXPECT_EQ(mistake(R"({"ignore_slots":[1]})"),

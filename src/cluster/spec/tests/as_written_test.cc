@@ -33,7 +33,7 @@ TEST(SpecAsWritten, MeansWhatItSaysOrGetsAMessage) {
 
 TEST(SpecAsWritten, ThatIsEmptyGetsAWarning) {
     EXPECT_EQ(warnings_of(read_cluster_document("# lost\n", "shop.yml").value()),
-              "warning: shop.yml: the spec is empty, so everything has its default\n");
+              "warning: shop.yml: the spec is empty, so all defaults apply\n");
 }
 
 TEST(SpecAsWritten, HasDurationsAndSizesInCommonUnits) {

@@ -35,8 +35,8 @@ TEST(Cron, KnowsMomentsThatNeverCome) {
 }
 
 TEST(Cron, NamesWhatIsWrong) {
-    EXPECT_EQ(latest("0 25 * * *"), "expected as hour a number from 0 to 23, got \"25\"");
-    EXPECT_EQ(latest("5-1 * * * *"), "expected as minute a number from 0 to 59, got \"5-1\"");
+    EXPECT_EQ(latest("0 25 * * *"), "the hour must be a number from 0 to 23, got \"25\"");
+    EXPECT_EQ(latest("5-1 * * * *"), "the minute must be a number from 0 to 59, got \"5-1\"");
     EXPECT_NE(latest("daily").find("five fields"), std::string::npos);
 }
 

@@ -39,7 +39,7 @@ class PostgresVersions : public testing::Test {
 TEST_F(PostgresVersions, OfANewClusterIsTheOneThatIsAskedFor) {
     EXPECT_EQ(choice(15), dir_.file("root/15/bin"));
     EXPECT_EQ(choice(nullptr), "");
-    EXPECT_TRUE(choice(17).contains("`postgres: 17`, and this image has only PostgreSQL 15, 16."));
+    EXPECT_TRUE(choice(17).contains("`postgres: 17`, but this image has only PostgreSQL 15, 16."));
     EXPECT_TRUE(choice("newest").contains("steward.postgres"));
 }
 
@@ -53,7 +53,7 @@ TEST_F(PostgresVersions, ThatTheDataNeedsAndTheImageLacksAreNamed) {
     write("data/PG_VERSION", "14\n");
     EXPECT_TRUE(choice(16).contains("--postgres 16 --from 14`"));
     write("data/PG_VERSION", "18\n");
-    EXPECT_TRUE(choice(16).contains("is of PostgreSQL 18, and this image has only 15, 16;"));
+    EXPECT_TRUE(choice(16).contains("was initialized by PostgreSQL 18, but this image has only 15, 16;"));
 }
 
 TEST_F(PostgresVersions, AreLeftToADirectoryThatTheConfigurationNames) {

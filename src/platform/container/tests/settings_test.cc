@@ -135,7 +135,7 @@ TEST(ContainerSettings, MistakesNameTheVariable) {
     for (const std::string wal :
          {"wal", "/var/lib/postgresql/data", "/var/lib//postgresql/data/wal", "/a/../b"})
         EXPECT_EQ(message({{"POSTGRES_INITDB_WALDIR", wal}}),
-                  "POSTGRES_INITDB_WALDIR: expected an absolute path outside of PGDATA, got \"" + wal + "\"");
+                  "POSTGRES_INITDB_WALDIR: expected an absolute path outside PGDATA, got \"" + wal + "\"");
     EXPECT_EQ(
         message({{"POSTGRES_HOST_AUTH_METHOD", "peer"}}),
         "POSTGRES_HOST_AUTH_METHOD: expected scram-sha-256, md5 or trust, got \"peer\"; for others, list "

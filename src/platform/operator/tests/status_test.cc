@@ -72,7 +72,7 @@ TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
     EXPECT_EQ(
         told,
         (Texts{"Switchover: shop-1 has taken over from shop-0. Planned.",
-               "Failover: shop-2 has taken over from shop-1. Lost. No member took writes for 0.50 s."}));
+               "Failover: shop-2 has taken over from shop-1. Lost. Writes were unavailable for 0.50 s."}));
     write_status(cluster);
     EXPECT_TRUE(primary_news(cluster).events.empty());
     cluster.run("shop-0");
