@@ -218,9 +218,9 @@ _REPOSITORIES = {"near": {"bucket": "backups", "endpoint": "https://127.0.0.1:9"
 
 @pytest.mark.parametrize("mistake, reason, cause", [
     ({"backup": {"repositories": _REPOSITORIES, "full": "0 25 * * *"}}, "InvalidSpec", "spec.backup.full"),
-    ({"backup": {"repositories": _REPOSITORIES}}, "SecretUnusable", "there is no Secret bucket"),
-    ({"users": {"app": {"passwordSecretRef": {"name": "mine"}}}}, "SecretUnusable", "there is no Secret mine"),
-    ({"tls": {"secretName": "certificate"}}, "SecretMissing", "there is no Secret certificate"),
+    ({"backup": {"repositories": _REPOSITORIES}}, "SecretUnusable", "Secret bucket does not exist"),
+    ({"users": {"app": {"passwordSecretRef": {"name": "mine"}}}}, "SecretUnusable", "Secret mine does not exist"),
+    ({"tls": {"secretName": "certificate"}}, "SecretMissing", "Secret certificate does not exist"),
 ])
 def test_a_mistake_stands_in_ready_and_changes_nothing(kube, place, mistake, reason, cause):
     with Operator(kube, "--namespace", place.name):

@@ -44,7 +44,8 @@ Refusal check_certificate(const Observed& observed, const Resource& resource) {
         if (!named.empty() && kubernetes::secret_value(observed.find(Kind::secret, named), key).empty())
             return Finding{
                 "SecretMissing",
-                fmt::format("spec.tls.secretName: there is no Secret {} with the key {}", named, key)};
+                fmt::format("spec.tls.secretName: the Secret {} does not exist or lacks the key {}", named,
+                            key)};
     const std::string wanted = named.empty() ? observed.name + "-tls" : named;
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (tls_secret_of(*pod) != wanted && !resource.hibernated && !observed.config.empty())

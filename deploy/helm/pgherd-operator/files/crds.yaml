@@ -55,9 +55,9 @@ spec:
         description: A PostgreSQL cluster with automatic failover.
         x-kubernetes-validations:
         - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')
-          message: the name has at most 40 small letters, digits and "-", and begins with a letter
+          message: the name must consist of at most 40 lowercase letters, digits and "-", and begin with a letter
         - rule: "!has(oldSelf.status) || !has(oldSelf.status.postgres) || !has(self.spec.postgres) || self.spec.postgres == 0 || (has(oldSelf.spec.postgres) && self.spec.postgres == oldSelf.spec.postgres) || self.spec.postgres >= oldSelf.status.postgres"
-          message: no cluster can go back to an older major version
+          message: a cluster cannot be downgraded to an older major version
           fieldPath: ".spec.postgres"
         - rule: "!has(oldSelf.status) || !has(oldSelf.status.postgres) || !has(self.spec.postgres) || (has(oldSelf.spec.postgres) && self.spec.postgres == oldSelf.spec.postgres) || self.spec.postgres <= oldSelf.status.postgres || (has(self.spec.allowUpgradeTo) && self.spec.allowUpgradeTo == self.spec.postgres)"
           message: a major upgrade cannot be undone; take a backup, and set spec.allowUpgradeTo to the same version
@@ -87,15 +87,15 @@ spec:
                 enum:
                 - lease
                 - quorum
-                description: "When a leader that has died is replaced: quorum does not wait for the end of its lease if synchronous standbys can make sure that it acknowledges nothing more; lease always waits. Default: quorum."
+                description: "When a failed leader is replaced: quorum does not wait for its lease to expire if the synchronous standbys can ensure that it acknowledges no more commits; lease always waits. Default: quorum."
               postgres:
                 type: integer
-                description: The major version of PostgreSQL. Without it, a new cluster gets that of the image. A higher one is a major upgrade, and needs allowUpgradeTo.
+                description: The major version of PostgreSQL. If omitted, a new cluster uses the version of the image. Raising it starts a major upgrade, and requires allowUpgradeTo.
                 minimum: 0
                 maximum: 99
               members:
                 type: integer
-                description: "How many servers: one primary, the others standbys."
+                description: "The number of members: one primary, and the rest standbys."
                 minimum: 1
                 maximum: 9
                 default: 3
@@ -107,10 +107,10 @@ spec:
                 - "on"
                 - true
                 - quorum
-                description: "Whether a commit waits until a standby has it: off, on (one certain standby) or quorum (whichever is first). Default: quorum."
+                description: "Whether a commit waits for a standby to confirm it: off, on (one designated standby) or quorum (whichever replies first). Default: quorum."
               parameters:
                 type: object
-                description: Parameters of PostgreSQL, as in postgresql.conf.
+                description: PostgreSQL configuration parameters, as in postgresql.conf.
                 additionalProperties:
                   x-kubernetes-preserve-unknown-fields: true
               databases:
@@ -122,25 +122,25 @@ spec:
                   properties:
                     owner:
                       type: string
-                      description: The user who owns it. Without an owner, it belongs to the superuser.
+                      description: The owner of the database. If omitted, the superuser owns it.
                     extensions:
                       type: array
-                      description: Extensions that it has, such as pg_trgm.
+                      description: Extensions to create in it, such as pg_trgm.
                       items:
                         type: string
                     absent:
                       type: boolean
-                      description: "true removes the database with all its data. Default: false."
+                      description: "If true, the database is dropped with all its data. Default: false."
               users:
                 type: object
-                description: Users who may log in, by name.
+                description: Login roles, by name.
                 additionalProperties:
                   type: object
                   nullable: true
                   properties:
                     passwordSecretRef:
                       type: object
-                      description: A Secret of your own with the password. A change of it is a rotation. Without it, a password is generated.
+                      description: Your own Secret with the password. Changing it rotates the password. If omitted, a password is generated.
                       required:
                       - name
                       properties:
@@ -155,26 +155,26 @@ spec:
                           default: password
                     password:
                       type: string
-                      description: The password as PostgreSQL stores it (SCRAM-SHA-256$…), never in clear.
+                      description: The password as a SCRAM hash (SCRAM-SHA-256$…), never in clear text.
                       pattern: "^SCRAM-SHA-256\\$"
                     reads:
                       type: array
-                      description: Databases of which the user may read all tables.
+                      description: Databases in which the user can read all tables.
                       items:
                         type: string
                     writes:
                       type: array
-                      description: Databases of which the user may read and change all tables.
+                      description: Databases in which the user can read and modify all tables.
                       items:
                         type: string
                     roles:
                       type: array
-                      description: Further roles that the user is a member of, such as pg_monitor.
+                      description: Additional roles to grant to the user, such as pg_monitor.
                       items:
                         type: string
                     rights:
                       type: array
-                      description: "What the user may do on the whole server: superuser, createdb, createrole, replication."
+                      description: "Role attributes of the user: superuser, createdb, createrole, replication."
                       items:
                         type: string
                         enum:
@@ -184,132 +184,132 @@ spec:
                         - replication
                     from:
                       type: array
-                      description: Networks, addresses or host names from which the user may log in, such as 10.0.0.0/8. Without it, from everywhere.
+                      description: Networks, addresses or host names from which the user can connect, such as 10.0.0.0/8. If omitted, all are allowed.
                       items:
                         type: string
                       minItems: 1
                     connections:
                       type: integer
-                      description: "How many connections the user may have; -1 is no limit. Default: -1."
+                      description: "The maximum number of concurrent connections of the user; -1 means no limit. Default: -1."
                       minimum: -1
                       maximum: 262143
                     adopt:
                       type: boolean
-                      description: "With false, a role of this name is changed or removed only if pgherd has created it with this setting. Default: true."
+                      description: "If false, a role of this name is altered or dropped only if pgherd created it with this setting. Default: true."
                     absent:
                       type: boolean
-                      description: "true removes the user. What the user owns stays. Default: false."
+                      description: "If true, the user is dropped. Objects that it owns are kept. Default: false."
               pooler:
                 type: object
                 description: PgBouncer, which keeps clients connected while the primary changes.
                 properties:
                   enabled:
                     type: boolean
-                    description: "PgBouncer runs beside each member and leads to whoever is the primary. Default: true."
+                    description: "Runs PgBouncer on each member, routing connections to the current primary. Default: true."
                   mode:
                     x-kubernetes-preserve-unknown-fields: true
                     enum:
                     - transaction
                     - session
                     - statement
-                    description: "When a server connection is free for another client: after each transaction, session or statement. Default: transaction."
+                    description: "When a server connection is released for other clients: after each transaction, session or statement. Default: transaction."
                   poolSize:
                     type: integer
-                    description: "Server connections for each database and user; 0 lets pgherd choose by the cores. Default: 0."
+                    description: "The number of server connections per database and user; 0 derives it from the number of CPU cores. Default: 0."
                     minimum: 0
                     maximum: 10000
                   maxClients:
                     type: integer
-                    description: "How many clients one pooler takes. Default: 1000."
+                    description: "The maximum number of client connections per pooler. Default: 1000."
                     minimum: 1
                     maximum: 100000
                   hold:
                     x-kubernetes-int-or-string: true
-                    description: "How long a client waits while no member leads, before it gets an error. Default: 1min."
+                    description: "How long a client waits for a primary before it gets an error. Default: 1min."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   drain:
                     x-kubernetes-int-or-string: true
-                    description: "How long transactions may go on before a planned switchover. Default: 3s."
+                    description: "How long a switchover waits for running transactions to finish. Default: 3s."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   maxLag:
                     x-kubernetes-int-or-string: true
-                    description: "A standby that is behind by more gets no readers. Default: 16MB."
+                    description: "The maximum replication lag of a standby that receives read-only connections. Default: 16MB."
                     pattern: "^[0-9.]+ ?(B|bytes?|[kKMGT]i?B?)?$"
                   settings:
                     type: object
-                    description: Further settings of pgbouncer.ini.
+                    description: Additional settings for pgbouncer.ini.
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
               tls:
                 type: object
-                description: Encryption.
+                description: TLS encryption of connections.
                 properties:
                   enabled:
                     type: boolean
-                    description: "Connections are encrypted, with certificates of the cluster's own authority. Default: true."
+                    description: "Enables TLS, with certificates issued by the cluster's own CA. Default: true."
                   required:
                     type: boolean
-                    description: "Clients without TLS are refused. Default: false."
+                    description: "Rejects connections that do not use TLS. Default: false."
                   lifetime:
                     x-kubernetes-int-or-string: true
-                    description: "Of the members' certificates. They are renewed after two thirds of it. Default: 30d."
+                    description: "The validity period of the members' certificates. They are renewed after two thirds of it. Default: 30d."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   caLifetime:
                     x-kubernetes-int-or-string: true
-                    description: "Of the authority's certificate, which is renewed in the same way. Default: 1825d."
+                    description: "The validity period of the CA certificate. It is renewed after two thirds of it. Default: 1825d."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   secretName:
                     type: string
+                    description: A Secret with tls.crt, tls.key and ca.crt, such as one from cert-manager, to use instead of the cluster's own CA.
                     pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
-                    description: A Secret with tls.crt, tls.key and ca.crt, as cert-manager makes it, in place of the cluster's own CA.
                   hostNames:
                     type: array
                     items:
                       type: string
                       pattern: "^[-.:a-zA-Z0-9]+$"
-                    description: Further names for the certificates of the cluster's own CA, such as that of a load balancer.
+                    description: Additional names for the certificates that the cluster's own CA issues, such as the name of a load balancer.
               monitoring:
                 type: object
-                description: What Prometheus can scrape.
+                description: Metrics for Prometheus.
                 properties:
                   enabled:
                     type: boolean
-                    description: "Exporters for Prometheus run beside each member. Default: true."
+                    description: "Runs Prometheus exporters on each member. Default: true."
                   tls:
                     type: boolean
-                    description: "The exporters speak HTTPS only, with the certificates of the members. Default: false."
+                    description: "The exporters accept only HTTPS, and use the members' certificates. Default: false."
                   password:
                     type: string
-                    description: The exporters ask for the user prometheus and this password, written as by htpasswd -nB.
+                    description: The bcrypt hash, from htpasswd -nB, of a password that the exporters require for the user prometheus.
                     pattern: "^\\$2"
               disk:
                 type: object
-                description: What happens when a disk fills up.
+                description: Protection against a full disk.
                 properties:
                   reserve:
                     x-kubernetes-int-or-string: true
-                    description: "Size of a file that is given back when the disk is full, so that PostgreSQL can end in order; 0 keeps none. Default: 64MB."
+                    description: "The size of a reserve file that is released when the disk is full, so that PostgreSQL can shut down cleanly; 0 disables it. Default: 64MB."
                     pattern: "^[0-9.]+ ?(B|bytes?|[kKMGT]i?B?)?$"
               backup:
                 type: object
-                description: Backups, and the archive of the WAL, from which any moment can be restored.
+                description: Backups and WAL archiving, for point-in-time recovery.
                 properties:
                   repositories:
                     type: object
-                    description: Where backups go, by name. Without one there are no backups.
+                    description: The backup repositories, by name. Backups require at least one.
                     additionalProperties:
                       type: object
                       nullable: true
                       properties:
                         path:
                           type: string
-                          description: "A directory, or the place in the bucket. Default: /pgherd."
+                          description: "A directory, or the path within the bucket. Default: /pgherd."
                         bucket:
                           type: string
-                          description: The bucket of an S3 server. Without one, path is a directory.
+                          description: The S3 bucket. If omitted, path is a directory.
                         endpoint:
                           type: string
-                          description: The S3 server, such as s3.eu-central-1.amazonaws.com.
+                          description: The S3 endpoint, such as s3.eu-central-1.amazonaws.com.
                         region:
                           type: string
                           description: "The bucket's region. Default: us-east-1."
@@ -333,7 +333,7 @@ spec:
                               maxLength: 100
                         accessKeySecretRef:
                           type: object
-                          description: The ID of the access key.
+                          description: The access key ID.
                           required:
                           - name
                           - key
@@ -363,7 +363,7 @@ spec:
                               maxLength: 100
                         passphraseSecretRef:
                           type: object
-                          description: Backups are encrypted with this. Keep a copy of it elsewhere.
+                          description: The passphrase that encrypts the backups. Keep a copy of it elsewhere.
                           required:
                           - name
                           - key
@@ -383,66 +383,66 @@ spec:
                       - secretKeySecretRef
                   keep:
                     x-kubernetes-int-or-string: true
-                    description: "How far back a restore can go. Older backups are removed. Default: 14d."
+                    description: "The retention period for point-in-time recovery. Older backups are removed. Default: 14d."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   full:
                     type: string
                     nullable: true
-                    description: "When full backups begin: a line of cron, or @daily. An empty one means never. Default: 0 1 * * 0."
+                    description: "The schedule of full backups: a cron expression, or @daily. An empty string disables them. Default: 0 1 * * 0."
                   differential:
                     type: string
                     nullable: true
-                    description: When backups begin of what the last full one does not have.
+                    description: The schedule of differential backups, which hold the changes since the last full backup.
                   incremental:
                     type: string
                     nullable: true
-                    description: "When backups begin of what no earlier one has. Default: 0 1 * * 1-6."
+                    description: "The schedule of incremental backups, which hold the changes since the last backup. Default: 0 1 * * 1-6."
                   verify:
                     type: string
                     nullable: true
-                    description: "When the newest backup is restored beside a standby, started and read in whole, to prove that it is good. That needs as much disk space as the data, and is left out where there is none. Default: 0 4 * * 0."
+                    description: "The schedule for verifying the latest backup by restoring it on a standby, starting it and reading all its data. This needs as much free disk space as the data, and is skipped otherwise. Default: 0 4 * * 0."
                   timeZone:
                     type: string
-                    description: Of these schedules, such as Europe/Berlin. Without it they are in UTC.
+                    description: The time zone of these schedules, such as Europe/Berlin. If omitted, UTC is used.
                   jitter:
                     x-kubernetes-int-or-string: true
-                    description: "Spreads the backups of many clusters: each begins so much later at most, and always as much. Default: 0."
+                    description: "The maximum delay of scheduled backups, to spread the load of many clusters. Each cluster always has the same delay. Default: 0."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   queue:
                     x-kubernetes-int-or-string: true
-                    description: "How much WAL may wait for a repository that is away. More is thrown away before the disk fills up, and a new backup is made. Default: 4GB."
+                    description: "The maximum amount of WAL to queue while a repository is unreachable. Beyond it, WAL is discarded so that the disk does not fill up, and a new backup is taken. Default: 4GB."
                     pattern: "^[0-9.]+ ?(B|bytes?|[kKMGT]i?B?)?$"
                   processes:
                     type: integer
-                    description: "How many processes a backup uses; 0 is half of the cores. Default: 0."
+                    description: "The number of parallel backup processes; 0 means half of the CPU cores. Default: 0."
                     minimum: 0
                     maximum: 999
                   newMembers:
                     type: boolean
-                    description: "New members are made from the newest backup, and not copied from another member. That spares the members' disks and networks. Default: false."
+                    description: "Creates new members from the latest backup instead of cloning another member, which reduces disk and network load on the members. Default: false."
                   origin:
                     type: object
-                    description: A new cluster begins with data from backups, of another cluster or of a lost one. It changes nothing in a cluster that exists.
+                    description: Initializes a new cluster from the backups of another cluster, or of a lost one. It has no effect on an existing cluster.
                     properties:
                       to:
                         type: string
-                        description: "The moment that a new cluster begins with: latest, a time with its zone, an LSN, a transaction, a restore point or the label of a backup."
+                        description: "The recovery target: latest, a time stamp with time zone, an LSN, a transaction ID, a restore point or a backup label."
                       cluster:
                         type: string
-                        description: Whose backups they are, if that cluster has another name.
+                        description: The name of the cluster that made the backups, if it differs from this one's.
                       repository:
                         type: object
-                        description: Where they are, if not in the first repository of this cluster.
+                        description: The repository that holds the backups. If omitted, the first repository of this cluster is used.
                         properties:
                           path:
                             type: string
-                            description: "A directory, or the place in the bucket. Default: /pgherd."
+                            description: "A directory, or the path within the bucket. Default: /pgherd."
                           bucket:
                             type: string
-                            description: The bucket of an S3 server. Without one, path is a directory.
+                            description: The S3 bucket. If omitted, path is a directory.
                           endpoint:
                             type: string
-                            description: The S3 server, such as s3.eu-central-1.amazonaws.com.
+                            description: The S3 endpoint, such as s3.eu-central-1.amazonaws.com.
                           region:
                             type: string
                             description: "The bucket's region. Default: us-east-1."
@@ -466,7 +466,7 @@ spec:
                                 maxLength: 100
                           accessKeySecretRef:
                             type: object
-                            description: The ID of the access key.
+                            description: The access key ID.
                             required:
                             - name
                             - key
@@ -496,7 +496,7 @@ spec:
                                 maxLength: 100
                           passphraseSecretRef:
                             type: object
-                            description: Backups are encrypted with this. Keep a copy of it elsewhere.
+                            description: The passphrase that encrypts the backups. Keep a copy of it elsewhere.
                             required:
                             - name
                             - key
@@ -514,23 +514,20 @@ spec:
                         - endpoint
                         - accessKeySecretRef
                         - secretKeySecretRef
-              allowUpgradeTo:
-                type: integer
-                description: Your consent to the major upgrade to this version.
               image:
                 type: string
+                description: The members' image. If omitted, a new cluster and a major upgrade use the operator's image for that version, and the cluster then keeps it.
                 pattern: "^[^\\s]+$"
-                description: The members' image. Without it, a new cluster and a major upgrade get the operator's image for that version, and the cluster then keeps it.
               imagePullPolicy:
                 type: string
+                description: "When the image is pulled. Default: IfNotPresent."
                 enum:
                 - Always
                 - IfNotPresent
                 - Never
-                description: "Default: IfNotPresent."
               imagePullSecrets:
                 type: array
-                description: As in a pod.
+                description: Secrets for pulling the image, as in a pod.
                 items:
                   type: object
                   required:
@@ -540,48 +537,51 @@ spec:
                       type: string
               storage:
                 type: object
-                description: "The volume for the data. Default size: 2Gi."
+                description: The volume for the data directory.
                 default: {}
                 properties:
                   size:
                     default: "2Gi"
                     type: string
+                    description: "The size of each member's volume, such as 50Gi. Volumes are expanded online if the StorageClass allows it. Default: 2Gi."
                     maxLength: 20
                     pattern: "^[1-9][0-9]*(\\.[0-9]+)?[MGTP]i?$"
-                    description: The size of each member's volume, such as 50Gi. It grows online if the StorageClass allows that.
                   storageClassName:
                     type: string
-                    description: "The StorageClass of new volumes. Default: that of Kubernetes."
+                    description: The StorageClass of new volumes. If omitted, the default StorageClass is used.
               walStorage:
                 type: object
-                description: A volume for WAL. It can be added later, but not removed.
+                description: A separate volume for WAL. It can be added later, but not removed.
                 required:
                 - size
                 properties:
                   size:
                     type: string
+                    description: The size of each member's volume, such as 50Gi. Volumes are expanded online if the StorageClass allows it.
                     maxLength: 20
                     pattern: "^[1-9][0-9]*(\\.[0-9]+)?[MGTP]i?$"
-                    description: The size of each member's volume, such as 50Gi. It grows online if the StorageClass allows that.
                   storageClassName:
                     type: string
-                    description: "The StorageClass of new volumes. Default: that of Kubernetes."
+                    description: The StorageClass of new volumes. If omitted, the default StorageClass is used.
               resources:
                 type: object
-                description: "As in a container. shared_buffers, effective_cache_size and maintenance_work_mem follow the memory limit, or else the request, unless parameters has them. Default: requests of 100m and 256Mi, with PostgreSQL's own defaults."
+                description: Requests and limits, as in a container. shared_buffers, effective_cache_size and maintenance_work_mem are derived from the memory limit, or else from the request, unless they are set in parameters. If omitted, a pod requests 100m and 256Mi, and PostgreSQL's own defaults apply.
                 properties:
                   requests:
                     type: object
+                    description: The CPU and memory that are reserved for each member.
                     additionalProperties:
                       x-kubernetes-int-or-string: true
                       pattern: "^([0-9]+(\\.[0-9]*)?|\\.[0-9]+)([mkMGTPE]|[KMGTPE]i)?$"
                   limits:
                     type: object
+                    description: The maximum CPU and memory of each member.
                     additionalProperties:
                       x-kubernetes-int-or-string: true
                       pattern: "^([0-9]+(\\.[0-9]*)?|\\.[0-9]+)([mkMGTPE]|[KMGTPE]i)?$"
               placement:
                 type: object
+                description: Where the pods are scheduled.
                 properties:
                   acrossNodes:
                     type: string
@@ -589,51 +589,52 @@ spec:
                     - Ignored
                     - Preferred
                     - Required
-                    description: "Each member has a node of its own. Default: Preferred."
+                    description: "Whether each member runs on a different node. Default: Preferred."
                   acrossZones:
                     type: string
                     enum:
                     - Ignored
                     - Preferred
                     - Required
-                    description: "Members are spread evenly over the zones. Default: Ignored."
+                    description: "Whether members are spread evenly across zones. Default: Ignored."
                   nodeSelector:
-                    description: As in a pod.
                     type: object
+                    description: Labels that a node must have, as in a pod.
                     additionalProperties:
                       type: string
                   nodeAffinity:
                     type: object
+                    description: Node affinity rules, as in a pod's affinity.
                     x-kubernetes-preserve-unknown-fields: true
-                    description: As in a pod's affinity.
                   tolerations:
                     type: array
+                    description: Tolerations, as in a pod.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                    description: As in a pod.
                   priorityClassName:
                     type: string
-                    description: As in a pod.
+                    description: The PriorityClass of the pods.
               podLabels:
-                description: Further labels of the pods.
                 type: object
+                description: Additional labels for the pods.
                 additionalProperties:
                   type: string
               podAnnotations:
-                description: Further annotations of the pods.
                 type: object
+                description: Additional annotations for the pods.
                 additionalProperties:
                   type: string
               assignedUserIds:
                 type: boolean
-                description: "Leaves the pods' user and group to the platform, as OpenShift requires. Default: false, which gives 999."
+                description: "Lets the platform assign the pods' user and group IDs, as OpenShift requires. Otherwise both are 999. Default: false."
               services:
                 type: object
-                description: The Services primary, replicas and pooler. Each takes type, annotations, labels, loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy.
+                description: Settings for the Services. Each accepts type (ClusterIP by default), annotations, labels, loadBalancerClass, loadBalancerSourceRanges and externalTrafficPolicy.
                 properties:
                   primary:
                     type: object
+                    description: The Service that routes to the primary.
                     properties:
                       type:
                         type: string
@@ -641,7 +642,6 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
-                        description: "Default: ClusterIP."
                       annotations:
                         type: object
                         additionalProperties:
@@ -663,6 +663,7 @@ spec:
                         - Local
                   replicas:
                     type: object
+                    description: The Service that routes to the standbys.
                     properties:
                       type:
                         type: string
@@ -670,7 +671,6 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
-                        description: "Default: ClusterIP."
                       annotations:
                         type: object
                         additionalProperties:
@@ -692,6 +692,7 @@ spec:
                         - Local
                   pooler:
                     type: object
+                    description: The Service that routes to PgBouncer.
                     properties:
                       type:
                         type: string
@@ -699,7 +700,6 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
-                        description: "Default: ClusterIP."
                       annotations:
                         type: object
                         additionalProperties:
@@ -719,6 +719,9 @@ spec:
                         enum:
                         - Cluster
                         - Local
+              allowUpgradeTo:
+                type: integer
+                description: Confirms the major upgrade to this version.
               hibernated:
                 type: boolean
                 description: "Stops all pods, and keeps everything else. Default: false."
@@ -727,7 +730,7 @@ spec:
                 enum:
                 - Retain
                 - Delete
-                description: "With Delete, the volumes, the state and the generated Secrets go with the resource, and a removed member's volumes with it. Backups always stay. Default: Retain."
+                description: "With Delete, the volumes, the cluster state and the generated Secrets are deleted with the resource, and so are the volumes of a removed member. Backups are always retained. Default: Retain."
           status:
             type: object
             properties:
@@ -768,17 +771,17 @@ spec:
                 format: int64
               members:
                 type: integer
-                description: How many pods there are.
+                description: The number of pods.
               readyMembers:
                 type: integer
               selector:
                 type: string
               primary:
                 type: string
-                description: The member that leads.
+                description: The name of the current leader.
               announced:
                 type: object
-                description: The last change of the primary that has had its Event.
+                description: The last change of primary for which an Event was recorded.
                 properties:
                   primary:
                     type: string
@@ -788,26 +791,26 @@ spec:
                     type: string
               postgres:
                 type: integer
-                description: The major version that runs.
+                description: The running major version.
               image:
                 type: string
               storageSize:
                 type: string
                 maxLength: 30
-                description: What the largest claim for data asks for.
+                description: The size that the largest data volume claim requests.
               walStorageSize:
                 type: string
                 maxLength: 30
               upgradeOrder:
                 type: object
-                description: The operator orders one major upgrade for each generation.
+                description: The operator requests at most one major upgrade for each generation.
                 properties:
                   generation:
                     type: integer
                     format: int64
                   after:
                     type: string
-                    description: When the attempt before it began.
+                    description: The start time of the previous attempt.
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -852,7 +855,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: Asks for one backup of a PostgresCluster. Deleting it does not delete the backup.
+        description: Requests one backup of a PostgresCluster. Deleting it does not delete the backup.
         required:
         - spec
         properties:
@@ -872,7 +875,7 @@ spec:
             properties:
               cluster:
                 type: object
-                description: A PostgresCluster of the same namespace.
+                description: A PostgresCluster in the same namespace.
                 required:
                 - name
                 properties:
@@ -930,7 +933,7 @@ spec:
                 - Failed
               label:
                 type: string
-                description: The backup's name, as backup.origin.to takes it.
+                description: The label of the backup, which can be used in backup.origin.to.
               type:
                 type: string
               began:
@@ -940,4 +943,4 @@ spec:
               size:
                 type: integer
                 format: int64
-                description: Bytes of the data.
+                description: The size of the data in bytes.
