@@ -46,9 +46,10 @@ TEST(IsPlace, KnowsWhatPostgresWouldRefuse) {
 }
 
 TEST(ClusterDocument, NamesAPlaceThatIsNone) {
-    EXPECT_EQ(read_cluster_document("users:\n  a:\n    from: [10.0.0.0/33]\n", "cluster.yml").error().message,
-              "cluster.yml:3: key \"users.a.from\": \"10.0.0.0/33\" is not a network (10.0.0.0/8), address or "
-              "host name");
+    EXPECT_EQ(
+        read_cluster_document("users:\n  a:\n    from: [10.0.0.0/33]\n", "cluster.yml").error().message,
+        "cluster.yml:3: key \"users.a.from\": \"10.0.0.0/33\" is not a network (10.0.0.0/8), address or "
+        "host name");
 }
 
 }  // namespace
