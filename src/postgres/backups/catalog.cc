@@ -157,8 +157,8 @@ std::optional<BackupKind> parse_backup_kind(std::string_view word) {
 }
 
 std::string BackupSeen::why_useless() const {
-    return fmt::format("the backup {} is of no use: {}", label,
-                       flaw.empty() ? "the database had pages with a wrong checksum" : flaw);
+    return fmt::format("backup {} is unusable: {}", label,
+                       flaw.empty() ? "the database had page checksum failures" : flaw);
 }
 
 std::string write_seal(const Seal& seal) {
@@ -175,7 +175,7 @@ std::string write_seal(const Seal& seal) {
 
 Result<Seal> read_seal(std::string_view text) {
     PGHERD_TRY(const Json json, parse_answer(text));
-    if (!json.is_object()) return invalid("it is no JSON object");
+    if (!json.is_object()) return invalid("it is not a JSON object");
     const JsonObject& object = json.get_object();
     const auto timeline = [](const JsonObject& in, std::string_view key) {
         return Timeline{static_cast<std::uint32_t>(number_in(in, key))};
@@ -204,7 +204,7 @@ Line Repository::line(Timeline tip) const {
 Result<std::vector<Repository>> read_info(std::string_view output) {
     PGHERD_TRY(const Json stanzas, parse_answer(output));
     if (!stanzas.is_array() || stanzas.get_array().empty() || !stanzas.get_array()[0].is_object())
-        return fail("pgBackRest's answer names no stanza");
+        return fail("pgBackRest output contains no stanza");
     const JsonObject& stanza = stanzas.get_array()[0].get_object();
     std::vector<Repository> repositories;
     for (const JsonObject& repository : objects_in(stanza, "repo"))
@@ -214,7 +214,7 @@ Result<std::vector<Repository>> read_info(std::string_view output) {
 
 Status add_archived(Repository& repository, std::string_view output, std::set<std::string>& folders) {
     PGHERD_TRY(const Json files, parse_answer(output));
-    if (!files.is_object()) return fail("pgBackRest's answer is no list of files");
+    if (!files.is_object()) return fail("pgBackRest output is not a list of files");
     for (const auto& [key, file] : files.get_object()) {
         const std::string_view path = key;
         if (!file.is_object()) continue;
@@ -230,8 +230,9 @@ Status add_archived(Repository& repository, std::string_view output, std::set<st
 void mark_missing_backups(Repository& repository, const std::set<std::string>& folders) {
     for (BackupSeen& backup : repository.backups) {
         for (const std::string& label : backup.references)
-            if (!folders.contains(label)) backup.flaw = fmt::format("it builds on {}, which is gone", label);
-        if (!folders.contains(backup.label)) backup.flaw = "its files are gone";
+            if (!folders.contains(label))
+                backup.flaw = fmt::format("it depends on {}, which is missing", label);
+        if (!folders.contains(backup.label)) backup.flaw = "its files are missing";
     }
 }
 

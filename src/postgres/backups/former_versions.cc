@@ -30,7 +30,7 @@ std::string end_of(const Repository& version) {
     if (!window)
         return fmt::format("the newest backup of PostgreSQL {} is {}", version.major,
                            version.backups.back().label);
-    return fmt::format("the latest moment of PostgreSQL {} that can be restored is {}", version.major,
+    return fmt::format("the latest recoverable time for PostgreSQL {} is {}", version.major,
                        to_iso(window->ends));
 }
 
@@ -57,7 +57,7 @@ Result<const Repository*> former_version_with(const Target& target, const Reposi
                 : target.kind == Target::Kind::time && target.time > last_sign_of(former);
         if (!beyond) return &former;
         return fail(ErrorCode::not_found,
-                    fmt::format("{} lies after a major upgrade and before its first backup: {}, and {}",
+                    fmt::format("{} is between a major upgrade and the first backup after it: {}, and {}",
                                 target.text, end_of(former), beginning_of(*later)));
     }
     return nullptr;

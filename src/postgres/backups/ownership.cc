@@ -59,15 +59,14 @@ Verdict judge_after_upgrade(const Repository& repository, const Claimant& cluste
     const Seal owner = owner_of(repository, cluster);
     if (home == OwnersHome::there || owner.written > before.ended + kOwnerSilence ||
         before.as_owner.value_or(owner.founding) != owner.founding)
-        return foreign(another_copy(owner), "delete its backups if nobody needs them");
+        return foreign(another_copy(owner), "delete its backups if they are no longer needed");
     const bool same_home = owner.home == cluster.home;
     const bool gone = home == OwnersHome::gone;
     if (before.as_owner ? same_home || gone : same_home && gone) return outdated;
-    return {
-        Verdict::Kind::unproven,
-        fmt::format("it has backups of PostgreSQL {} that may be those of another copy of this cluster, so "
-                    "nothing is written to it. Give this cluster another `path`",
-                    before.major)};
+    return {Verdict::Kind::unproven,
+            fmt::format("it has backups of PostgreSQL {} that may belong to another copy of this cluster, so "
+                        "nothing is written to it. Give this cluster another `path`",
+                        before.major)};
 }
 
 }  // namespace
@@ -85,11 +84,10 @@ Verdict judge_ownership(const Repository& repository, const Claimant& cluster, O
                                    repository.major),
                        kFromThem);
     if (repository.system_id != cluster.system_id || repository.major != cluster.major)
-        return foreign(
-            fmt::format("it belongs to another cluster of this name (PostgreSQL {} with the system "
-                        "identifier {}; this is {} with {})",
-                        repository.major, repository.system_id, cluster.major, cluster.system_id),
-            fmt::format("{}, or delete them if nobody needs them", kFromThem));
+        return foreign(fmt::format("it belongs to another cluster with the same name (PostgreSQL {} with "
+                                   "system identifier {}; this is {} with {})",
+                                   repository.major, repository.system_id, cluster.major, cluster.system_id),
+                       fmt::format("{}, or delete them if they are no longer needed", kFromThem));
     if (!repository.seal && repository.segments.empty()) return {};
     const Line line(cluster.timeline, cluster.history);
     const Seal owner = owner_of(repository, cluster);
@@ -97,16 +95,16 @@ Verdict judge_ownership(const Repository& repository, const Claimant& cluster, O
     if (!same && (home == OwnersHome::there || !succeeds(repository, owner, line, cluster)))
         return foreign(another_copy(owner), fmt::format("remove the other one and then {}", kFromThem));
     if (collides(repository, cluster))
-        return foreign(fmt::format("it has the timeline {} of a later state of this cluster, or of a copy",
-                                   repository.newest_timeline().value),
-                       kFromThem);
+        return foreign(
+            fmt::format("it contains timeline {} from a later state of this cluster, or from a copy",
+                        repository.newest_timeline().value),
+            kFromThem);
     if (same || home == OwnersHome::gone || now - owner.written >= kOwnerSilence) return {};
-    return {
-        Verdict::Kind::wait,
-        fmt::format("the cluster that this one was made from wrote to it at {}. This one takes it over if "
-                    "that one stays silent until {}",
-                    to_second(owner.written),
-                    to_second(std::chrono::floor<WallTime::duration>(owner.written + kOwnerSilence)))};
+    return {Verdict::Kind::wait,
+            fmt::format("the cluster that this one was restored from wrote to it at {}. This cluster takes "
+                        "it over if there are no further writes until {}",
+                        to_second(owner.written),
+                        to_second(std::chrono::floor<WallTime::duration>(owner.written + kOwnerSilence)))};
 }
 
 }  // namespace pgherd::care

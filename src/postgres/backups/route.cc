@@ -64,29 +64,27 @@ class Planner {
     }
 
     std::string lacks_wal(const Era& era, const BackupSeen& backup) const {
-        return fmt::format("the WAL file {} is missing in the archive, so the backup {} leads only up to {}",
-                           era.segment_at(era.reach(backup)).name(), backup.label,
-                           pgherd::to_string(era.reach(backup)));
+        return fmt::format(
+            "WAL file {} is missing from the archive, so backup {} can only be recovered up to {}",
+            era.segment_at(era.reach(backup)).name(), backup.label, pgherd::to_string(era.reach(backup)));
     }
 
     std::string window_text() const {
         const auto window = window_of(repository_);
         if (!window) return window.error().message;
-        return fmt::format("the earliest that can be restored is {}, and the latest {}",
-                           to_iso(window->begins),
+        return fmt::format("the earliest recovery target is {}, and the latest is {}", to_iso(window->begins),
                            to_iso(std::chrono::floor<std::chrono::seconds>(window->ends)));
     }
 
     std::unexpected<Error> too_early(const Era& era) const {
         const auto backups = good_backups(era);
         if (target_.kind == Target::Kind::lsn && !backups.empty())
-            return absent(
-                fmt::format("{} is before the end of the oldest backup; the earliest that can be "
-                            "restored is {} ({})",
-                            target_.text, to_iso(backups.back().restorable_from()),
-                            pgherd::to_string(backups.back().end.lsn)));
-        return absent(fmt::format("{} is before the end of the oldest backup that leads there; {}",
-                                  target_.text, window_text()));
+            return absent(fmt::format(
+                "{} is before the end of the oldest backup; the earliest recovery target is {} ({})",
+                target_.text, to_iso(backups.back().restorable_from()),
+                pgherd::to_string(backups.back().end.lsn)));
+        return absent(
+            fmt::format("{} is before the end of the oldest usable backup; {}", target_.text, window_text()));
     }
 
     // The last record may begin in the segment before the last one, and end in one that was never archived.
@@ -102,14 +100,14 @@ class Planner {
         if (backups.empty()) return absent(window_text());
         const BackupSeen& backup = backups.front();
         if (present_ && present_->timeline != era.line().tip())
-            return absent("the latest WAL does not reach the repository, so nothing was restored");
+            return absent("the latest WAL is not reaching the repository, so nothing was restored");
         Route way = route(era, backup);
         // A running cluster archives several files at a time, so some may still be missing behind the
         // present.
         if (present_) way.gap.reset();
         if (way.gap || (era.complete && !era.reaches(backup, era.complete->position.lsn)) ||
             (present_ && !era.reaches(backup, present_->lsn)))
-            return absent(lacks_wal(era, backup) + "; name that LSN to restore as much as there is");
+            return absent(lacks_wal(era, backup) + "; specify that LSN to restore as much as possible");
         way.enough = std::max(about_the_end(era, way), present_ ? before(present_->lsn, kPageHeader) : Lsn{});
         return std::vector{way};
     }
@@ -137,9 +135,9 @@ class Planner {
         else if (vouched || way.gap)
             way.if_absent = fmt::format("{} cannot be restored: {}", target_.text, lacks_wal(*era, *backup));
         else
-            way.if_absent =
-                fmt::format("the archived WAL ends before {}; {}; `latest` gives all that there is",
-                            target_.text, window_text());
+            way.if_absent = fmt::format(
+                "the archived WAL ends before {}; {}; use `latest` to recover to the end of the archive",
+                target_.text, window_text());
         return std::vector{way};
     }
 
@@ -148,8 +146,8 @@ class Planner {
         for (const Timeline timeline : timelines)
             choices.push_back(fmt::format("{}@{}", target_.text, timeline.value));
         return invalid(
-            fmt::format("{} was used again after a restore; name it with its timeline, of which the "
-                        "lowest is the oldest: {}",
+            fmt::format("{} is ambiguous because it was reused after a restore; specify its timeline (the "
+                        "lowest is the oldest): {}",
                         target_.text, join(choices, " or ")));
     }
 
@@ -169,7 +167,7 @@ class Planner {
             return absent(
                 fmt::format("the archive has no {} on timeline {}", target_.text, target_.timeline.value));
         if (!chosen)
-            return invalid(fmt::format("{} is not written yet; the WAL ends at {}", target_.text,
+            return invalid(fmt::format("{} has not been written yet; the WAL ends at {}", target_.text,
                                        pgherd::to_string(eras_.front().end_of_wal())));
         for (const BackupSeen& backup : good_backups(*chosen)) {
             if (backup.end.lsn > target_.lsn) continue;
@@ -189,7 +187,7 @@ class Planner {
         if (!backup->flaw.empty()) return absent(backup->why_useless());
         const Era era(repository_, backup->end.timeline);
         if (!era.reaches(*backup, backup->end.lsn))
-            return absent(fmt::format("the WAL file {} of the backup {} is missing in the archive",
+            return absent(fmt::format("WAL file {} required by backup {} is missing from the archive",
                                       era.segment_at(era.reach(*backup)).name(), backup->label));
         return std::vector{route(era, *backup)};
     }
@@ -222,7 +220,8 @@ class Planner {
             }
         }
         if (ways.empty())
-            return absent(fmt::format("no backup leads to \"{}\"; {}", target_.text, window_text()));
+            return absent(
+                fmt::format("\"{}\" is not reachable from any backup; {}", target_.text, window_text()));
         return ways;
     }
 
@@ -239,7 +238,7 @@ class Planner {
 Routes routes_to(const Target& target, const std::vector<Repository>& repositories,
                  const std::optional<WalPosition>& present, WallTime now) {
     if (target.kind == Target::Kind::time && target.time > now)
-        return invalid(fmt::format("{} is in the future; now it is {}", target.text, to_iso(now)));
+        return invalid(fmt::format("{} is in the future; the current time is {}", target.text, to_iso(now)));
     std::vector<std::vector<Route>> found;
     std::vector<Error> refusals;
     for (const Repository& repository : repositories) {
@@ -266,12 +265,11 @@ Routes routes_to(const Target& target, const std::vector<Repository>& repositori
 
 Status check_end(const Route& route, Lsn end, bool found_target) {
     if (route.gap && end > route.reach)
-        return absent(fmt::format("the WAL file {} is missing in the archive", route.gap->name()));
+        return absent(fmt::format("WAL file {} is missing from the archive", route.gap->name()));
     if (!found_target && route.enough && end < *route.enough)
-        return fail(
-            fmt::format("the recovery ended at {}, although the archive goes on to {}: the WAL there is "
-                        "damaged",
-                        pgherd::to_string(end), pgherd::to_string(route.reach)));
+        return fail(fmt::format(
+            "recovery ended at {}, but the archive continues to {}: the WAL at that location is corrupt",
+            pgherd::to_string(end), pgherd::to_string(route.reach)));
     return {};
 }
 

@@ -43,14 +43,15 @@ Duration delay_of(std::string_view cluster, Duration jitter) {
 
 std::optional<DueBackup> due_backup(const BackupWish& wish, const Repository& repository, WallTime now,
                                     std::string_view broken, Duration shift) {
-    if (!latest_of(repository, BackupKind::full)) return DueBackup{BackupKind::full, "there is none yet"};
+    if (!latest_of(repository, BackupKind::full))
+        return DueBackup{BackupKind::full, "no full backup exists yet"};
     const auto has_come = [&](const std::string& schedule, BackupKind kind) {
         return is_due(schedule, latest_of(repository, kind)->began, now, shift);
     };
     const auto due = [&](BackupKind kind, std::string_view why) {
         return DueBackup{possible_kind(kind, repository), std::string(why)};
     };
-    constexpr std::string_view kOnTime = "its time has come";
+    constexpr std::string_view kOnTime = "scheduled";
     if (has_come(wish.full, BackupKind::full)) return due(BackupKind::full, kOnTime);
     if (has_come(wish.differential, BackupKind::differential)) return due(BackupKind::differential, kOnTime);
     if (!broken.empty() && !has_just_failed(repository, now)) return due(BackupKind::incremental, broken);

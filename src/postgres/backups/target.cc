@@ -17,8 +17,9 @@ constexpr std::size_t kLongest = 200;
 
 Result<Target> name_target(std::string_view name) {
     if (name.empty() || name.size() > kLongestName)
-        return invalid(fmt::format("\"{}\" is no time, and the name of a restore point has 1 to {} bytes",
-                                   name, kLongestName));
+        return invalid(
+            fmt::format("\"{}\" is not a timestamp, and a restore point name must be 1 to {} bytes long",
+                        name, kLongestName));
     return Target{.kind = Target::Kind::name, .text = std::string(name)};
 }
 
@@ -49,10 +50,11 @@ Target time_target(WallTime time) {
 
 Result<Target> parse_target(std::string_view text, WallTime now) {
     text = trim(text);
-    if (text.empty()) return invalid("no moment is named");
-    if (text.size() > kLongest) return invalid(fmt::format("a moment has at most {} bytes", kLongest));
+    if (text.empty()) return invalid("no recovery target specified");
+    if (text.size() > kLongest)
+        return invalid(fmt::format("a recovery target must not exceed {} bytes", kLongest));
     if (text.find_first_of("\r\n") != std::string_view::npos)
-        return invalid("expected one moment, got several lines");
+        return invalid("expected one recovery target, got several lines");
     if (text == "latest") return Target{};
     if (text.starts_with(kName)) return name_target(text.substr(kName.size()));
     if (std::regex_match(std::string(text), std::regex(R"(\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?)")))

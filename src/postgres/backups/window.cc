@@ -49,8 +49,8 @@ std::string why_no_window(const Repository& repository, const std::vector<Era>& 
     if (!newest.good()) return newest.why_useless();
     if (eras.empty()) return "the archive has no WAL";
     if (const auto gap = gap_in(eras.front(), repository))
-        return fmt::format("the WAL file {} is missing in the archive", gap->name());
-    if (eras.front().backups().empty()) return "no backup lies on the way to the present timeline";
+        return fmt::format("WAL file {} is missing from the archive", gap->name());
+    if (eras.front().backups().empty()) return "no backup is in the history of the current timeline";
     return "the latest WAL is not archived yet";
 }
 

@@ -98,15 +98,15 @@ Result<WrittenTime> in_zone(const std::string& local, std::string rest) {
         const bool is_name = std::regex_match(word, std::regex("[A-Za-z]+(/[A-Za-z0-9_+-]+)+"));
         if (!zone.empty() || (known == kZones.end() && !is_name))
             return invalid(
-                fmt::format("has \"{}\", which does not name exactly one zone; write an offset, such "
-                            "as +02:00, or a name, such as Europe/Berlin",
+                fmt::format("contains \"{}\", which does not identify a unique time zone; specify an offset, "
+                            "such as +02:00, or a name, such as Europe/Berlin",
                             word));
         zone = is_name ? "Z" : known->second;
         if (is_name) name = word;
     }
     const auto time = parse_iso(local + (zone.empty() ? "Z" : zone));
-    if (!time) return invalid("is not in the calendar");
-    if (zone.empty()) return invalid(fmt::format("needs a zone, such as \"{}\" for UTC", to_iso(*time)));
+    if (!time) return invalid("is out of range");
+    if (zone.empty()) return invalid(fmt::format("needs a time zone, such as \"{}\" for UTC", to_iso(*time)));
     return WrittenTime{*time, name};
 }
 
@@ -131,8 +131,8 @@ Result<std::optional<WrittenTime>> read_written_time(std::string_view text, Wall
     if (clock.empty()) return std::nullopt;
     const std::string date = take_date(rest);
     if (date.empty())
-        return invalid(fmt::format(
-            "the time \"{}\" has no date that can be read; write the date as 2026-01-31", trim(text)));
+        return invalid(
+            fmt::format("the time \"{}\" has no valid date; use the format 2026-01-31", trim(text)));
     const auto time = in_zone(date + "T" + time_of_day(clock), rest);
     if (!time) return invalid(fmt::format("the time \"{}\" {}", trim(text), time.error().message));
     return *time;

@@ -51,7 +51,7 @@ Async<void> send_to(StreamDescriptor& client, std::string_view bytes) {
             bytes.remove_prefix(static_cast<std::size_t>(sent));
         else if (errno != EAGAIN ||
                  !co_await wait_ready(client, StreamDescriptor::wait_write, after(kRelayPatience)))
-            co_return fail("pg_rewind takes nothing");
+            co_return fail("cannot send data to pg_rewind");
     }
     co_return Status{};
 }
@@ -97,7 +97,7 @@ Async<Descriptor> RewindRelay::accept() {
             co_return client;
         co_await asio::post(asio::use_awaitable);
     }
-    co_return fail("pg_rewind has not connected");
+    co_return fail("pg_rewind did not connect");
 }
 
 std::string RewindRelay::greeting() const {

@@ -36,9 +36,9 @@ std::uint32_t slot_checksum(std::string_view bytes) {
 
 Result<SlotFile> parse_slot_file(std::string_view bytes) {
     if (bytes.size() != kSlotFileSize || slot_field<std::uint32_t>(bytes, kLayoutAt) > kNewestLayout)
-        return fail(ErrorCode::invalid, "the file of the slot has a layout that pgherd does not know");
+        return fail(ErrorCode::invalid, "the replication slot file has an unrecognized format");
     if (slot_field<std::uint32_t>(bytes, kChecksumAt) != slot_checksum(bytes))
-        return fail(ErrorCode::invalid, "the file of the slot has a wrong checksum");
+        return fail(ErrorCode::invalid, "the replication slot file has an incorrect checksum");
     SlotFile file{.restart = {slot_field<std::uint64_t>(bytes, kRestartAt)},
                   .confirmed = {slot_field<std::uint64_t>(bytes, kConfirmedAt)},
                   .invalidated = slot_field<std::uint64_t>(bytes, kInvalidatedAt) != 0,

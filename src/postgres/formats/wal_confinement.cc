@@ -55,7 +55,7 @@ Status empty_path(const RecordStart& record) {
         record.length() > wal_record::kLongestShort ? wal_record::kLongPath : wal_record::kShortPath;
     char* const first = record.bytes[path];
     if (record.length() <= path + 1 || (first && *first == '\0')) return {};  // it is in place already
-    if (first && *first != '/') return fail("a record that creates a tablespace has an unknown format");
+    if (first && *first != '/') return fail("a tablespace creation record has an unrecognized format");
     if (first) *first = '\0';
     if (char* const place = record.bytes[wal_record::kCrc]) {
         const std::uint32_t crc =
@@ -98,7 +98,7 @@ Status confine_page(std::span<char> page, std::size_t at, RecordStart& record) {
 }  // namespace
 
 Result<std::string> confine_wal(std::span<char> segment, std::string head) {
-    if (!is_segment(segment)) return fail("it is no WAL segment");
+    if (!is_segment(segment)) return fail("it is not a WAL segment");
     const auto page_size = number_at<std::uint32_t>(segment, wal_page::kPageSize);
     RecordStart record{.head = std::move(head), .bytes = {}};
     for (std::size_t at = 0; at < segment.size(); at += page_size)
@@ -116,7 +116,7 @@ Status confine_wal_file(const std::string& path, const std::string& notes) {
     if (mapped == MAP_FAILED) return fail(fmt::format("cannot open {}: {}", path, std::strerror(errno)));
     const std::shared_ptr<void> mapping(mapped, [size](void* begin) { ::munmap(begin, size); });
     const std::span segment(static_cast<char*>(mapped), size);
-    if (!is_segment(segment)) return fail(fmt::format("{} is no WAL segment", path));
+    if (!is_segment(segment)) return fail(fmt::format("{} is not a WAL segment", path));
 
     const auto begin = number_at<std::uint64_t>(segment, wal_page::kAddress);
     const auto note_at = [&](std::uint64_t lsn) { return fmt::format("{}/record-at-{:016X}", notes, lsn); };

@@ -38,7 +38,7 @@ Status Brain::start(Instant now) {
     started_ = now;  // also of an attempt that fails: it is not to be repeated at once
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-        return fail(fmt::format("cannot make a socket pair: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot create socket pair: {}", std::strerror(errno)));
     ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
     ProcessSpec spec{.program = program_,
                      .argv = argv_,

@@ -50,7 +50,7 @@ Result<Client> Client::from_environment() {
     if (!number || ::getsockopt(static_cast<int>(*number), SOL_SOCKET, SO_TYPE, &type, &size) != 0 ||
         type != SOCK_SEQPACKET)
         return fail(ErrorCode::invalid,
-                    fmt::format("cannot reach the guard: {}={} is no socket of it", kFdVariable, text));
+                    fmt::format("cannot reach the guard: {}={} is not a guard socket", kFdVariable, text));
     return Client(static_cast<int>(*number));
 }
 
@@ -132,9 +132,9 @@ Result<std::optional<Report>> Client::receive() {
     Report report;
     const ssize_t size = ::recv(fd_, &report, sizeof report, MSG_DONTWAIT);
     if (size < 0 && (errno == EAGAIN || errno == EINTR)) return std::optional<Report>{};
-    if (size <= 0) return fail(ErrorCode::unavailable, "the guard has gone");
+    if (size <= 0) return fail(ErrorCode::unavailable, "the guard has exited");
     if (size != sizeof report || report.version != kProtocolVersion)
-        return fail(ErrorCode::invalid, "the guard is of another version: restart the whole agent");
+        return fail(ErrorCode::invalid, "the guard is running a different version: restart the whole agent");
     report.text[kTextSize - 1] = '\0';
     return std::optional<Report>{report};
 }
@@ -149,7 +149,7 @@ Result<Report> Client::wait(std::uint32_t sequence, Duration timeout) {
         if (report && report->type == ReportType::acknowledgement && report->sequence == sequence)
             return *report;
     }
-    return fail(ErrorCode::timeout, fmt::format("the guard does not answer within {}", to_text(timeout)));
+    return fail(ErrorCode::timeout, fmt::format("the guard did not respond within {}", to_text(timeout)));
 }
 
 Status to_status(const Report& report) {

@@ -17,12 +17,12 @@ namespace pgherd::guard {
 Result<DeadMansSwitch> DeadMansSwitch::make(int signal) {
     std::array<int, 2> ends{};
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-        return fail(fmt::format("cannot make a socket pair: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot create socket pair: {}", std::strerror(errno)));
     DeadMansSwitch made;
     made.ends_ = {Descriptor(ends[0]), Descriptor(ends[1])};
     for (const int end : ends)
         if (::fcntl(end, F_SETSIG, signal) != 0 || ::fcntl(end, F_SETFL, O_ASYNC) != 0)
-            return fail(fmt::format("cannot have a socket send a signal: {}", std::strerror(errno)));
+            return fail(fmt::format("cannot enable signal delivery on socket: {}", std::strerror(errno)));
     return made;
 }
 
@@ -50,7 +50,8 @@ Status DeadMansSwitch::aim_at(pid_t pid, uid_t user) const {
     const bool restored = !changed || ::setresuid(own, kUnchanged, kUnchanged) == 0;
     PGHERD_ASSERT(restored, "the guard cannot return to its own user");
     if (error != 0)
-        return fail(fmt::format("cannot have process {} end with the guard: {}", pid, std::strerror(error)));
+        return fail(fmt::format("cannot arrange for process {} to exit with the guard: {}", pid,
+                                std::strerror(error)));
     return {};
 }
 

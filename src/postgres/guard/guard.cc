@@ -48,7 +48,7 @@ Instant to_instant(std::int64_t deadline) {
 }
 
 std::string describe_exit(int status) {
-    if (WIFSIGNALED(status)) return fmt::format("was ended by signal {}", WTERMSIG(status));
+    if (WIFSIGNALED(status)) return fmt::format("was terminated by signal {}", WTERMSIG(status));
     return fmt::format("exited with code {}", WEXITSTATUS(status));
 }
 
@@ -128,9 +128,10 @@ Status Guard::prepare() {
     signals_ = ::signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
     timer_ = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     if (signals_ < 0 || timer_ < 0 || !renew_life_pipe() || ::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
-        return fail(fmt::format("cannot guard: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot initialize the guard: {}", std::strerror(errno)));
     if (const auto verified = DeadMansSwitch::verify_kernel(); !verified)
-        return fail(fmt::format("cannot have PostgreSQL end with its guard: {}", verified.error().message));
+        return fail(fmt::format("cannot arrange for PostgreSQL to exit with its guard: {}",
+                                verified.error().message));
     return {};
 }
 
@@ -246,8 +247,8 @@ void Guard::brain_ended(int status) {
     else if (shutting_down_)
         exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
     else
-        say(fmt::format("the agent {}, starting it again{}", describe_exit(status),
-                        postmaster_.phase() == PostmasterPhase::running ? "; PostgreSQL runs on" : ""));
+        say(fmt::format("the agent {}, restarting it{}", describe_exit(status),
+                        postmaster_.phase() == PostmasterPhase::running ? "; PostgreSQL keeps running" : ""));
 }
 
 void Guard::postmaster_ended() {
@@ -288,7 +289,7 @@ void Guard::enforce_deadline() {
     if (deadline_ == kDisarmed || !expired()) return;
     set_deadline(kDisarmed);
     if (runs_primary())
-        end_primary("the lease has run out: PostgreSQL was killed");
+        end_primary("the lease expired: PostgreSQL was killed");
     else
         watchdog_.disarm();
 }
@@ -338,9 +339,9 @@ void Guard::take_orders() {
         const auto length = static_cast<std::size_t>(size);
         const bool sound = length >= kOrderHead && order->version == kProtocolVersion &&
                            order->blob_size == length - kOrderHead;
-        const Status done = sound
-                                ? execute(*order)
-                                : fail(ErrorCode::invalid, "the agent is of another version than its guard");
+        const Status done =
+            sound ? execute(*order)
+                  : fail(ErrorCode::invalid, "the agent and its guard are running different versions");
         Report report{.type = ReportType::acknowledgement, .sequence = order->sequence, .status = status()};
         if (!done) {
             report.error = done.error().code == ErrorCode::conflict  ? EPERM
@@ -369,13 +370,13 @@ Status Guard::execute(const Order& order) {
         case OrderType::adopt: return adopt(order.pid);
         case OrderType::signal:
             if (postmaster_.phase() != PostmasterPhase::running)
-                return fail(ErrorCode::conflict, "cannot signal PostgreSQL: it does not run");
+                return fail(ErrorCode::conflict, "cannot signal PostgreSQL: it is not running");
             if (order.signal != SIGKILL) return postmaster_.send(order.signal);
             postmaster_.kill_all();
             return {};
         case OrderType::let_go: postmaster_.let_go(); return {};
     }
-    return fail(ErrorCode::invalid, "unknown order");
+    return fail(ErrorCode::invalid, "unrecognized request");
 }
 
 Status Guard::arm(const Order& order) {
@@ -390,7 +391,7 @@ Status Guard::arm(const Order& order) {
             if (deadline_ == kNever) set_deadline(kDisarmed);
             if (!runs_primary()) return fail(ErrorCode::invalid, "cannot arm: the deadline has passed");
             set_deadline(kDisarmed);
-            end_primary("PostgreSQL was killed: the agent wants no primary here");
+            end_primary("PostgreSQL was killed: the agent does not allow a primary on this member");
             return {};
         }
         PGHERD_CHECK(watchdog_.arm(left));
@@ -402,13 +403,12 @@ Status Guard::arm(const Order& order) {
 
 Status Guard::start(const Order& order) {
     if (postmaster_.phase() != PostmasterPhase::none)
-        return fail(ErrorCode::conflict, "cannot start PostgreSQL: one runs, or is not gone yet");
+        return fail(ErrorCode::conflict,
+                    "cannot start PostgreSQL: a server is already running or has not exited yet");
     if (order.as_primary && (deadline_ == kDisarmed || expired()))
-        return fail(
-            ErrorCode::conflict,
-            "cannot start PostgreSQL as a primary: there is no deadline by which it would be stopped");
+        return fail(ErrorCode::conflict, "cannot start PostgreSQL as a primary: no fencing deadline is set");
     if (order.group_count > kMaxGroups || order.argument_count == 0)
-        return fail(ErrorCode::invalid, "cannot start PostgreSQL: malformed order");
+        return fail(ErrorCode::invalid, "cannot start PostgreSQL: malformed request");
     std::vector<std::string> texts;
     for (std::size_t at = 0; at < order.blob_size;) {
         const std::size_t length = ::strnlen(order.blob + at, order.blob_size - at);
@@ -416,7 +416,7 @@ Status Guard::start(const Order& order) {
         at += length + 1;
     }
     if (texts.size() != std::size_t{2} + order.argument_count + order.environment_count)
-        return fail(ErrorCode::invalid, "cannot start PostgreSQL: malformed order");
+        return fail(ErrorCode::invalid, "cannot start PostgreSQL: malformed request");
     ProcessSpec spec{.working_directory = texts[0],
                      .log_file = texts[1],
                      .change_user = order.change_user != 0,
@@ -436,7 +436,8 @@ Status Guard::start(const Order& order) {
 
 Status Guard::adopt(pid_t pid) {
     if (postmaster_.phase() != PostmasterPhase::none)
-        return fail(ErrorCode::conflict, "cannot adopt PostgreSQL: one runs, or is not gone yet");
+        return fail(ErrorCode::conflict,
+                    "cannot adopt PostgreSQL: a server is already running or has not exited yet");
     if (pid <= 1 || pid == ::getpid() || pid == brain_.pid())
         return fail(ErrorCode::invalid, "cannot adopt this process");
     PGHERD_CHECK(postmaster_.adopt(pid));

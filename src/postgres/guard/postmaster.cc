@@ -63,7 +63,8 @@ Status Postmaster::adopt(pid_t pid) {
     const auto user = real_user(pid);
     if (!info || !mark || !user) {
         ::close(pidfd);
-        return fail(fmt::format("cannot watch process {}: its program and directory cannot be read", pid));
+        return fail(
+            fmt::format("cannot watch process {}: its executable and working directory cannot be read", pid));
     }
     if (auto aimed = aim_new_switch(pid, *user); !aimed) {
         ::close(pidfd);

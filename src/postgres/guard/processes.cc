@@ -73,10 +73,10 @@ void redirect_output(const ProcessSpec& spec, int errors) {
     // If the parent is dead already, execve() closes the switch, and the signal comes before the program
     // runs.
     if (spec.dead_mans_switch != nullptr && !spec.dead_mans_switch->aim_at_caller())
-        give_up(errors, "cannot arrange to end with the guard");
+        give_up(errors, "cannot arrange to exit with the guard");
     if (spec.output >= 0 || !spec.log_file.empty()) redirect_output(spec, errors);
     if (!spec.working_directory.empty() && ::chdir(spec.working_directory.c_str()) != 0)
-        give_up(errors, "cannot enter the directory");
+        give_up(errors, "cannot change directory");
     if (spec.inherited_fd >= 0) ::fcntl(spec.inherited_fd, F_SETFD, 0);
     const char* program = spec.program.empty() ? argv[0] : spec.program.c_str();
     ::execve(program, argv.data(), environment.data());
@@ -86,12 +86,12 @@ void redirect_output(const ProcessSpec& spec, int errors) {
 }  // namespace
 
 Result<StartedProcess> start_process(const ProcessSpec& spec) {
-    if (spec.argv.empty()) return fail(ErrorCode::invalid, "cannot start a process: no program");
+    if (spec.argv.empty()) return fail(ErrorCode::invalid, "cannot start a process: no executable specified");
     const auto argv = pointers(spec.argv);
     const auto environment = pointers(spec.environment);
     int errors[2];
     if (::pipe2(errors, O_CLOEXEC | O_NONBLOCK) != 0)
-        return fail(fmt::format("cannot make a pipe: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot create pipe: {}", std::strerror(errno)));
     const pid_t parent = ::getpid();
     const pid_t pid = ::fork();
     if (pid == 0) become(spec, argv, environment, parent, errors[1]);

@@ -32,7 +32,7 @@ Status Watchdog::try_arm(Duration remaining) {
     if (::ioctl(fd_, WDIOC_SETTIMEOUT, &seconds) != 0)
         return fail(fmt::format("cannot set the timeout of watchdog {}: {}", device_, std::strerror(errno)));
     if (seconds > asked + 1)
-        return fail(fmt::format("cannot use watchdog {}: its shortest timeout is {} s, {} s are needed",
+        return fail(fmt::format("cannot use watchdog {}: its minimum timeout is {} s, but {} s is required",
                                 device_, seconds, asked));
     if (::ioctl(fd_, WDIOC_KEEPALIVE, 0) != 0)
         return fail(fmt::format("cannot feed watchdog {}: {}", device_, std::strerror(errno)));

@@ -45,7 +45,7 @@ Result<std::string> version_output(const std::string& program) {
         if (name != "LC_ALL") environment.push_back(name + "=" + value);
     int ends[2];
     if (::pipe2(ends, O_CLOEXEC) != 0)
-        return fail(fmt::format("cannot make a pipe: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot create pipe: {}", std::strerror(errno)));
     Descriptor reading(ends[0]), writing(ends[1]);
     PGHERD_TRY(guard::StartedProcess child, guard::start_process({.argv = {program, "--version"},
                                                                   .environment = std::move(environment),
@@ -81,13 +81,13 @@ Result<int> ask_version(const std::string& program) {
     if (!told) {
         const std::string_view said = trim(output ? *output : output.error().message);
         return fail(ErrorCode::not_found,
-                    fmt::format("cannot use {}: it does not tell its version{}{}", program,
+                    fmt::format("cannot use {}: it does not report its version{}{}", program,
                                 said.empty() ? "" : ": ", said.substr(0, said.find('\n'))));
     }
     const int major = *told;
     if (major < kOldest || major > kNewest)
         return fail(ErrorCode::invalid,
-                    fmt::format("cannot use {}: PostgreSQL {} to {} is supported, this is {}", program,
+                    fmt::format("cannot use {}: PostgreSQL {} to {} is supported, but this is {}", program,
                                 kOldest, kNewest, major));
     return major;
 }
@@ -186,13 +186,14 @@ Status remember_programs(const Identity& identity, const std::string& data_dir,
 Result<Binaries> find_other_version(const PostgresConfig& config, const Binaries& present, int major,
                                     const std::string& named) {
     if (major < kOldest || major > kNewest)
-        return invalid(fmt::format("This pgherd runs PostgreSQL {} to {}, not {}.", kOldest, kNewest, major));
+        return invalid(
+            fmt::format("This pgherd supports PostgreSQL {} to {}, not {}.", kOldest, kNewest, major));
     const auto programs_in = [&](const std::string& directory) -> Result<Binaries> {
         if (!executable(directory + "/" + program_name(config, "postgres")))
-            return fail(ErrorCode::not_found, fmt::format("There is no PostgreSQL in {}.", directory));
+            return fail(ErrorCode::not_found, fmt::format("PostgreSQL was not found in {}.", directory));
         if (!is_safe_to_run(directory))
             return fail(ErrorCode::denied,
-                        fmt::format("The agent runs as root, and others can change {}.", directory));
+                        fmt::format("The agent runs as root, and {} is writable by other users.", directory));
         PGHERD_TRY(Binaries found,
                    find_binaries({.bin_dir = directory, .bin_name = config.bin_name}, std::nullopt));
         if (found.major() == major) return found;
@@ -206,11 +207,9 @@ Result<Binaries> find_other_version(const PostgresConfig& config, const Binaries
     const std::string number = std::to_string(present.major());
     if (const auto at = sibling.rfind(number); at != std::string::npos)
         if (auto found = programs_in(sibling.replace(at, number.size(), std::to_string(major)))) return found;
-    return fail(
-        ErrorCode::not_found,
-        fmt::format("PostgreSQL {0} is not in {1}/{0}/bin. Install it on every member, or name its directory "
-                    "with --postgres-bin.",
-                    major, kDebianRoot));
+    return fail(ErrorCode::not_found, fmt::format("PostgreSQL {0} is not in {1}/{0}/bin. Install it on every "
+                                                  "member, or specify its directory with --postgres-bin.",
+                                                  major, kDebianRoot));
 }
 
 Result<Binaries> find_binaries(const PostgresConfig& config, std::optional<int> data_version) {
@@ -221,7 +220,7 @@ Result<Binaries> find_binaries(const PostgresConfig& config, std::optional<int> 
         // Some people put only a link to the server on PATH.
         if (const std::string missing = missing_program(config, directory); !missing.empty()) {
             wrong = Error{ErrorCode::not_found,
-                          fmt::format("cannot use PostgreSQL in {}: it lacks \"{}\"", directory, missing)};
+                          fmt::format("cannot use PostgreSQL in {}: \"{}\" is missing", directory, missing)};
             continue;
         }
         // pg_controldata is asked, not the server. It is of the same package and loads far fewer libraries.
@@ -232,10 +231,9 @@ Result<Binaries> find_binaries(const PostgresConfig& config, std::optional<int> 
         }
         if (!data_version || *major == *data_version) return Binaries(directory, config.bin_name, *major);
         wrong =
-            Error{ErrorCode::invalid,
-                  fmt::format(
-                      "cannot run data directory {} with {}: it was made by PostgreSQL {}, the program is {}",
-                      config.data_dir, program, *data_version, *major)};
+            Error{ErrorCode::invalid, fmt::format("cannot use data directory {} with {}: it was initialized "
+                                                  "by PostgreSQL {}, but the binaries are version {}",
+                                                  config.data_dir, program, *data_version, *major)};
     }
     if (wrong) return std::unexpected(*wrong);
     const std::string where =

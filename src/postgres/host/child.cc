@@ -85,7 +85,7 @@ bool starts_with_any(std::string_view text, std::initializer_list<std::string_vi
 std::string ChildResult::describe() const {
     const std::string_view text = trim(output);
     const auto last_line = text.substr(text.find_last_of("\n\r") + 1);
-    const std::string how = WIFSIGNALED(status) ? fmt::format("was ended by signal {}", WTERMSIG(status))
+    const std::string how = WIFSIGNALED(status) ? fmt::format("was terminated by signal {}", WTERMSIG(status))
                                                 : fmt::format("exited with code {}", WEXITSTATUS(status));
     return last_line.empty() ? how : fmt::format("{}: {}", how, last_line);
 }
@@ -119,13 +119,13 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
     bool reading = true;
     while (reading) {
         if (!co_await wait_readable({&output, &process}, deadline))
-            co_return fail(ErrorCode::timeout, fmt::format("{} does not end in time", spec.argv[0]));
+            co_return fail(ErrorCode::timeout, fmt::format("{} timed out", spec.argv[0]));
         // Asked before the last look at the output: a child may write something and end in between.
         const bool ended = is_ready(process, StreamDescriptor::wait_read);
         reading = read_available(output.native_handle(), result, spec) && !ended;
     }
     if (!co_await wait_ready(process, StreamDescriptor::wait_read, deadline))
-        co_return fail(ErrorCode::timeout, fmt::format("{} does not end in time", spec.argv[0]));
+        co_return fail(ErrorCode::timeout, fmt::format("{} timed out", spec.argv[0]));
     result.status = group.reap();
     if (const std::string why = guard::take_start_error(child->errors); !why.empty())
         co_return fail(ErrorCode::not_found, fmt::format("cannot run {}", why));
@@ -174,7 +174,7 @@ namespace {
 // Fails if they cannot be looked at now.
 Result<std::vector<pid_t>> processes_with(const std::string& variable) {
     const auto processes = all_processes();
-    if (processes.empty()) return fail("cannot look at the processes of this machine");
+    if (processes.empty()) return fail("cannot list the processes on this machine");
     std::vector<pid_t> found;
     for (const auto& process : processes) {
         const auto environment = read_file(fmt::format("/proc/{}/environ", process.pid));
@@ -197,10 +197,9 @@ Async<void> end_processes_with(std::string variable) {
         if (left && left->empty()) co_return Status{};
         if (boottime_now() >= deadline) {
             if (!left) co_return std::unexpected(left.error());
-            co_return fail(
-                ErrorCode::conflict,
-                fmt::format("process {}, which an interrupted operation has left behind, does not end",
-                            left->front()));
+            co_return fail(ErrorCode::conflict,
+                           fmt::format("process {}, left over from an interrupted operation, did not exit",
+                                       left->front()));
         }
         if (left)
             for (const pid_t pid : *left) ::kill(pid, SIGKILL);

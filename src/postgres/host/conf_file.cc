@@ -66,7 +66,8 @@ std::optional<ConfLine> parse_conf_line(std::string_view line) {
 }
 
 void ConfFiles::read(const std::string& path, int depth) {
-    const auto text = depth > kDeepestInclude ? fail(path + " is included too deeply") : read_file(path);
+    const auto text = depth > kDeepestInclude ? fail(path + " exceeds the maximum nesting depth of includes")
+                                              : read_file(path);
     if (!text) return faults.push_back(text.error().message);
     int number = 0;
     for (const std::string& whole : split(*text, '\n')) {

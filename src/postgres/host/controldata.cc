@@ -48,7 +48,7 @@ Fields fields_of(std::string_view text) {
 Result<std::string> field(const Fields& fields, std::string_view label) {
     const auto found = fields.find(label);
     if (found == fields.end())
-        return fail(fmt::format("cannot understand pg_controldata: no line \"{}\"", label));
+        return fail(fmt::format("cannot parse pg_controldata output: missing line \"{}\"", label));
     return found->second;
 }
 
@@ -74,7 +74,8 @@ Result<ControlData> parse_controldata(std::string_view text) {
     PGHERD_TRY(const std::string state, field(fields, "Database cluster state"));
     const auto known = kStates.find(state);
     if (known == kStates.end())
-        return fail(fmt::format("cannot understand pg_controldata: cluster state \"{}\"", state));
+        return fail(
+            fmt::format("cannot parse pg_controldata output: unrecognized cluster state \"{}\"", state));
     data.state = known->second;
     PGHERD_TRY(data.timeline, timeline_field(fields, "Latest checkpoint's TimeLineID"));
     PGHERD_TRY(data.checkpoint, lsn_field(fields, "Latest checkpoint location"));

@@ -114,9 +114,7 @@ std::string restored_mark(const std::string& directory) {
 Status exchange_directories(const std::string& one, const std::string& other) {
     if (::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE) != 0)
         return fail(fmt::format("cannot exchange {} and {}: {}{}", one, other, std::strerror(errno),
-                                errno == EBUSY ? " (a file system is mounted there; a directory in it can be "
-                                                 "exchanged)"
-                                               : ""));
+                                errno == EBUSY ? " (it is a mount point; use a subdirectory instead)" : ""));
     return sync_parent(one);
 }
 
@@ -155,7 +153,7 @@ Status clear_journalled_tablespaces(const std::string& data_dir) {
 Status clear_incomplete(const std::string& data_dir) {
     if (inspect(data_dir) != DataDirectory::incomplete)
         return fail(ErrorCode::conflict,
-                    fmt::format("cannot clear {}: it is not an interrupted copy of ours", data_dir));
+                    fmt::format("cannot clear {}: it is not an incomplete copy made by pgherd", data_dir));
     PGHERD_CHECK(clear_journalled_tablespaces(data_dir));
     std::error_code error;
     std::filesystem::directory_iterator entry(data_dir, error), end;
@@ -185,9 +183,8 @@ Status rename_aside(const std::string& data_dir) {
         PGHERD_CHECK(remove_linked_tablespaces(data_dir));
         return clear_incomplete(data_dir);
     }
-    return fail(fmt::format(
-        "cannot move {} to {}: {}{}", data_dir, aside, std::strerror(why),
-        is_mount_point ? " (a file system is mounted there; a directory in it can be moved)" : ""));
+    return fail(fmt::format("cannot move {} to {}: {}{}", data_dir, aside, std::strerror(why),
+                            is_mount_point ? " (it is a mount point; use a subdirectory instead)" : ""));
 }
 
 }  // namespace
@@ -352,9 +349,10 @@ Status pass_over_timelines(const Identity& identity, const std::string& data_dir
                            Timeline wanted) {
     constexpr std::uint32_t kMost = 1000;
     if (wanted.value > current.value + kMost)
-        return fail(ErrorCode::invalid,
-                    fmt::format("cannot promote from timeline {} to {}: that passes over too many numbers",
-                                current.value, wanted.value));
+        return fail(
+            ErrorCode::invalid,
+            fmt::format("cannot promote from timeline {} to {}: too many timeline IDs would be skipped",
+                        current.value, wanted.value));
     for (std::uint32_t number = current.value + 1; number < wanted.value; ++number) {
         PGHERD_TRY(const bool used, is_there(history_path(data_dir, {number})));
         if (used) continue;

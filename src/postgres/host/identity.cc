@@ -42,8 +42,8 @@ Result<Identity> find_identity(const std::string& run_as) {
     const std::string name = run_as.empty() ? "postgres" : run_as;
     const passwd* entry = identity.change ? ::getpwnam(name.c_str()) : ::getpwuid(::geteuid());
     if (!entry && identity.change)
-        return fail(ErrorCode::invalid, fmt::format("cannot run PostgreSQL as \"{}\": no such user (it does "
-                                                    "not run as root; set postgresql.run_as)",
+        return fail(ErrorCode::invalid, fmt::format("cannot run PostgreSQL as \"{}\": no such user "
+                                                    "(PostgreSQL cannot run as root; set postgresql.run_as)",
                                                     name));
     if (entry && entry->pw_uid == 0)
         return fail(ErrorCode::invalid,
@@ -88,7 +88,7 @@ Status make_directory(const Identity& identity, const std::string& path, mode_t 
     if (!parent.empty() && parent != path) PGHERD_CHECK(make_directory(identity, parent, 0755));
     if (::mkdir(path.c_str(), mode) != 0 && errno != EEXIST) return cannot("create", path);
     if (identity.change && ::chown(path.c_str(), identity.uid, identity.gid) != 0)
-        return cannot("give away", path);
+        return cannot("change the owner of", path);
     return {};
 }
 
@@ -110,7 +110,7 @@ Result<bool> is_there(const std::string& path) {
     struct stat info{};
     if (::stat(path.c_str(), &info) == 0) return true;
     if (errno == ENOENT) return false;
-    return cannot("look at", path);
+    return cannot("stat", path);
 }
 
 Status remove_file(const std::string& path) {

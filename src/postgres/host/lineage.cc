@@ -15,7 +15,7 @@ std::string lineage_path(const std::string& data_dir) {
 }
 
 Result<PastUpgrade> parse_past_upgrade(const Json& entry) {
-    if (!entry.is_object()) return invalid("an upgrade is no object");
+    if (!entry.is_object()) return invalid("an upgrade entry is not a JSON object");
     const JsonObject& fields = entry.get_object();
     PGHERD_TRY(const std::uint64_t former, parse_uint(text_in(fields, "former_system_id")));
     PGHERD_TRY(const std::uint64_t present, parse_uint(text_in(fields, "system_id")));

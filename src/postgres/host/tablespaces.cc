@@ -69,7 +69,7 @@ Result<std::string> version_directory(const fs::path& data_dir) {
     PGHERD_TRY(const std::string control, read_file((data_dir / "global/pg_control").string()));
     std::uint32_t catalog = 0;
     if (control.size() < 16 || trim(version).empty())
-        return fail(fmt::format("cannot tell the version of {}", data_dir.string()));
+        return fail(fmt::format("cannot determine the version of {}", data_dir.string()));
     std::memcpy(&catalog, control.data() + 12, sizeof catalog);
     return fmt::format("PG_{}_{}", trim(version), catalog);
 }
@@ -83,7 +83,7 @@ bool names_a_version(const std::string& name) {
 // directory that somebody made by hand.
 Result<std::optional<std::string>> other_user_of(const fs::path& tablespace) {
     const auto processes = all_processes();
-    if (processes.empty()) return fail("cannot look at the processes of this machine");
+    if (processes.empty()) return fail("cannot list the processes on this machine");
     std::set<fs::path> places;
     for (const auto& process : processes) {
         std::error_code error;
@@ -104,7 +104,7 @@ Status check_unused(const fs::path& tablespace) {
     PGHERD_TRY(const auto user, other_user_of(tablespace));
     if (!user) return {};
     return fail(ErrorCode::conflict,
-                fmt::format("cannot empty tablespace {}: the instance in {} uses it, too",
+                fmt::format("cannot empty tablespace {}: it is also used by the instance in {}",
                             tablespace.string(), *user));
 }
 
@@ -118,15 +118,14 @@ Status remove_tree(const fs::path& path) {
 // It belongs to the owner of the tablespace, PostgreSQL's user.
 Status make_like(const fs::path& directory, const fs::path& model) {
     struct stat info{};
-    if (::stat(model.c_str(), &info) != 0) return cannot("look at", model, last_error());
+    if (::stat(model.c_str(), &info) != 0) return cannot("stat", model, last_error());
     if (::mkdir(directory.c_str(), 0700) == 0) {
         if (::geteuid() == 0 && ::chown(directory.c_str(), info.st_uid, info.st_gid) != 0)
-            return cannot("give away", directory, last_error());
+            return cannot("change the owner of", directory, last_error());
     } else if (errno != EEXIST) {
-        return cannot(
-            "create", directory, last_error(),
-            "; it would hold what the former data directory has in the tablespace: let PostgreSQL's "
-            "user write there, or empty the tablespace by hand");
+        return cannot("create", directory, last_error(),
+                      "; it is needed for the tablespace files of the old data directory: give the "
+                      "PostgreSQL user write access there, or empty the tablespace manually");
     }
     return {};
 }
@@ -136,7 +135,7 @@ Status move_directory(const fs::path& from, const fs::path& to) {
     PGHERD_CHECK(remove_tree(to));
     if (::rename(from.c_str(), to.c_str()) == 0) return {};
     return cannot("move", from, last_error(),
-                  errno == EXDEV ? "; a file system is mounted on the tablespace: empty it by hand" : "");
+                  errno == EXDEV ? "; the tablespace is a mount point: empty it manually" : "");
 }
 
 Status point_link(const fs::path& link, const fs::path& target) {

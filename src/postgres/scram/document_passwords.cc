@@ -20,7 +20,7 @@ constexpr std::size_t kSaltLength = 16;
 Result<std::string> random_bytes(std::size_t count) {
     std::string bytes(count, '\0');
     if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) != 1)
-        return fail("OpenSSL gives no random numbers");
+        return fail("OpenSSL cannot generate random numbers");
     return bytes;
 }
 
@@ -71,9 +71,9 @@ void print_warnings(ClusterDocument document, const std::string& path) {
         else if (!file->warning.empty())
             document.doubts.emplace(key, file->warning);
         else if (file->secret.starts_with("SCRAM-SHA-256$"))
-            document.doubts.emplace(
-                key,
-                "the file holds a hash, which becomes the password itself; the key for a hash is `password`");
+            document.doubts.emplace(key,
+                                    "the file contains a hash, which will be used as the literal password; "
+                                    "use the key `password` for a hash");
     }
     fmt::print(stderr, "{}", warnings_of(document));
 }

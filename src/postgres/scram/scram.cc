@@ -57,8 +57,8 @@ Result<std::string> scram_verifier(std::string_view password, std::string_view s
     if (password.empty()) return invalid("the password is empty");
     if (std::ranges::any_of(password, [](char c) { return static_cast<unsigned char>(c) > 127; }))
         return invalid(
-            "the password has other than ASCII characters, which clients and servers may write in several "
-            "ways; choose one without them");
+            "the password contains non-ASCII characters, which clients and servers may encode differently; "
+            "use only ASCII characters");
     const auto keys = derive(password, salt, iterations);
     if (!keys) return fail("OpenSSL cannot derive a key from the password");
     return fmt::format("{}{}:{}${}:{}", kScram, iterations, base64_encode(salt), base64_encode(keys->stored),

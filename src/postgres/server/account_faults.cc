@@ -41,20 +41,21 @@ std::vector<AccountFault> role_faults(const Account& account, const RoleFacts& r
         creation.push_back(remedy);
         faults.push_back({fmt::format("{} {}", name, what), std::move(remedy)});
     };
-    check(!role.logs_in, "may not log in", alter("LOGIN"));
-    check(account.administers && !role.superuser, "is no superuser", alter("SUPERUSER"));
+    check(!role.logs_in, "is not permitted to log in", alter("LOGIN"));
+    check(account.administers && !role.superuser, "is not a superuser", alter("SUPERUSER"));
     check(role.expires && !account.password.empty(), "has a password that expires",
           alter("VALID UNTIL 'infinity'"));
-    check(role.preloads && (account.administers || account.rewinds), "has session_preload_libraries",
+    check(role.preloads && (account.administers || account.rewinds), "has session_preload_libraries set",
           fmt::format("{}; {}", alter("RESET session_preload_libraries"),
                       alter("IN DATABASE postgres RESET session_preload_libraries")));
     if (!account.administers && !role.superuser) {
-        check(role.limited, "has too few connections", alter("CONNECTION LIMIT -1"));
-        check(account.replicates && !role.replicates, "may not replicate", alter("REPLICATION"));
-        check(account.rewinds && !role.connects, "may not connect to the database postgres",
+        check(role.limited, "has a connection limit that is too low", alter("CONNECTION LIMIT -1"));
+        check(account.replicates && !role.replicates, "lacks the REPLICATION attribute",
+              alter("REPLICATION"));
+        check(account.rewinds && !role.connects, "lacks the CONNECT privilege on database postgres",
               "GRANT CONNECT ON DATABASE postgres TO " + name);
-        check(account.rewinds && !role.reads_files, "may not call the functions of pg_rewind",
-              rewind_grant(account.name));
+        check(account.rewinds && !role.reads_files,
+              "lacks the EXECUTE privilege on the functions that pg_rewind uses", rewind_grant(account.name));
     }
     if (role.exists) return faults;
     return {{name + " does not exist", join(creation, "; ")}};
@@ -63,9 +64,9 @@ std::vector<AccountFault> role_faults(const Account& account, const RoleFacts& r
 std::vector<AccountFault> home_faults(const HomeFacts& home) {
     // The agent's own session is in template1 meanwhile, and a template must have none.
     if (!home.exists)
-        return {{"the database postgres does not exist", "CREATE DATABASE postgres TEMPLATE template0"}};
+        return {{"database postgres does not exist", "CREATE DATABASE postgres TEMPLATE template0"}};
     if (!home.open || home.limited)
-        return {{"the database postgres is closed",
+        return {{"database postgres disallows or limits connections",
                  "ALTER DATABASE postgres ALLOW_CONNECTIONS true CONNECTION LIMIT -1"}};
     return {};
 }

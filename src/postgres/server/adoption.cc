@@ -130,7 +130,8 @@ class Inspection {
         if (data != DataDirectory::valid && data != DataDirectory::absent) return {};
         if (data == DataDirectory::valid && !exists(kept_settings_path(postgres_.data_dir)) &&
             object_in(agent_.document, "citus"))
-            add("Citus is not supported, and this member would not find its cluster; keep Patroni for it");
+            add("Citus is not supported, and this member would not find its cluster; keep using Patroni for "
+                "it");
         if (!awaits_adoption(postgres_)) return std::move(found_);
         if (data == DataDirectory::valid && !finds_its_files()) return std::move(found_);
         conf_.read(std::filesystem::path(directory_) / (postgres_.custom_conf.empty()
@@ -171,12 +172,12 @@ class Inspection {
             return true;
         }
         if (!exists(file_))
-            add("there is no {}; set postgresql.config_dir to the directory of its settings, or create the "
-                "file empty to do without them",
+            add("{} does not exist; set postgresql.config_dir to the directory of the configuration files, "
+                "or create an empty file to run without them",
                 file_);
         else if (exists(directory_ + "/postgresql.base.conf"))
-            add("{} would be lost, because the name postgresql.base.conf is taken; move its settings into "
-                "that file and remove it, or rename that file",
+            add("{} would be lost, because postgresql.base.conf already exists; move its settings into that "
+                "file and remove it, or rename that file",
                 file_);
         else
             return true;
@@ -237,11 +238,11 @@ class Inspection {
         const std::vector<std::string> rule = first_rule(*rules, user.username, host);
         const auto identity = find_identity(postgres_.run_as);
         if (rule.empty())
-            add("{} has no line for the user {} in the database postgres from {}; the agent needs one",
-                source, user.username, by_socket ? "the socket" : host);
+            add("{} has no entry for user {}, database postgres, from {}; the agent needs one", source,
+                user.username, by_socket ? "the Unix-domain socket" : host);
         else if (by_socket && rule.back() == "peer" && identity && identity->change)
-            add("{} lets {} in by peer, which fails for an agent that runs as root; run it as {}, or add "
-                "map=pgherd to that line",
+            add("{} uses peer authentication for {}, which fails when the agent runs as root; run it as {}, "
+                "or add map=pgherd to that line",
                 source, user.username, identity->user);
     }
 

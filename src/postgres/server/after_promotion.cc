@@ -37,9 +37,8 @@ Async<void> Checkpoints::checkpoint() {
     }
     // This is the first time after a promotion that no client is waiting.
     if (const Status kept = co_await name_left_wal(after(std::chrono::seconds(30))); !kept)
-        log_.warning("wal-not-kept",
-                     "a standby that was away for several promotions may have to be copied anew: " +
-                         kept.error().message);
+        log_.warning("wal-not-kept", "a standby that missed several promotions may have to be re-cloned: " +
+                                         kept.error().message);
     co_return Status{};
 }
 

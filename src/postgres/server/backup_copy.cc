@@ -31,7 +31,7 @@ Result<std::pair<int, std::string>> newest_backup(const std::vector<care::Reposi
                 newest = &backup;
                 number = repository.number;
             }
-    if (!newest) return fail(ErrorCode::not_found, "there is no backup of this cluster's history");
+    if (!newest) return fail(ErrorCode::not_found, "no backup belongs to this cluster's history");
     return std::pair(number, newest->label);
 }
 
@@ -45,7 +45,7 @@ bool Copying::copies_backups() const {
 Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progress& progress) {
     const std::string configuration = pgbackrest_configuration(host_.config());
     for (const Instant deadline = after(kStewardBegins); !exists(configuration);) {
-        if (boottime_now() > deadline) co_return fail("cannot copy a backup: there is no " + configuration);
+        if (boottime_now() > deadline) co_return fail("cannot clone from a backup: missing " + configuration);
         co_await pause_for(std::chrono::milliseconds(200));
     }
     // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
@@ -61,7 +61,8 @@ Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progres
                                           .on_output = [&](std::string_view piece) { output += piece; }},
                                          after(limit)));
         if (!result.succeeded())
-            co_return fail(fmt::format("cannot copy a backup: pgbackrest {} {}", command, result.describe()));
+            co_return fail(
+                fmt::format("cannot clone from a backup: pgbackrest {} {}", command, result.describe()));
         co_return output;
     };
     PGHERD_CO_TRY(const std::string known, co_await run({"--output=json", "info"}, std::chrono::minutes(2)));
@@ -70,7 +71,7 @@ Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progres
                   co_await histories_.upstream_history(source, after(std::chrono::seconds(10))));
     PGHERD_CO_TRY(const auto newest, newest_backup(repositories, there));
     const auto& [repository, label] = newest;
-    if (progress) progress("restoring the backup " + label);
+    if (progress) progress("restoring backup " + label);
     PGHERD_CO_CHECK(co_await run({fmt::format("--repo={}", repository), "--set=" + label, kOnlyFiles[0],
                                   kOnlyFiles[1], "--pg1-path=" + host_.data_dir(), "restore"},
                                  kLongestCopy));

@@ -122,7 +122,8 @@ Async<void> Checkpoints::prepare_shutdown() {
     };
     replay_.end_cleanup_command();
     PGHERD_CO_TRY(const auto session, co_await sessions_.connect(after(kPreparingStep)));
-    tell("cannot spread the checkpoint", co_await at_gentle_pace(&Checkpoints::await_spread_checkpoint));
+    tell("cannot perform a spread checkpoint",
+         co_await at_gentle_pace(&Checkpoints::await_spread_checkpoint));
     // Twice: a checkpoint near the end of a file creates the next one, and clients may go on into that.
     tell("cannot fill the WAL file", co_await fill_wal_file(*session));
     PGHERD_CO_CHECK(co_await write_dirty_buffers(Instant::max()));

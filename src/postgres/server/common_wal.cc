@@ -53,7 +53,7 @@ Status put_kept_wal_back(const Identity& identity, const std::string& data_dir) 
     }
     if (error)
         return fail(
-            fmt::format("cannot take the WAL files back from {}: {}", kept.string(), error.message()));
+            fmt::format("cannot move the WAL files back from {}: {}", kept.string(), error.message()));
     return {};
 }
 

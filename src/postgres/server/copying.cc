@@ -85,12 +85,12 @@ Async<void> Copying::run_method(const ReplicaMethod& method, std::string verb,
                           files_.filling_environment({"PGPASSFILE=" + password_file_path(host_.config())})),
             after(limit)));
     if (!result.succeeded())
-        co_return fail(
-            fmt::format("cannot {} by \"{}\": the command {}", verb, method.name, result.describe()));
+        co_return fail(fmt::format("cannot {} using method \"{}\": the command {}", verb, method.name,
+                                   result.describe()));
     PGHERD_CO_TRY(const auto version, data_version(host_.data_dir()));
     if (!version)
-        co_return fail(fmt::format("cannot {} by \"{}\": it left no instance in {}", verb, method.name,
-                                   host_.data_dir()));
+        co_return fail(fmt::format("cannot {} using method \"{}\": it did not create a data directory in {}",
+                                   verb, method.name, host_.data_dir()));
     co_return Status{};
 }
 
@@ -171,8 +171,9 @@ Async<void> Copying::quarantine() {
     PGHERD_CO_CHECK(co_await files_.take_directory("move the data directory aside"));
     PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
     if (state == DataDirectory::foreign)
-        co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot move {} aside: it is not ours", host_.data_dir()));
+        co_return fail(
+            ErrorCode::conflict,
+            fmt::format("cannot move {} aside: it is not a PostgreSQL data directory", host_.data_dir()));
     PGHERD_ASSERT(process_.gone(), "the data of a running server is about to be moved");
     PGHERD_CO_CHECK(co_await files_.remove_files(move_aside));
     control_.forget();

@@ -35,7 +35,7 @@ asio::awaitable<void> CrashWatch::watch(pid_t postmaster, Descriptor checkpointe
     if (runtime_.closed() || process_.exit_expected() || !goes_on(postmaster, host_.data_dir())) co_return;
     note();
     runtime_.log().warning("process-crashed",
-                           "a process of PostgreSQL has crashed, and it has ended all sessions");
+                           "a server process crashed, and PostgreSQL terminated all sessions");
     runtime_.emit(PostgresEvent::process_crashed);
 }
 

@@ -46,7 +46,7 @@ Async<std::unique_ptr<Connection>> Sessions::connect_despite_crowd(ConnectionPar
             process_.pid(), needs_sender ? ProcessKind::sender : ProcessKind::client, own_sessions_, count);
         if (others.empty()) break;
         log_.warning("sessions-ended",
-                     fmt::format("no connection is left for the agent, so these are ended: {}",
+                     fmt::format("no connection slot is left for the agent, terminating sessions: {}",
                                  fmt::join(others, ", ")));
         for (const pid_t other : others) terminate_process(other);
         co_await await_processes_end(others, std::min(deadline, after(std::chrono::milliseconds(200))));

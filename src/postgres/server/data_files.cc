@@ -38,7 +38,7 @@ Async<void> DataFiles::take_directory(std::string_view purpose) {
         if (const Status ended = co_await end_processes_with(fill_mark(host_.data_dir())); !ended)
             co_return std::unexpected(with_context(ended.error(), fmt::format("cannot {}", purpose)));
     PGHERD_CO_TRY(const bool used, process_.in_use());
-    if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL runs", purpose));
+    if (used) co_return fail(ErrorCode::conflict, fmt::format("cannot {}: PostgreSQL is running", purpose));
     if (inspect(host_.data_dir()) == DataDirectory::valid && !exists(unregistered_path(host_.data_dir())))
         co_await unarchived_.keep();
     PGHERD_CO_CHECK(co_await remove_files(drop_rewind_scratch));
@@ -50,8 +50,9 @@ Async<void> DataFiles::prepare_directory() {
     if (state != DataDirectory::absent && state != DataDirectory::incomplete)
         co_return fail(
             ErrorCode::conflict,
-            fmt::format("cannot fill {}: it is {}", host_.data_dir(),
-                        state == DataDirectory::valid ? "an instance already" : "not empty, and not ours"));
+            fmt::format("cannot initialize {}: it is {}", host_.data_dir(),
+                        state == DataDirectory::valid ? "already a data directory"
+                                                      : "not empty and not a PostgreSQL data directory"));
     PGHERD_ASSERT(process_.gone(), "the data of a running server is about to be removed");
     if (state == DataDirectory::incomplete) PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
     co_return make_directory(host_.identity(), host_.data_dir());
@@ -68,8 +69,9 @@ Async<void> DataFiles::remove_files(Status (*how)(const std::string&)) {
     auto done =
         co_await call_on(worker, [how, directory = host_.data_dir()] { return how(directory); }, kRemoval);
     if (!done)
-        co_return fail(ErrorCode::timeout,
-                       fmt::format("cannot remove files of {}: the disk does not answer", host_.data_dir()));
+        co_return fail(
+            ErrorCode::timeout,
+            fmt::format("cannot remove files in {}: the disk is not responding", host_.data_dir()));
     co_return std::move(*done);
 }
 

@@ -27,7 +27,7 @@ Async<guard::GuardStatus> GuardLink::confirmed(Result<std::uint32_t> sequence) {
     const Instant deadline = after(kPatience);
     while (!answer && !gone_ && boottime_now() < deadline) co_await changed_.wait(deadline);
     if (!answer) {
-        const std::string why = gone_ ? "the guard has gone" : "the guard does not answer";
+        const std::string why = gone_ ? "the guard has exited" : "the guard is not responding";
         co_return fail(gone_ ? ErrorCode::unavailable : ErrorCode::timeout, why, Certainty::maybe_done);
     }
     if (auto done = guard::to_status(*answer); !done) co_return std::unexpected(std::move(done).error());

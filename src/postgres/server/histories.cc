@@ -47,7 +47,7 @@ template <class Value>
 Async<Value> on_wal_thread(EventLoop& loop, std::function<Result<Value>()> work) {
     Worker worker(loop, "read-wal", 1);
     auto result = co_await call_on(worker, std::move(work), std::chrono::hours(24));
-    if (!result) co_return fail("the disk does not answer");
+    if (!result) co_return fail("the disk is not responding");
     co_return std::move(*result);
 }
 

@@ -57,7 +57,8 @@ Async<void> Hooks::pre_promote() {
                                                    tool_environment(host_.identity(), {})),
                                      after(host_.config().postgres.pg_ctl_timeout)));
     if (!result.succeeded())
-        co_return fail(ErrorCode::conflict, fmt::format("pre_promote says no: it {}", result.describe()));
+        co_return fail(ErrorCode::conflict,
+                       fmt::format("pre_promote prevented the promotion: it {}", result.describe()));
     co_return Status{};
 }
 

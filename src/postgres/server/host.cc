@@ -49,7 +49,7 @@ Async<void> Host::sync_data(std::string place) const {
         co_await run_child(identity_, {.argv = argv, .environment = tool_environment(identity_, {})},
                            after(std::chrono::hours(1))));
     if (!result.succeeded())
-        co_return fail(fmt::format("cannot bring {} to disk: sync {}", place, result.describe()));
+        co_return fail(fmt::format("cannot flush {} to disk: sync {}", place, result.describe()));
     co_return Status{};
 }
 

@@ -68,7 +68,7 @@ Async<void> Slots::keep_logical_slots() {
             failures_.erase(name);
             continue;
         }
-        const Error error = with_context(kept.error(), fmt::format("cannot keep the logical slot {}", name));
+        const Error error = with_context(kept.error(), fmt::format("cannot maintain logical slot {}", name));
         failures_.try_emplace(name, Failure{boottime_now(), {}}).first->second.why = error.message;
         if (result) result = std::unexpected(error);
     }
@@ -114,7 +114,7 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
         // Only a change of the configuration is a reason to drop it. Any other slot is somebody else's.
         if (!matched_.contains(name) || !is_as_specified(*slot, matched_[name]) || slot->active)
             co_return fail(ErrorCode::conflict,
-                           "a slot of this name has another type, database or plugin; correct the "
+                           "a slot with this name has a different type, database or plugin; correct the "
                            "configuration, or stop its consumer and drop the slot");
         // A misspelt database or plugin fails before anything is dropped.
         statements = fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
@@ -122,11 +122,10 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     // It is noted first, so that a crash cannot hide it.
     std::set<std::string> missed = noted(kMissedSlots);
     if (inherited_.contains(name) && missed.insert(name).second) {
-        runtime_.log().error(
-            "logical-slot-missed",
-            fmt::format("this primary has no copy of the logical slot {}, so it is made anew, "
-                        "and its consumer misses changes",
-                        name));
+        runtime_.log().error("logical-slot-missed",
+                             fmt::format("this primary has no copy of logical slot {}, so the slot is being "
+                                         "re-created and its consumer will miss changes",
+                                         name));
         PGHERD_CO_CHECK(note(kMissedSlots, missed));
     }
     statements += fmt::format(
@@ -198,23 +197,21 @@ Async<void> Slots::compare_copies() {
 void Slots::tell_troubles() {
     std::vector<std::string> troubles;
     for (const std::string& name : noted(kMissedSlots))
-        troubles.push_back(
-            fmt::format("The logical slot {} was made anew because this member had no copy of it when it "
-                        "took over, so its consumer has missed changes: drop the slot, and synchronize the "
-                        "consumer again.",
-                        name));
+        troubles.push_back(fmt::format(
+            "Logical slot {} was re-created because this member had no copy of it when it was promoted, so "
+            "its consumer has missed changes: drop the slot, and resynchronize the consumer.",
+            name));
     for (const SlotState& slot : observed_) {
         if (wanted_.contains(slot.name) && slot.lost && was_primary_)
             troubles.push_back(fmt::format(
-                "PostgreSQL has invalidated the logical slot {}: drop the slot, and synchronize its consumer "
-                "again.",
+                "PostgreSQL has invalidated logical slot {}: drop the slot, and resynchronize its consumer.",
                 slot.name));
         if (slot.failover && !wanted_.empty() && !wanted_.contains(slot.name) && !ignored(slot) &&
             !noted(kOwnLogicalSlots).contains(slot.name))
-            troubles.push_back(fmt::format(
-                "The logical slot {} is marked for failover, but nobody keeps copies of it: name it under "
-                "slots, or drop it.",
-                slot.name));
+            troubles.push_back(
+                fmt::format("Logical slot {} is marked for failover, but is not synchronized to the "
+                            "standbys: list it under slots, or drop it.",
+                            slot.name));
     }
     for (const auto& [name, failure] : failures_)
         if (boottime_now() - failure.since >= kSlotPatience)

@@ -33,7 +33,7 @@ Async<bool> LoginRecovery::locked_out(Error refusal, sql::ConnectionParameters& 
         refusal.sqlstate == sql::kObjectNotInPrerequisiteState) {
         if (!any_database) co_return false;
         if (std::exchange(parameters["dbname"], "template1") != "template1") co_return true;
-        advice = "create or open the database postgres on the primary";
+        advice = "create database postgres on the primary, or allow connections to it";
     } else if (refusal.code == ErrorCode::denied && !parameters["password"].empty()) {
         // The former password was tried, and the new one may already be in effect.
         if (std::exchange(parameters["password"], superuser.password) != superuser.password) co_return true;
@@ -44,19 +44,19 @@ Async<bool> LoginRecovery::locked_out(Error refusal, sql::ConnectionParameters& 
             co_return true;
         }
         advice = fmt::format(
-            "run \\password {} on the primary and give the configured password, or put the present one into "
+            "run \\password {} on the primary and enter the configured password, or put the current one into "
             "postgresql.authentication.superuser and reload",
             name);
     } else if (sql::refused_by_hba(refusal) || refusal.sqlstate == sql::kInsufficientPrivilege) {
         advice = fmt::format(
-            "see that pg_hba.conf lets it in, and run ALTER ROLE {} LOGIN SUPERUSER (or CREATE ROLE) on the "
-            "primary, as another superuser or in single-user mode",
+            "make sure that pg_hba.conf allows the connection, and run ALTER ROLE {} LOGIN SUPERUSER (or "
+            "CREATE ROLE) on the primary, as another superuser or in single-user mode",
             name);
     } else {
         co_return false;
     }
     runtime_.troubles()["accounts"] =
-        fmt::format("PostgreSQL does not let the agent in ({}); {}", refusal.message, advice);
+        fmt::format("the agent cannot log in to PostgreSQL ({}); {}", refusal.message, advice);
     co_return false;
 }
 
@@ -79,9 +79,9 @@ Async<bool> LoginRecovery::allow_peer(bool allowed) {
     PGHERD_CO_CHECK(write_file(host_.identity(), path, *text));
     // The server reloads the file before it accepts any connection that arrives after the signal.
     PGHERD_CO_CHECK(co_await process_.send_signal(SIGHUP));
-    runtime_.log().info("agent-login", allowed
-                                           ? "the agent's password is refused, so it logs in by peer for now"
-                                           : "the agent logs in with its password again");
+    runtime_.log().info("agent-login",
+                        allowed ? "the agent's password was rejected, using peer authentication for now"
+                                : "the agent is using password authentication again");
     co_return true;
 }
 
@@ -95,8 +95,8 @@ Async<bool> LoginRecovery::regain_rights(sql::Connection& session, Instant deadl
         deadline);
     if (taken && !taken->rows.empty()) co_return true;
     runtime_.troubles()["accounts"] = fmt::format(
-        "{0} is no superuser any more, so the agent cannot see its server; run ALTER ROLE {0} SUPERUSER on "
-        "the primary, as another superuser or in single-user mode",
+        "{0} is no longer a superuser, so the agent cannot monitor its server; run ALTER ROLE {0} SUPERUSER "
+        "on the primary, as another superuser or in single-user mode",
         quote_identifier(host_.config().postgres.superuser.username));
     co_return false;
 }

@@ -70,8 +70,8 @@ void LoginWatch::look(PostgresState& state) {
     if (state.logins == Logins::used_up) crowded_until_ = after(kCrowdDisperses);
     if (state.logins == Logins::accepted && boottime_now() < crowded_until_) state.logins = Logins::used_up;
     tell_if_lasting(runtime_.troubles(), "connections", state.logins == Logins::used_up, used_up_since_,
-                    "clients are refused because no connection is left; end idle sessions, use a pooler, or "
-                    "raise max_connections");
+                    "clients are rejected because all connection slots are in use; terminate idle sessions, "
+                    "use a pooler, or increase max_connections");
     const Duration passed = boottime_now() - probed_at_;
     if (postmaster == 0 || probes_ || passed < kClosestProbes) return;
     if (passed < kRoutineProbe && probed_ == Logins::accepted && waits_for_connections(postmaster)) return;
@@ -82,7 +82,7 @@ void LoginWatch::look(PostgresState& state) {
 void LoginWatch::conclude(Logins result) {
     if (result == std::exchange(probed_, result)) return;
     if (result == Logins::unanswered)
-        runtime_.log().error("postmaster-hangs", "PostgreSQL does not answer new connections");
+        runtime_.log().error("postmaster-hangs", "PostgreSQL is not responding to new connections");
     runtime_.emit(PostgresEvent::logins_changed);
 }
 
@@ -112,7 +112,7 @@ Async<Logins> LoginWatch::knock() {
         co_return fail("cannot probe PostgreSQL: no connection");
     for (const auto step : {StreamDescriptor::wait_write, StreamDescriptor::wait_read}) {
         while (!co_await wait_ready(socket, step, after(kSleepersTime))) {
-            if (postmaster != postmaster_) co_return fail("cannot probe PostgreSQL: it has ended");
+            if (postmaster != postmaster_) co_return fail("cannot probe PostgreSQL: it has exited");
             const bool works = run_state(postmaster) == 'R' || run_time(postmaster) != ran;
             if (!works || boottime_now() - begun >= kWorkersTime) conclude(Logins::unanswered);
         }
@@ -131,15 +131,16 @@ void LoginWatch::expect_members() {
 // would cost some outsider its connection again and again.
 Async<void> LoginWatch::make_room_for_members(sql::Connection& session, bool used_up, Instant deadline) {
     tell_if_lasting(runtime_.troubles(), "wal-senders", used_up, senders_used_up_since_,
-                    "all WAL senders are in use, so no further standby can connect; end other replication "
-                    "connections, or raise max_wal_senders");
+                    "all WAL senders are in use, so no more standbys can connect; terminate other "
+                    "replication connections, or increase max_wal_senders");
     if (!used_up || boottime_now() >= members_expected_until_) co_return Status{};
     const std::string user = quote_literal(host_.config().postgres.replication.username);
     PGHERD_CO_TRY(const sql::Table ended, co_await session.query(fmt::format(kEndOutsider, user), deadline));
     if (!ended.rows.empty())
         runtime_.log().warning(
-            "sender-ended", fmt::format("all WAL senders are in use, so that of \"{}\" is ended for a member",
-                                        ended.at(0, "application_name")));
+            "sender-ended",
+            fmt::format("all WAL senders are in use, terminated the one for \"{}\" to make room for a member",
+                        ended.at(0, "application_name")));
     co_return Status{};
 }
 

@@ -157,7 +157,7 @@ Result<ServerFacts> read_observation(std::string_view text, PostgresState& state
     boost::system::error_code error;
     const Json document = boost::json::parse({text.data(), text.size()}, error);
     if (error || !document.is_object())
-        return fail(fmt::format("cannot understand what PostgreSQL says of itself: {}", error.message()));
+        return fail(fmt::format("cannot parse the status reported by PostgreSQL: {}", error.message()));
     state.in_recovery = flag_of(document, "in_recovery");
     state.server_version = static_cast<int>(number_of(document, "version"));
     if (const auto id = parse_uint(text_of(document, "system_id"))) state.system_id = SystemId(*id);

@@ -71,7 +71,7 @@ Postmaster Observer::postmaster_state() {
 void Observer::tell_unreadable(PostgresState& state, const Error& why) {
     state.data = DataDirectory::unreadable;
     if (std::exchange(told_unreadable_, why.message) != why.message)
-        log_.warning("postgres-unreadable", "cannot look at the data directory: " + why.message);
+        log_.warning("postgres-unreadable", "cannot inspect the data directory: " + why.message);
 }
 
 Status Observer::look_at_directory(PostgresState& state) const {

@@ -30,7 +30,7 @@ Parameters overruled_parameters(const Parameters& wanted) {
         if (const auto found = wanted.find(name);
             found != wanted.end() && !means_the_same(name, found->second, value))
             overruled[name] =
-                fmt::format("pgherd cannot run a cluster with \"{}\", and uses {}", found->second, value);
+                fmt::format("pgherd does not support the value \"{}\", and uses {}", found->second, value);
     return overruled;
 }
 

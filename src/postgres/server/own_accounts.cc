@@ -155,13 +155,13 @@ Async<void> OwnAccounts::examine(Connection& session, Circumstances now, Instant
                                        ? behind_[account.name]
                                        : after(account.password_in_file ? kSecretArrives : Duration{});
         else if (password != PasswordState::right)
-            findings.push_back(
-                {.fault = {quote_identifier(account.name) + " has another password than the configured one",
-                           ""},
-                 .account = &account,
-                 .sets_password = true,
-                 .wanted = password == PasswordState::new_here ||
-                           (recovery_.adopting() && roles.at(row, "rolpassword").empty())});
+            findings.push_back({.fault = {quote_identifier(account.name) +
+                                              " has a password that differs from the configured one",
+                                          ""},
+                                .account = &account,
+                                .sets_password = true,
+                                .wanted = password == PasswordState::new_here ||
+                                          (recovery_.adopting() && roles.at(row, "rolpassword").empty())});
         if (account.administers) can_log_in = findings.empty() && behind.empty();
     }
     behind_ = std::move(behind);
@@ -209,10 +209,11 @@ Async<void> OwnAccounts::settle(Connection& session, std::vector<Finding> findin
     try_again_ = Instant::max();
     for (const Finding& finding : findings) {
         const bool left_alone = finding.account && finding.account->password.empty();
-        std::string why = standing == Standing::in_standby_cluster ? "it comes from the remote primary"
-                          : standing == Standing::paused           ? "the cluster is paused"
-                          : left_alone                             ? "it has no configured password"
-                                                                   : "it does not lead";
+        std::string why = standing == Standing::in_standby_cluster
+                              ? "it is replicated from the remote primary"
+                          : standing == Standing::paused ? "the cluster is paused"
+                          : left_alone                   ? "it has no configured password"
+                                                         : "it is not the leader";
         if (standing == Standing::leads && !left_alone) {
             const Status done = co_await put_right(session, finding, deadline);
             if (done) continue;
@@ -225,8 +226,8 @@ Async<void> OwnAccounts::settle(Connection& session, std::vector<Finding> findin
         if (finding.sets_password && !left_alone)
             steps.push_back("\\password " + quote_identifier(finding.account->name));
         open.push_back(fmt::format(
-            "{}, and this agent does not put that right ({}); {}run on the primary: {}", finding.fault.what,
-            why, finding.fault.remedy.empty() ? "give all members the password that is to count, or " : "",
+            "{}, and this agent cannot correct that ({}); {}run on the primary: {}", finding.fault.what, why,
+            finding.fault.remedy.empty() ? "configure the intended password on all members, or " : "",
             join(steps, "; ")));
     }
     for (const std::string& sentence : open)
@@ -253,10 +254,10 @@ Async<void> OwnAccounts::put_right(Connection& session, Finding finding, Instant
     if (finding.sets_password) accepted_[finding.account->name] = finding.account->password;
     if (finding.wanted) {
         runtime_.log().info("password-set",
-                            fmt::format("the new password of \"{}\" is set", finding.account->name));
+                            fmt::format("set the new password of \"{}\"", finding.account->name));
         co_return Status{};
     }
-    runtime_.log().warning("account-put-right", "pgherd has undone a change by SQL: " + finding.fault.what);
+    runtime_.log().warning("account-put-right", "reverted a manual change: " + finding.fault.what);
     undone_.insert(finding.fault.what);
     undone_until_ = after(kUndoneIsTold);
     co_return Status{};
@@ -268,17 +269,16 @@ void OwnAccounts::tell() {
     for (const auto& [user, from] : behind_)
         if (now >= from)
             parts.push_back(
-                fmt::format("{} has the password of another member's configuration; put it into "
-                            "postgresql.authentication "
-                            "of this member, and reload",
+                fmt::format("{} has the password from another member's configuration; put it into "
+                            "postgresql.authentication of this member, and reload",
                             quote_identifier(user)));
     if (now >= undone_until_) undone_.clear();
     if (!undone_.empty())
-        parts.push_back(fmt::format(
-            "pgherd has undone changes by SQL to what it depends on ({}), so the configured passwords count; "
-            "to change one, edit postgresql.authentication or its password file on all members and reload, "
-            "which also ends this notice",
-            fmt::join(undone_, ", ")));
+        parts.push_back(
+            fmt::format("pgherd reverted manual changes to objects that it depends on ({}), so the "
+                        "configured passwords apply; to change one, edit postgresql.authentication or its "
+                        "password file on all members and reload, which also clears this notice",
+                        fmt::join(undone_, ", ")));
     if (parts.empty())
         runtime_.troubles().erase("accounts");
     else

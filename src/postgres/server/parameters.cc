@@ -84,7 +84,7 @@ Result<UserSettings> read_kept(std::string_view text) {
     UserSettings settings;
     if (!read("parameters", settings.parameters) || !read("pg_hba", settings.hba) ||
         !read("pg_ident", settings.ident))
-        return fail(ErrorCode::invalid, "these are not settings that were kept");
+        return fail(ErrorCode::invalid, "the saved settings have an invalid format");
     static_cast<void>(read("access", settings.access));  // version 0.1 kept none
     return settings;
 }
@@ -94,7 +94,7 @@ Async<Parameters> refused_by(Identity identity, std::string program, std::string
                              Parameters parameters) {
     Parameters refused;
     for (const auto& [name, value] : parameters)
-        if (!is_parameter_name(name)) refused[name] = "no parameter can have this name";
+        if (!is_parameter_name(name)) refused[name] = "invalid parameter name";
     const TemporaryFile removed_at_the_end(file);
     while (true) {
         std::erase_if(parameters, [&](const auto& parameter) { return refused.contains(parameter.first); });
@@ -132,7 +132,7 @@ Result<std::map<std::string, std::string>> refused_parameters(EventLoop& loop, c
                                          programs.major())),
                     answer));
     loop.run_until([&] { return answer.has_value(); }, std::chrono::minutes(1));
-    if (!answer) return fail(ErrorCode::timeout, "PostgreSQL's program does not end");
+    if (!answer) return fail(ErrorCode::timeout, "the postgres command timed out");
     return std::move(*answer);
 }
 

@@ -48,7 +48,7 @@ Async<void> PasswordChange::change_passwords(sql::Connection& session, Instant d
             PGHERD_CO_CHECK(co_await session.query(
                 fmt::format("ALTER ROLE {} PASSWORD '{}'", quote_identifier(user->username), secret),
                 deadline));
-            log_.info("password-set", fmt::format("the new password of \"{}\" is set", user->username));
+            log_.info("password-set", fmt::format("set the new password of \"{}\"", user->username));
         }
         former_passwords_.forget(user->username);
     }
@@ -70,7 +70,7 @@ Async<void> PasswordChange::drop_refused_passwords(Upstream upstream, Instant de
         const auto session = co_await sql::Connection::open(parameters, deadline);
         if (session || session.error().code != ErrorCode::denied) continue;
         log_.info("password-changed",
-                  fmt::format("{} refuses the former password of \"{}\"", upstream.host, user->username));
+                  fmt::format("{} rejects the old password of \"{}\"", upstream.host, user->username));
         former_passwords_.forget(user->username);
     }
     co_return write_password_file();

@@ -33,7 +33,8 @@ Process::Process(Runtime& runtime, const Host& host, guard::Client guard, OnExit
 asio::awaitable<void> Process::attach() {
     const auto status = co_await guard_.confirmed(guard_.client().status());
     if (!status) {
-        runtime_.log().error("guard", fmt::format("cannot ask the guard: {}", status.error().message));
+        runtime_.log().error("guard",
+                             fmt::format("cannot send a request to the guard: {}", status.error().message));
     } else if (status->phase == guard::PostmasterPhase::none) {
         if (const Status adopted = co_await adopt_running(); !adopted)
             runtime_.log().error("guard", adopted.error().message);
@@ -44,8 +45,9 @@ asio::awaitable<void> Process::attach() {
 asio::awaitable<void> Process::let_go(Then done) {
     const auto confirmed = co_await guard_.confirmed(guard_.client().let_go());
     if (!confirmed)
-        runtime_.log().warning("let-go", "PostgreSQL ends with its agent, although the cluster is paused: " +
-                                             confirmed.error().message);
+        runtime_.log().warning("let-go",
+                               "PostgreSQL will stop with its agent, although the cluster is paused: " +
+                                   confirmed.error().message);
     if (!runtime_.closed()) done();
 }
 
@@ -67,10 +69,9 @@ Async<void> Process::disarm() {
 Async<void> Process::arm_for_promotion() {
     PGHERD_CO_TRY(const guard::GuardStatus status, co_await guard_.confirmed(guard_.client().status()));
     if (status.phase != guard::PostmasterPhase::running)
-        co_return fail(ErrorCode::conflict, "cannot promote: PostgreSQL does not run");
+        co_return fail(ErrorCode::conflict, "cannot promote: PostgreSQL is not running");
     if (status.deadline == guard::kDisarmed)
-        co_return fail(ErrorCode::conflict,
-                       "cannot promote: there is no deadline by which a primary would be stopped");
+        co_return fail(ErrorCode::conflict, "cannot promote: no fencing deadline is set");
     PGHERD_CO_CHECK(co_await guard_.confirmed(guard_.client().arm(status.deadline, true)));
     may_be_primary_ = true;
     co_return Status{};
@@ -141,13 +142,14 @@ Result<bool> Process::in_use() const {
 
 std::string Process::why_it_ended() const {
     if (!exit_text_.empty()) return fmt::format("could not be executed: {}", exit_text_);
-    if (WIFSIGNALED(last_exit_)) return fmt::format("was ended by signal {}", WTERMSIG(last_exit_));
-    return fmt::format("exited with code {} (its log says why)", WEXITSTATUS(last_exit_));
+    if (WIFSIGNALED(last_exit_)) return fmt::format("was terminated by signal {}", WTERMSIG(last_exit_));
+    return fmt::format("exited with code {} (see the server log)", WEXITSTATUS(last_exit_));
 }
 
 void Process::on_report(const guard::Report& report) {
     if (report.type == guard::ReportType::fenced) {
-        runtime_.log().error("postgres-fenced", "the guard has killed PostgreSQL: its deadline had passed");
+        runtime_.log().error("postgres-fenced",
+                             "the guard killed PostgreSQL: its fencing deadline had passed");
         runtime_.emit(PostgresEvent::guard_fenced);
         return;
     }
@@ -163,7 +165,7 @@ void Process::on_report(const guard::Report& report) {
     on_exit_(backend_crashed);
     if (told_to_end_) return;
     runtime_.log().warning("postgres-died",
-                           fmt::format("PostgreSQL has ended by itself: it {}", why_it_ended()));
+                           fmt::format("PostgreSQL stopped unexpectedly: it {}", why_it_ended()));
     runtime_.emit(PostgresEvent::postmaster_died);
 }
 

@@ -99,7 +99,7 @@ Async<void> Promotion::end_recovery() {
         if (process_.gone())
             co_return fail(fmt::format("cannot promote: PostgreSQL {}", process_.why_it_ended()));
         if (boottime_now() >= deadline)
-            co_return fail(ErrorCode::timeout, "PostgreSQL does not finish its promotion in time",
+            co_return fail(ErrorCode::timeout, "timed out waiting for PostgreSQL to finish promotion",
                            Certainty::maybe_done);
         if (boottime_now() >= wake_at) {
             wake_startup(process_.pid());

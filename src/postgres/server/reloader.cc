@@ -51,16 +51,16 @@ Async<void> Reloader::reload() {
     PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot reload: {} is no complete instance", host_.data_dir()));
+                       fmt::format("cannot reload: {} is not a complete data directory", host_.data_dir()));
     PGHERD_CO_CHECK(co_await configuration_.write());
     if (process_.gone()) co_return Status{};
     co_return co_await process_.send_signal(SIGHUP);
 }
 
 Async<void> Reloader::follow(Upstream upstream) {
-    if (process_.gone()) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL does not run");
+    if (process_.gone()) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL is not running");
     PGHERD_CO_TRY(const bool standby, is_there(host_.data_dir() + "/standby.signal"));
-    if (!standby) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL is no standby");
+    if (!standby) co_return fail(ErrorCode::conflict, "cannot follow: PostgreSQL is not a standby");
     configuration_.set_spec(StartSpec{.standby = true, .upstream = std::move(upstream)});
     // Every supported version accepts a new primary_conninfo on reload.
     PGHERD_CO_CHECK(co_await configuration_.write());
@@ -71,7 +71,7 @@ Async<void> Reloader::follow(Upstream upstream) {
 }
 
 Async<void> Reloader::await_standbys(std::vector<std::string> slots) {
-    if (process_.gone()) co_return fail(ErrorCode::conflict, "PostgreSQL does not run");
+    if (process_.gone()) co_return fail(ErrorCode::conflict, "PostgreSQL is not running");
     configuration_.set_awaited_slots(std::move(slots));
     co_return co_await apply();
 }

@@ -117,8 +117,8 @@ Async<void> Replay::end_readers(Connection& session, StartupWait startup, Instan
     for (std::size_t row = 0; row < found.rows.size(); ++row)
         readers.push_back(process_in(found, row, "pid"));
     if (readers.empty()) co_return Status{};
-    runtime_.log().warning(
-        "readers-ended", fmt::format("sessions that hold up replay are ended: {}", fmt::join(readers, ", ")));
+    runtime_.log().warning("readers-ended", fmt::format("terminating sessions that block WAL replay: {}",
+                                                        fmt::join(readers, ", ")));
     for (const pid_t reader : readers) terminate_process(reader);
     co_await await_processes_end(readers, std::min(deadline, after(milliseconds(500))));
     // It sleeps for up to a second between its own looks. This signal only wakes it.
@@ -133,14 +133,14 @@ Async<Replay::Step> Replay::push(std::unique_ptr<Connection>& session, Duration 
     skip_silent_archive(archive_patience);
     if (commands_.end_other_command(std::max(archive_patience, kCommandPatience)))
         runtime_.log().warning("recovery-command-ended",
-                               "recovery_end_command or restore_command hangs, and is ended");
+                               "terminated a hung recovery_end_command or restore_command");
     if (!session || !session->ok()) {
         PGHERD_CO_TRY(session, co_await sessions_.connect(deadline));
     }
     // Unless it sleeps, it may not have noticed yet that the former readers are gone.
     const bool sleeps = run_state(find_process(process_.pid(), ProcessKind::startup)) == 'S';
     PGHERD_CO_TRY(const Table answer, co_await session->query(kReplayQuestion, deadline));
-    if (answer.rows.empty()) co_return fail(ErrorCode::conflict, "PostgreSQL is no standby any more");
+    if (answer.rows.empty()) co_return fail(ErrorCode::conflict, "PostgreSQL is no longer a standby");
     Step step{.startup = {process_in(answer, 0, "pid"), answer.at(0, "wait_event_type"),
                           answer.at(0, "wait_event")},
               .received = parse_lsn(answer.at(0, "received")).value_or(Lsn{}),
@@ -152,7 +152,7 @@ Async<Replay::Step> Replay::push(std::unique_ptr<Connection>& session, Duration 
         PGHERD_CO_CHECK(co_await end_readers(*session, step.startup, deadline));
     if (step.obstacle == ReplayObstacle::paused) {
         runtime_.log().warning("replay-resumed",
-                               "replay was paused, and is resumed: the cluster waits for it");
+                               "resuming paused WAL replay because the cluster is waiting for it");
         PGHERD_CO_CHECK(co_await session->query("SELECT pg_wal_replay_resume()", deadline));
     }
     co_return step;
@@ -164,13 +164,14 @@ Async<void> Replay::catch_up(Duration archive_patience, Instant deadline) {
     while (true) {
         PGHERD_CO_TRY(const Step step, co_await push(session, archive_patience, after(seconds(1))));
         if (step.obstacle == ReplayObstacle::low_limits)
-            co_return fail(ErrorCode::conflict, "replay goes on only after a restart with higher limits");
+            co_return fail(ErrorCode::conflict,
+                           "WAL replay cannot continue until a restart with higher limits");
         if (!goal.valid()) goal = step.received;
         const bool reached = step.startup.waits_for_wal() || (goal.valid() && step.replayed >= goal);
         if (step.obstacle ? step.obstacle == ReplayObstacle::delay : reached) co_return Status{};
         if (boottime_now() >= deadline) {
             if (!step.obstacle) co_return Status{};
-            co_return fail(ErrorCode::timeout, "replay is still held up");
+            co_return fail(ErrorCode::timeout, "WAL replay is still blocked");
         }
         co_await pause_for(milliseconds(step.obstacle == ReplayObstacle::readers ? 2 : 10));
     }
@@ -196,7 +197,8 @@ Async<void> Replay::await_receiver_end() {
         }
         if (step.obstacle) deadline = std::min(limit, after(seconds(2)));
         if (boottime_now() >= deadline)
-            co_return fail(ErrorCode::timeout, "PostgreSQL has not left its former upstream in time");
+            co_return fail(ErrorCode::timeout,
+                           "timed out waiting for PostgreSQL to disconnect from its previous upstream");
         co_await pause_for(milliseconds(step.obstacle == ReplayObstacle::restore_command ? 10 : 1));
     }
 }
@@ -213,7 +215,7 @@ void Replay::end_cleanup_command() {
     if (observer_.has_cleanup_command() &&
         kill_descendants(find_process(process_.pid(), ProcessKind::checkpointer)))
         runtime_.log().warning("recovery-command-ended",
-                               "archive_cleanup_command holds up a checkpoint, and is ended");
+                               "terminated archive_cleanup_command because it was blocking a checkpoint");
 }
 
 }  // namespace pgherd::postgres

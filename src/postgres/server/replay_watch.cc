@@ -18,16 +18,16 @@ constexpr Duration kLongestArchivePatience = std::chrono::minutes(10);
 std::string_view reason_and_remedy(ReplayObstacle obstacle) {
     switch (obstacle) {
         case ReplayObstacle::readers:
-            return "a query on this standby conflicts with it; end the query, or lower "
+            return "a query on this standby conflicts with recovery; cancel the query, or lower "
                    "max_standby_streaming_delay";
         case ReplayObstacle::paused: return "it is paused; run SELECT pg_wal_replay_resume() on this standby";
         case ReplayObstacle::low_limits:
             return "max_connections or another limit is lower than on the primary; restart this standby";
-        case ReplayObstacle::restore_command: return "restore_command does not end; repair the archive";
+        case ReplayObstacle::restore_command: return "restore_command is hanging; repair the archive";
         case ReplayObstacle::delay:
         case ReplayObstacle::unknown: break;
     }
-    return "the startup process does not run; look at this member's disk, and restart it";
+    return "the startup process is making no progress; check this member's disk, and restart the member";
 }
 
 bool is_stopped(const StartupWait& startup) {
@@ -52,7 +52,7 @@ bool Replay::look_at_commands() {
 bool Replay::skip_silent_archive(Duration patience) {
     if (!commands_.skip_silent_archive(patience)) return false;
     runtime_.log().warning("archive-skipped",
-                           "restore_command delivers nothing, so PostgreSQL goes on without it for a while");
+                           "restore_command is not returning any WAL, so it is temporarily skipped");
     return true;
 }
 
@@ -81,7 +81,8 @@ void Replay::note_standstill(std::optional<ReplayObstacle> obstacle, pid_t start
     const Duration lasts = now - standstill_since_;
     if (lasts >= kStandstill) state.replay_held = obstacle;
     if (obstacle && obstacle != ReplayObstacle::delay && lasts >= kTroublingStandstill)
-        runtime_.troubles()["replay"] = fmt::format("replay stands still: {}", reason_and_remedy(*obstacle));
+        runtime_.troubles()["replay"] =
+            fmt::format("WAL replay is stalled: {}", reason_and_remedy(*obstacle));
     else
         runtime_.troubles().erase("replay");
 }

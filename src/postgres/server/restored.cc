@@ -27,7 +27,7 @@ Result<std::string> keep_former_data(const std::string& data_dir) {
     std::filesystem::rename(restored_path(data_dir), place, error);
     if (error)
         return fail(
-            fmt::format("cannot rename the data from before the restore to {}: {}", place, error.message()));
+            fmt::format("cannot rename the pre-restore data directory to {}: {}", place, error.message()));
     return place;
 }
 
@@ -62,21 +62,21 @@ Async<void> RestoredData::check_restored() {
     PGHERD_CO_TRY(const DataDirectory state, examine(restored));
     PGHERD_CO_TRY(const bool marked, is_there(restored_mark(restored)));
     if (state != DataDirectory::valid || !marked)
-        co_return fail(ErrorCode::invalid, fmt::format("there is no restored instance in {}", restored));
+        co_return fail(ErrorCode::invalid,
+                       fmt::format("there is no restored data directory in {}", restored));
     struct stat data{}, beside{};
     if (::stat(host_.data_dir().c_str(), &data) != 0 || ::stat(restored.c_str(), &beside) != 0 ||
         data.st_dev != beside.st_dev)
-        co_return fail(ErrorCode::invalid,
-                       fmt::format("{} is a mount point, which cannot be exchanged for restored data; a "
-                                   "directory in it could",
-                                   host_.data_dir()));
+        co_return fail(ErrorCode::invalid, fmt::format("{} is a mount point, so it cannot be swapped with "
+                                                       "the restored data; use a subdirectory instead",
+                                                       host_.data_dir()));
     PGHERD_CO_TRY(const Binaries programs, host_.binaries());
     PGHERD_CO_TRY(const ControlData found, co_await read_controldata(host_.identity(), programs, restored));
     PGHERD_CO_TRY(const ControlData own, co_await control_.read());
     if (found.system_id != own.system_id)
         co_return fail(ErrorCode::invalid, "the restored instance belongs to another cluster");
     if (found.state != ControlState::shut_down)
-        co_return fail(ErrorCode::invalid, "the restored instance was not shut down in order");
+        co_return fail(ErrorCode::invalid, "the restored instance was not shut down cleanly");
     co_return Status{};
 }
 
@@ -114,7 +114,8 @@ Async<void> RestoredData::start_restored(StartSpec spec, Instant deadline) {
         PGHERD_CO_CHECK(exchange());
     }
     PGHERD_CO_CHECK(co_await startup_.start(std::move(spec), host_.config().postgres.pg_ctl_timeout));
-    co_return std::unexpected(with_context(std::move(started).error(), "the former data is back"));
+    co_return std::unexpected(
+        with_context(std::move(started).error(), "reverted to the previous data directory"));
 }
 
 Async<void> RestoredData::restart_restored(Duration timeout) {
@@ -126,7 +127,7 @@ Async<void> RestoredData::restart_restored(Duration timeout) {
         co_await start_restored(configuration_.spec().value_or(StartSpec{.standby = false}), deadline));
     PGHERD_CO_CHECK(remove_file(restored_mark(host_.data_dir())));
     if (const auto former = keep_former_data(host_.data_dir()); former)
-        log_.info("former-data", fmt::format("the data from before the restore is kept in {}", *former));
+        log_.info("former-data", fmt::format("the pre-restore data directory is kept in {}", *former));
     else
         log_.warning("former-data", former.error().message);
     co_return Status{};

@@ -131,7 +131,7 @@ Async<void> Rewinding::rewind_without_common_wal(const Upstream& source, const P
     };
     auto prepared = prepare();
     if (!prepared) {
-        runtime_.log().warning("rewind", "pg_rewind copies all WAL files: " + prepared.error().message);
+        runtime_.log().warning("rewind", "pg_rewind will copy all WAL files: " + prepared.error().message);
         co_return co_await run_rewind(source, sql::conninfo_text(sessions_.rewind_conninfo(source)),
                                       progress);
     }
@@ -168,7 +168,7 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
     PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot rewind: {} is no complete instance", host_.data_dir()));
+                       fmt::format("cannot rewind: {} is not a complete data directory", host_.data_dir()));
     // Single-user mode, in which pg_rewind would run crash recovery, damages an instance that starts from a
     // backup.
     PGHERD_CO_TRY(const bool starts_from_backup, is_there(host_.data_dir() + "/backup_label"));
@@ -184,7 +184,8 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
     PGHERD_CO_CHECK(host_.binaries());
     bool copied = false;
     if ((co_await copy_is_quicker(source)).value_or(false)) {
-        runtime_.log().info("rewind", "the database is small beside its WAL, so it is copied instead");
+        runtime_.log().info(
+            "rewind", "the database is small compared to its WAL, so it is re-cloned instead of rewound");
         if (const Status replaced = co_await replace_by_copy(source, progress); !replaced)
             runtime_.log().warning("rewind", replaced.error().message);
         PGHERD_CO_TRY(copied, is_there(host_.data_dir() + "/backup_label"));

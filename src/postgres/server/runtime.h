@@ -66,7 +66,7 @@ asio::awaitable<void> Runtime::answer(std::shared_ptr<void>, Async<T> operation,
         while (!begun_) co_await begun_changed_.wait(after(std::chrono::seconds(5)));
         result.emplace(co_await std::move(operation));
     } catch (const std::exception& error) {
-        if (!closed_) result.emplace(fail(std::string("cannot do this: ") + error.what()));
+        if (!closed_) result.emplace(fail(std::string("unexpected error: ") + error.what()));
     }
     if (result && !closed_) done(std::move(*result));
 }

@@ -60,9 +60,10 @@ Async<std::unique_ptr<Connection>> Sessions::connect(Instant deadline, Connectio
     if (connection) own_sessions_.push_back((*connection)->session_process());
     if (own_sessions_.size() > kRemembered) own_sessions_.pop_front();
     if (connection || !sql::refused_by_hba(connection.error())) co_return connection;
-    co_return std::unexpected(with_context(
-        std::move(connection).error(),
-        fmt::format("postgresql.pg_hba must let the agent in, as \"{}\" from {}", superuser.username, host)));
+    co_return std::unexpected(
+        with_context(std::move(connection).error(),
+                     fmt::format("postgresql.pg_hba must allow the agent to connect as \"{}\" from {}",
+                                 superuser.username, host)));
 }
 
 Async<Table> Sessions::query(std::string sql, Instant deadline, ConnectionParameters extra) {

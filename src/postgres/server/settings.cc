@@ -69,7 +69,7 @@ std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) 
     result.merge(overruled_parameters(checked_));
     if (access_left_out)
         result["pg_hba"] =
-            "the users' `from` and tls.required need lines in it, but it is a file of your own";
+            "the users' `from` and tls.required need entries in it, but the file is not managed by pgherd";
     if (setback())
         for (const auto& name : setback_->differences()) result[name] = setback_->why;
     return result;
@@ -98,7 +98,7 @@ Async<void> Settings::leave_out_refused() {
     }
     if (!refused->empty() && *refused != refused_)
         log_.warning("parameters-refused",
-                     "PostgreSQL runs without parameters that it refuses: " + in_words(*refused));
+                     "ignoring parameters that PostgreSQL rejects: " + in_words(*refused));
     refused_ = *refused;
     checked_ = wanted;
     co_return Status{};
@@ -138,10 +138,9 @@ Async<bool> Settings::go_back(bool everything, std::string why) {
     }
     if (setback.instead == in_effect()) co_return false;
     setback_ = std::move(setback);
-    log_.error(
-        "settings-taken-back",
-        fmt::format("PostgreSQL gets back its former {}, as it does not start with the new settings: {}",
-                    join(setback_->differences(), ", "), setback_->why));
+    log_.error("settings-taken-back",
+               fmt::format("reverting {} because PostgreSQL does not start with the new settings: {}",
+                           join(setback_->differences(), ", "), setback_->why));
     co_return true;
 }
 

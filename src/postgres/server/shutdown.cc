@@ -92,9 +92,9 @@ Async<void> Shutdown::leave_stragglers(const MemberName& successor, Instant dead
                                   standbys, everything, quote_literal(successor.text())),
                       deadline));
     for (std::size_t row = 0; row < left.rows.size(); ++row)
-        log_.warning(
-            "standby-left-behind",
-            left.at(row, "application_name") + " is cut off or far behind, so the stop does not wait for it");
+        log_.warning("standby-left-behind",
+                     left.at(row, "application_name") +
+                         " is unreachable or far behind, so the shutdown does not wait for it");
     co_return Status{};
 }
 
@@ -172,19 +172,19 @@ Async<void> Shutdown::see_shutdown_through(ShutdownPlan plan, Instant deadline) 
         else
             co_await process_.changed().wait(next_look);
         if (process_.gone()) co_return Status{};
-        if (boottime_now() >= deadline) co_return fail(ErrorCode::timeout, "it does not stop in time");
+        if (boottime_now() >= deadline) co_return fail(ErrorCode::timeout, "the shutdown timed out");
         const std::vector<std::string> archive_status{host_.data_dir() + "/pg_wal/archive_status"};
         const ShutdownStep step = watch.look(boottime_now(), control_state(host_.data_dir()),
                                              server_processes(process_.pid()), file_stamp(archive_status));
-        if (step.gives_up) co_return fail(ErrorCode::timeout, "one of its processes does not end");
+        if (step.gives_up) co_return fail(ErrorCode::timeout, "one of its processes does not exit");
         replay_.end_cleanup_command();
         if (!step.senders.empty())
-            log_.warning("sender-ended", fmt::format("these WAL senders hold up the stop, and are ended: {}",
+            log_.warning("sender-ended", fmt::format("terminating WAL senders that block the shutdown: {}",
                                                      fmt::join(step.senders, ", ")));
         for (const pid_t sender : step.senders) terminate_process(sender);
         if (step.archiver == 0) continue;
         log_.warning("archiver-ended",
-                     "the stop does not wait for the archive; WAL files are archived later");
+                     "shutting down without waiting for the archiver; WAL files will be archived later");
         // The archiver exits cleanly when its command is killed. With archive_library there is no command.
         if (!kill_descendants(step.archiver)) ::kill(step.archiver, SIGKILL);
     }
@@ -216,7 +216,8 @@ Async<void> Shutdown::stop(StopMode mode, std::optional<MemberName> successor, I
     } else if (!process_.gone()) {
         const Status stopped = co_await see_shutdown_through(std::move(plan), deadline);
         if (!stopped)
-            log_.warning("stop-immediate", "PostgreSQL is ended at once: " + stopped.error().message);
+            log_.warning("stop-immediate",
+                         "forcing an immediate shutdown of PostgreSQL: " + stopped.error().message);
     }
     for (int signal = SIGQUIT; !process_.gone(); signal = SIGKILL) {
         static_cast<void>(co_await process_.send_signal(signal));

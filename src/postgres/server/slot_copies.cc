@@ -182,7 +182,7 @@ Async<void> Slots::fetch_copies(Upstream source, std::vector<std::string> names)
         PGHERD_CO_CHECK(
             install_slot(host_.identity(), slot_directory(host_.data_dir(), copy.name), copy.state));
         outdated_.erase(copy.name);
-        runtime_.log().info("logical-slot-copied", fmt::format("the logical slot {} was copied", copy.name));
+        runtime_.log().info("logical-slot-copied", fmt::format("copied logical slot {}", copy.name));
     }
     co_return Status{};
 }

@@ -37,7 +37,7 @@ asio::awaitable<void> Slots::before_planned_stop() {
         "SELECT slot_name, confirmed_flush_lsn FROM pg_replication_slots WHERE slot_type = 'logical'",
         after(std::chrono::seconds(1)));
     if (!slots) {
-        runtime_.log().warning("logical-slots", "cannot see where the slots end: " + slots.error().message);
+        runtime_.log().warning("logical-slots", "cannot read the slot positions: " + slots.error().message);
         co_return;
     }
     for (std::size_t row = 0; row < slots->rows.size(); ++row)
@@ -96,7 +96,8 @@ Async<void> Slots::leave_gap(std::unique_ptr<Connection> session) {
         // The file is there until the last WAL has been replayed, however long that takes.
         if (promoted_by == Instant{} || exists(trigger))
             promoted_by = after(host_.config().postgres.pg_ctl_timeout);
-        if (boottime_now() >= promoted_by) co_return fail(ErrorCode::timeout, "PostgreSQL is not promoted");
+        if (boottime_now() >= promoted_by)
+            co_return fail(ErrorCode::timeout, "timed out waiting for PostgreSQL to be promoted");
         PGHERD_CO_TRY(const Table switched,
                       co_await session->query_prepared("SELECT pg_switch_wal() WHERE NOT pg_is_in_recovery()",
                                                        promoted_by));

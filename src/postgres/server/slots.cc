@@ -131,8 +131,8 @@ Async<void> Slots::sync_slots(std::map<std::string, Lsn> wanted) {
         if (done && change.drop && !done->rows.empty() && !wanted.contains(change.slot))
             ours.erase(change.slot);
         if (!done && result)
-            result =
-                std::unexpected(with_context(std::move(done).error(), "cannot keep the replication slots"));
+            result = std::unexpected(
+                with_context(std::move(done).error(), "cannot maintain the replication slots"));
     }
     slot_session_ = std::move(session);
     slot_session_until_ = after(kSlotSessionKept);

@@ -135,7 +135,7 @@ Async<Lsn> Reloader::confirm_standby_names(const std::string& names, bool switch
             break;
         if (boottime_now() >= deadline)
             co_return fail(ErrorCode::timeout,
-                           "PostgreSQL does not take over synchronous_standby_names in time",
+                           "timed out waiting for PostgreSQL to apply synchronous_standby_names",
                            Certainty::maybe_done);
         co_await pause_for(milliseconds(1));
     }
@@ -149,7 +149,8 @@ Async<Lsn> Reloader::confirm_standby_names(const std::string& names, bool switch
 Async<Lsn> Reloader::set_synchronous_standby_names(std::string names) {
     const Instant deadline = after(seconds(10));
     if (process_.gone())
-        co_return fail(ErrorCode::conflict, "cannot set synchronous_standby_names: PostgreSQL does not run");
+        co_return fail(ErrorCode::conflict,
+                       "cannot set synchronous_standby_names: PostgreSQL is not running");
     PGHERD_CO_CHECK(co_await learn_upstream());
     const bool switched_on = !names.empty() && !configuration_.synchronous();
     configuration_.want_standby_names(names);

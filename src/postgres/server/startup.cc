@@ -90,7 +90,7 @@ Async<void> Startup::await_ready(Instant deadline) {
             ((*lock)->status == "ready" || (*lock)->status == "standby"))
             co_return Status{};
         if (boottime_now() >= deadline)
-            co_return fail(ErrorCode::timeout, "PostgreSQL does not accept connections yet");
+            co_return fail(ErrorCode::timeout, "PostgreSQL is not yet accepting connections");
         replay_.watch_archive();
         co_await watch.wait(std::min(deadline, after(milliseconds(250))));
     }
@@ -175,7 +175,8 @@ Async<void> Startup::launch(bool as_primary, Instant deadline) {
 Async<void> Startup::start(StartSpec spec, Duration timeout) {
     const Instant deadline = after(timeout);
     if (!process_.gone())
-        co_return fail(ErrorCode::conflict, "cannot start PostgreSQL: it runs already, or is not gone yet");
+        co_return fail(ErrorCode::conflict,
+                       "cannot start PostgreSQL: it is already running or has not exited yet");
     PGHERD_CO_TRY(const auto postmaster, running_postmaster(host_.data_dir()));
     if (postmaster) {
         PGHERD_CO_CHECK(co_await process_.adopt(*postmaster));
@@ -184,12 +185,13 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
     PGHERD_CO_TRY(const auto single, running_single_user(host_.data_dir()));
     if (single)
         co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot start PostgreSQL: process {} works in {} in single-user mode",
+                       fmt::format("cannot start PostgreSQL: process {} is using {} in single-user mode",
                                    *single, host_.data_dir()));
     PGHERD_CO_TRY(const DataDirectory state, examine(host_.data_dir()));
     if (state != DataDirectory::valid)
-        co_return fail(ErrorCode::conflict,
-                       fmt::format("cannot start PostgreSQL: {} is no complete instance", host_.data_dir()));
+        co_return fail(
+            ErrorCode::conflict,
+            fmt::format("cannot start PostgreSQL: {} is not a complete data directory", host_.data_dir()));
     PGHERD_CO_CHECK(check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())));
     if (has_rewind_scratch(host_.data_dir()))
         PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
@@ -218,12 +220,12 @@ Async<void> Startup::restart(Duration timeout) {
     StartSpec spec = configuration_.spec().value_or(StartSpec{.standby = true});
     if (!spec.standby && !settings_.dynamic().pause &&
         control_state(host_.data_dir()) != ControlState::shut_down)
-        co_return fail("PostgreSQL did not shut down cleanly, so the agent recovers it as after a crash");
+        co_return fail("PostgreSQL did not shut down cleanly, so the agent will run crash recovery");
     settings_.drop_setback();
     PGHERD_CO_CHECK(co_await start(std::move(spec), std::max<Duration>(left_until(deadline), seconds(5))));
     if (const auto& setback = settings_.last_setback())
         co_return fail(ErrorCode::invalid,
-                       "PostgreSQL runs again, with its former settings: " + setback->why);
+                       "PostgreSQL was restarted with its previous settings: " + setback->why);
     co_return Status{};
 }
 

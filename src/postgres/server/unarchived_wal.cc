@@ -105,8 +105,9 @@ Async<void> UnarchivedWal::keep_ready_files() {
 
 asio::awaitable<void> UnarchivedWal::keep() {
     if (const Status kept = co_await keep_ready_files(); !kept)
-        runtime_.log().warning("wal-not-archived", "the archive may lack WAL files, so make a new backup: " +
-                                                       kept.error().message);
+        runtime_.log().warning(
+            "wal-not-archived",
+            "WAL files may be missing from the archive, so take a new backup: " + kept.error().message);
 }
 
 // The program tells it, so that ALTER SYSTEM counts and no server need run.
@@ -119,8 +120,8 @@ Async<std::string> UnarchivedWal::archive_command() {
                                                "--config-file=" + host_.config_dir() + "/postgresql.conf"},
                                       .environment = tool_environment(host_.identity(), {"LC_ALL=C"})},
                                      after(std::chrono::seconds(10))));
-    if (!told.succeeded()) co_return fail("cannot learn archive_command: postgres " + told.describe());
-    if (trim(told.output).empty()) co_return fail("there is no archive_command");
+    if (!told.succeeded()) co_return fail("cannot determine archive_command: postgres " + told.describe());
+    if (trim(told.output).empty()) co_return fail("archive_command is not set");
     co_return std::string(trim(told.output));
 }
 
@@ -144,7 +145,7 @@ Async<void> UnarchivedWal::archive(Instant deadline) {
             std::min(deadline, after(kOneFile)));
         if (!ran || !ran->succeeded())
             co_return fail(fmt::format("cannot archive {}: archive_command {}", name,
-                                       ran ? ran->describe() : "does not end in time"));
+                                       ran ? ran->describe() : "timed out"));
         PGHERD_CO_CHECK(remove_file(status_file(directory, name, "ready")));
         PGHERD_CO_CHECK(remove_file(fmt::format("{}/{}", directory, name)));
         waits_since_ = boottime_now();
@@ -174,7 +175,8 @@ void UnarchivedWal::resume_archiving(const PostgresState& state) {
             if (waits())
                 runtime_.log().warning(
                     "wal-not-archived",
-                    fmt::format("archive_command does not get the WAL of the former data in {}", directory_));
+                    fmt::format("the WAL of the previous data directory in {} will not be archived",
+                                directory_));
             directory_ = std::move(own);
             waits_since_ = boottime_now();
         }
@@ -182,9 +184,9 @@ void UnarchivedWal::resume_archiving(const PostgresState& state) {
     if (waits() && !is_there(directory_).value_or(true)) directory_.clear();
     if (waits() && boottime_now() - waits_since_ >= kTroublingWait)
         runtime_.troubles()["archive"] = fmt::format(
-            "WAL files of this former primary are not archived ({}); repair the archive, or "
-            "archive the files in {} by hand and remove that directory",
-            failure_.empty() ? "archive_command does not end" : failure_, directory_);
+            "WAL files of this former primary are not archived ({}); repair the archive, or archive the "
+            "files in {} manually and remove that directory",
+            failure_.empty() ? "archive_command is hanging" : failure_, directory_);
     else
         runtime_.troubles().erase("archive");
     if (waits() && state.running() && boottime_now() >= next_attempt_ && !std::exchange(archives_, true))
@@ -207,9 +209,8 @@ Async<void> UnarchivedWal::archive_with_last_checkpoint() {
     const Instant deadline = after(kRemainingWal);
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
     if (!process_.gone() || control.state != ControlState::shut_down)
-        co_return fail(
-            ErrorCode::conflict,
-            "cannot archive the last WAL file: PostgreSQL was not shut down in order as a primary");
+        co_return fail(ErrorCode::conflict,
+                       "cannot archive the last WAL file: PostgreSQL was not shut down cleanly as a primary");
     PGHERD_CO_CHECK(co_await keep_ready_files());
     PGHERD_CO_TRY(std::string last, wal_file_name(host_.data_dir(), {control.timeline, control.checkpoint}));
     const std::string done = status_file(host_.data_dir() + "/pg_wal", last, "done");
@@ -233,7 +234,7 @@ Async<void> UnarchivedWal::archive_complete_files() {
         co_return co_await archive(after(kRemainingWal));
     if (const Status archived = co_await archive(after(kBeforeUpgrade)); !archived)
         runtime_.log().warning("wal-not-archived",
-                               "the steward tries again after the upgrade: " + archived.error().message);
+                               "the steward will retry after the upgrade: " + archived.error().message);
     co_return Status{};
 }
 

@@ -29,7 +29,7 @@ Async<std::string> fetch_piece(const UpgradePlan& plan, std::size_t number) {
     struct Shared {
         explicit Shared(const asio::any_io_executor& executor) : arrived(executor) {}
         Wakeup arrived;
-        Result<std::string> bytes = fail(ErrorCode::timeout, "the leader does not answer");
+        Result<std::string> bytes = fail(ErrorCode::timeout, "the leader is not responding");
     };
     const auto shared = std::make_shared<Shared>(co_await asio::this_coro::executor);
     plan.fetch(number, [shared](Result<std::string> bytes) {
@@ -157,7 +157,7 @@ Result<upgrade::Settings> Upgrade::settings_in_files() const {
 }
 
 Status Upgrade::write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const {
-    if (sockets.empty()) return fail("cannot make a directory in /tmp");
+    if (sockets.empty()) return fail("cannot create a directory in /tmp");
     const upgrade::ScratchPlace place{.hba_file = workspace_.path("hba.conf"),
                                       .ident_file = workspace_.path("ident.conf"),
                                       .socket_dir = sockets};
@@ -198,9 +198,9 @@ Async<void> Upgrade::check_settings(const upgrade::Job& job) {
     for (const auto& [name, why] : refused) {
         const auto found = files.settings.find(name);
         const bool in_own_file = found == files.settings.end() || found->second.place.starts_with(own_file);
-        sentences.push_back(fmt::format(
-            "PostgreSQL {} refuses the parameter {}: {}. Change or remove it in {}.", job.target.major(),
-            name, why, in_own_file ? "the cluster's configuration" : found->second.place));
+        sentences.push_back(fmt::format("PostgreSQL {} rejects parameter {}: {}. Change or remove it in {}.",
+                                        job.target.major(), name, why,
+                                        in_own_file ? "the cluster's configuration" : found->second.place));
     }
     if (!sentences.empty()) co_return fail(join(sentences, " "));
     co_return Status{};
@@ -238,7 +238,7 @@ Async<void> Upgrade::rehearse(const upgrade::Job& job, const UpgradePlan& plan) 
 
 Async<void> Upgrade::convert(const upgrade::Job& job) {
     PGHERD_CO_TRY(const bool used, process_.in_use());
-    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
+    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL is running");
     // Afterwards the repository takes only WAL of the new version.
     PGHERD_CO_CHECK(co_await unarchived_.archive_complete_files());
     PGHERD_CO_TRY(while_converting_, co_await observe(after(kSurveyLimit)));
@@ -251,7 +251,7 @@ Async<void> Upgrade::convert(const upgrade::Job& job) {
 
 Async<void> Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
     PGHERD_CO_TRY(const bool used, process_.in_use());
-    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL runs");
+    if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL is running");
     // An agent that was restarted may find half a copy.
     PGHERD_CO_CHECK(co_await job.with_files([this] { return workspace_.discard(); }));
     PGHERD_CO_CHECK(make_directory(job.identity, workspace_.root()));
@@ -261,7 +261,8 @@ Async<void> Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
 
 Async<std::string> Upgrade::piece(std::size_t number) {
     const auto manifest = manifest_;
-    if (!manifest || number > manifest->pieces()) co_return fail("this member has no such piece");
+    if (!manifest || number > manifest->pieces())
+        co_return fail("this member does not have the requested part of the catalogs");
     std::string bytes;
     PGHERD_CO_CHECK(co_await upgrade::with_files(runtime_.loop(), host_.identity(), [&]() -> Status {
         PGHERD_TRY(bytes, number == 0 ? upgrade::write_manifest(*manifest)
@@ -273,10 +274,10 @@ Async<std::string> Upgrade::piece(std::size_t number) {
 
 Status Upgrade::exchange() {
     PGHERD_TRY(const bool used, process_.in_use());
-    if (used) return fail(ErrorCode::conflict, "cannot exchange the data directory: PostgreSQL runs");
+    if (used) return fail(ErrorCode::conflict, "cannot swap the data directory: PostgreSQL is running");
     PGHERD_TRY(const Binaries present, host_.binaries());
     PGHERD_TRY(const std::optional<int> major, data_version(workspace_.beside()));
-    if (!major) return fail(fmt::format("there is no instance in {}", workspace_.beside()));
+    if (!major) return fail(fmt::format("there is no data directory in {}", workspace_.beside()));
     PGHERD_TRY(const Binaries next, noted_programs(host_.config().postgres, *major));
     PGHERD_CHECK(
         remember_programs(host_.identity(), host_.data_dir(), {next.directory(), present.directory()}));

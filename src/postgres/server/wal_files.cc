@@ -35,7 +35,7 @@ Status copy_beginning(const WalDirectory& wal, const WalCopy& copy, std::uint64_
         length -= static_cast<std::uint64_t>(sent);
     }
     if (length == 0 && ::fsync(to.get()) == 0) return {};
-    return fail(fmt::format("cannot fill up the WAL file {}{} from {}: {}", wal.path, copy.to, copy.from,
+    return fail(fmt::format("cannot complete WAL file {}{} from {}: {}", wal.path, copy.to, copy.from,
                             std::strerror(errno)));
 }
 

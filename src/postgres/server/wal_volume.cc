@@ -67,7 +67,7 @@ bool is_new_copy(const std::string& data_dir) {
 }
 
 Status copy_wal(const fs::path& from, const fs::path& to) {
-    if (!fs::create_directory(to, from)) return fail(fmt::format("{} exists already", to.string()));
+    if (!fs::create_directory(to, from)) return fail(fmt::format("{} already exists", to.string()));
     for (const auto& entry : fs::directory_iterator(from)) {
         if (entry.path().filename() == "lost+found") continue;
         std::error_code error;
@@ -82,7 +82,7 @@ Status copy_wal(const fs::path& from, const fs::path& to) {
     const Descriptor folder(::open(to.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (folder && ::syncfs(folder.get()) == 0) return {};
     return fail(
-        fmt::format("cannot bring {} to disk: {}", to.string(), std::generic_category().message(errno)));
+        fmt::format("cannot flush {} to disk: {}", to.string(), std::generic_category().message(errno)));
 }
 
 }  // namespace
@@ -101,10 +101,10 @@ Status check_linked_wal(const std::string& data_dir, const std::string& wal_dir)
         if (wal_dir.empty() || std::ranges::any_of(names, is_segment) || exists(data_dir + "/backup_label"))
             return {};
     }
-    return fail(fmt::format(
-        "cannot start PostgreSQL: its pg_wal links to {}, which {}; mount the volume that has this WAL, or "
-        "copy the member anew with `pgherd ctl reinit`",
-        target.string(), there ? "has no WAL files" : "is missing"));
+    return fail(
+        fmt::format("cannot start PostgreSQL: its pg_wal links to {}, which {}; mount the volume that "
+                    "contains this WAL, or re-clone the member with `pgherd ctl reinit`",
+                    target.string(), there ? "has no WAL files" : "is missing"));
 }
 
 Result<WalMove> WalMove::plan(const Identity& identity, const std::string& data_dir,

@@ -119,7 +119,7 @@ Result<ConnectionParameters> parse_connection_string(const std::string& text) {
     const std::unique_ptr<char, void (*)(void*)> message(why, PQfreemem);
     if (!options)
         return fail(ErrorCode::invalid,
-                    fmt::format("cannot read the connection string: {}", why ? trim(why) : "out of memory"));
+                    fmt::format("cannot parse the connection string: {}", why ? trim(why) : "out of memory"));
     ConnectionParameters parameters;
     for (const auto* option = options.get(); option->keyword; ++option)
         if (option->val) parameters[option->keyword] = option->val;
@@ -203,7 +203,7 @@ Async<void> Connection::connect(Instant deadline) {
         if (auto watched = watch_socket(executor); !watched) co_return watched;
         const bool ready = co_await wait_ready(
             *socket_, next == PGRES_POLLING_READING ? Wait::wait_read : Wait::wait_write, deadline);
-        if (!ready) co_return fail(ErrorCode::timeout, "cannot connect: no answer in time");
+        if (!ready) co_return fail(ErrorCode::timeout, "cannot connect: timed out");
         next = PQconnectPoll(connection_);
     }
     PQsetErrorVerbosity(connection_, PQERRORS_DEFAULT);
@@ -245,32 +245,32 @@ pid_t Connection::session_process() const {
 Async<void> Connection::send_all(Instant deadline) {
     while (true) {
         const int pending = PQflush(connection_);
-        if (pending < 0) co_return std::unexpected(failure("ask PostgreSQL"));
+        if (pending < 0) co_return std::unexpected(failure("query PostgreSQL"));
         if (pending == 0) co_return Status{};
         if (!co_await wait_ready(*socket_, Wait::wait_write, deadline))
-            co_return fail(ErrorCode::timeout, "PostgreSQL does not take a question in time");
+            co_return fail(ErrorCode::timeout, "timed out sending a query to PostgreSQL");
     }
 }
 
 Async<void> Connection::await_result(Instant deadline) {
     while (PQisBusy(connection_)) {
         if (!co_await wait_ready(*socket_, Wait::wait_read, deadline))
-            co_return fail(ErrorCode::timeout, "PostgreSQL does not answer in time");
-        if (!PQconsumeInput(connection_)) co_return std::unexpected(failure("ask PostgreSQL"));
+            co_return fail(ErrorCode::timeout, "timed out waiting for a response from PostgreSQL");
+        if (!PQconsumeInput(connection_)) co_return std::unexpected(failure("query PostgreSQL"));
     }
     co_return Status{};
 }
 
 Async<void> Connection::ping(Instant deadline) {
     if (!std::exchange(ok_, false))
-        co_return fail(ErrorCode::unavailable, "cannot ask PostgreSQL: no connection");
+        co_return fail(ErrorCode::unavailable, "cannot query PostgreSQL: no connection");
     if (!PQenterPipelineMode(connection_) || !PQpipelineSync(connection_))
-        co_return std::unexpected(failure("ask PostgreSQL"));
+        co_return std::unexpected(failure("query PostgreSQL"));
     PGHERD_CO_CHECK(co_await send_all(deadline));
     PGHERD_CO_CHECK(co_await await_result(deadline));
     PQclear(PQgetResult(connection_));
     ok_ = PQexitPipelineMode(connection_) != 0 && PQstatus(connection_) == CONNECTION_OK;
-    if (!ok_) co_return std::unexpected(failure("ask PostgreSQL"));
+    if (!ok_) co_return std::unexpected(failure("query PostgreSQL"));
     co_return Status{};
 }
 
@@ -330,13 +330,13 @@ Status Connection::begin_query() {
     server_error_ = {};
     // True again when the answer is complete.
     if (!std::exchange(ok_, false))
-        return fail(ErrorCode::unavailable, "cannot ask PostgreSQL: no connection");
+        return fail(ErrorCode::unavailable, "cannot query PostgreSQL: no connection");
     return {};
 }
 
 Async<Table> Connection::query(std::string sql, Instant deadline) {
     PGHERD_CO_CHECK(begin_query());
-    if (!PQsendQuery(connection_, sql.c_str())) co_return std::unexpected(failure("ask PostgreSQL"));
+    if (!PQsendQuery(connection_, sql.c_str())) co_return std::unexpected(failure("query PostgreSQL"));
     co_return co_await take_results(deadline);
 }
 
@@ -352,7 +352,7 @@ Async<Table> Connection::query(std::string sql, std::vector<std::string> paramet
     for (const std::string& parameter : parameters) values.push_back(parameter.c_str());
     if (!PQsendQueryParams(connection_, sql.c_str(), static_cast<int>(values.size()), nullptr, values.data(),
                            nullptr, nullptr, 0))
-        co_return std::unexpected(failure("ask PostgreSQL"));
+        co_return std::unexpected(failure("query PostgreSQL"));
     co_return co_await take_results(deadline);
 }
 
@@ -363,13 +363,13 @@ Async<Table> Connection::query_prepared(std::string sql, Instant deadline) {
     if (known == prepared_.end()) {
         PGHERD_CO_CHECK(begin_query());
         if (!PQsendPrepare(connection_, name.c_str(), sql.c_str(), 0, nullptr))
-            co_return std::unexpected(failure("ask PostgreSQL"));
+            co_return std::unexpected(failure("query PostgreSQL"));
         PGHERD_CO_CHECK(co_await take_results(deadline));
         prepared_.push_back(std::move(sql));
     }
     PGHERD_CO_CHECK(begin_query());
     if (!PQsendQueryPrepared(connection_, name.c_str(), 0, nullptr, nullptr, nullptr, 0))
-        co_return std::unexpected(failure("ask PostgreSQL"));
+        co_return std::unexpected(failure("query PostgreSQL"));
     co_return co_await take_results(deadline);
 }
 
@@ -384,13 +384,13 @@ Async<Table> Connection::take_results(Instant deadline) {
         const auto status = PQresultStatus(result.get());
         // libpq would give this result again and again.
         if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH)
-            co_return fail(ErrorCode::invalid, "cannot copy from or to a client here; psql can");
+            co_return fail(ErrorCode::invalid, "COPY from or to the client is not supported here; use psql");
         if (!last) continue;  // the first error is the answer
         if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY) {
             last = to_table(result.get());
             continue;
         }
-        last = std::unexpected(failure("ask PostgreSQL"));
+        last = std::unexpected(failure("query PostgreSQL"));
         const char* sqlstate = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
         if (!sqlstate) continue;
         last.error().sqlstate = SqlState(sqlstate);

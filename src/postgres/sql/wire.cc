@@ -17,7 +17,7 @@ SSL* tls_of(PGconn* connection) {
 
 Result<std::size_t> moved_or_broken(std::size_t moved, bool would_wait) {
     if (moved > 0 || would_wait) return moved;
-    return fail(ErrorCode::unavailable, "the connection to PostgreSQL has ended");
+    return fail(ErrorCode::unavailable, "the connection to PostgreSQL was closed");
 }
 
 Result<std::size_t> after_plain_call(ssize_t moved) {
@@ -33,7 +33,7 @@ Result<std::size_t> after_tls_call(const SSL* tls, int result, std::size_t moved
 }  // namespace
 
 Result<Wire> Wire::of(std::unique_ptr<Connection> session) {
-    if (PQgssEncInUse(session->connection_) != 0) return fail("GSSAPI encrypts the connection");
+    if (PQgssEncInUse(session->connection_) != 0) return fail("the connection is GSSAPI-encrypted");
     return Wire(std::move(session));
 }
 
@@ -68,7 +68,7 @@ Async<void> Wire::write(std::string_view bytes, Instant deadline) {
         PGHERD_CO_TRY(const std::size_t written, write_some(bytes));
         bytes.remove_prefix(written);
         if (written == 0 && !co_await wait_ready(socket(), StreamDescriptor::wait_write, deadline))
-            co_return fail(ErrorCode::timeout, "PostgreSQL takes nothing in time");
+            co_return fail(ErrorCode::timeout, "timed out sending data to PostgreSQL");
     }
     co_return Status{};
 }

@@ -71,7 +71,7 @@ std::vector<Span> spans_of(const Manifest& manifest, std::size_t number) {
 Result<std::string> inner_path(const Json& value) {
     const fs::path path(value.is_string() ? std::string(value.get_string()) : "");
     if (path.empty() || path.is_absolute() || std::ranges::count(path, fs::path("..")) > 0)
-        return invalid("the leader's manifest has a path outside of the data directory: " + to_text(value));
+        return invalid("the leader's manifest has a path outside the data directory: " + to_text(value));
     return path.string();
 }
 
@@ -187,13 +187,13 @@ void make_directories(const Manifest& manifest, const Instances& instances) {
 Status write_piece(const Manifest& manifest, const std::string& upgraded, std::size_t number,
                    std::string_view bytes) {
     for (const Span& span : spans_of(manifest, number)) {
-        if (bytes.size() < span.size) return fail("the leader has sent too little of its catalogs");
+        if (bytes.size() < span.size) return fail("the leader sent less catalog data than expected");
         std::ofstream file(upgraded + "/" + span.file->path, std::ios::binary | std::ios::app);
         if (!file.write(bytes.data(), static_cast<std::streamsize>(span.size)).flush())
             return fail(fmt::format("cannot write {}/{}; is the disk full?", upgraded, span.file->path));
         bytes.remove_prefix(span.size);
     }
-    if (!bytes.empty()) return fail("the leader has sent too much of its catalogs");
+    if (!bytes.empty()) return fail("the leader sent more catalog data than expected");
     return {};
 }
 
@@ -215,7 +215,7 @@ Status link_tables(const Manifest& manifest, const Instances& instances) {
     });
     for (const auto& [former, table] : manifest.tables)
         if (table.logged && !found.contains(former))
-            return fail(fmt::format("{}/{} is missing, which the primary has. Reinitialize this member.",
+            return fail(fmt::format("{}/{} is missing, but exists on the primary. Reinitialize this member.",
                                     instances.former, former));
     return {};
 }

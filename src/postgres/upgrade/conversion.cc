@@ -43,7 +43,8 @@ Async<Manifest> convert(const Job& job, std::string sockets) {
     PGHERD_CO_TRY(const ControlData former, co_await job.control(job.former, instances.former));
     if (former.next_transaction != before.next_transaction)
         co_return fail(
-            "Something has written to the database while pg_upgrade ran, and the standbys lack that.");
+            "The database was modified while pg_upgrade was running, and the standbys do not have those "
+            "changes.");
     PGHERD_CO_TRY(const ControlData upgraded, co_await job.control(job.target, instances.upgraded));
     lineage.push_back({.from = instances.from,
                        .to = instances.to,
@@ -79,7 +80,7 @@ Async<void> copy(const Job& job, SystemId system_id, std::function<Async<std::st
     PGHERD_CO_TRY(const ControlData former, co_await job.control(job.former, instances.former));
     PGHERD_CO_TRY(const ControlData upgraded, co_await job.control(job.target, instances.upgraded));
     if (upgraded.system_id != system_id)
-        co_return fail("The leader has sent the catalogs of another upgrade.");
+        co_return fail("The leader sent the catalogs of a different upgrade.");
     co_return co_await job.with_files([&]() -> Status {
         PGHERD_CHECK(link_tables(manifest, instances));
         return complete(job, upgraded, former.system_id);

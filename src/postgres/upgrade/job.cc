@@ -40,7 +40,7 @@ Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status(
         }
     };
     auto done = co_await call_on(worker, std::move(as_user), kLongestStep);
-    if (!done) co_return fail(ErrorCode::timeout, "the disk does not answer");
+    if (!done) co_return fail(ErrorCode::timeout, "the disk is not responding");
     co_return std::move(*done);
 }
 
@@ -49,7 +49,7 @@ std::string Job::session_options() const {
 }
 
 Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how, Duration limit) const {
-    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
+    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade is no longer running");
     how.argv = std::move(argv);
     how.working_directory = workspace.root();
     how.environment =
@@ -65,11 +65,11 @@ Async<void> Job::must_run(std::vector<std::string> argv, Duration limit) const {
     // The last line often says only that the program gives up.
     const std::string gist = gist_of(result.output);
     co_return fail(gist.empty() ? fmt::format("{} {}", name, result.describe())
-                                : fmt::format("{} has failed: {}", name, gist));
+                                : fmt::format("{} failed: {}", name, gist));
 }
 
 Async<ControlData> Job::control(const Binaries& programs, std::string directory) const {
-    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade has ended");
+    if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade is no longer running");
     co_return co_await read_controldata(identity, programs, std::move(directory), kLongestStep,
                                         {workspace.mark()});
 }

@@ -24,21 +24,19 @@ constexpr const char* kDatabases = "SELECT datname FROM pg_database WHERE datall
 std::string slot_obstacle(const Survey::Slot& slot, int from) {
     if (!slot.logical)
         return fmt::format(
-            "The consumer of the physical slot \"{}\" cannot follow an upgrade. Drop the slot, take it out "
-            "of "
-            "`slots`, and set its consumer up anew afterwards.",
+            "The consumer of physical slot \"{}\" cannot follow an upgrade. Drop the slot, remove it from "
+            "`slots`, and set up its consumer again afterwards.",
             slot.name);
     if (from < kFirstToKeepLogicalReplication)
         return fmt::format(
-            "The logical slot \"{}\" would be lost, as slots are kept only from PostgreSQL {} on. Stop the "
-            "writes "
-            "that its consumer needs, let it catch up, drop the slot and take it out of `slots`. Create it "
-            "again before these writes go on.",
+            "Logical slot \"{}\" would be lost, because slots are preserved only when upgrading from "
+            "PostgreSQL {} or later. Stop the writes that its consumer needs, let it catch up, drop the slot "
+            "and remove it from `slots`. Re-create it before these writes resume.",
             slot.name, kFirstToKeepLogicalReplication);
     if (slot.active) return {};
     return fmt::format(
-        "The logical slot \"{}\" is kept only if its consumer has read all WAL, and none is connected. Start "
-        "the consumer, or drop the slot.",
+        "Logical slot \"{}\" is preserved only if its consumer has read all WAL, but no consumer is "
+        "connected. Start the consumer, or drop the slot.",
         slot.name);
 }
 
@@ -83,11 +81,10 @@ std::vector<std::string> obstacles(const Survey& server, int from,
     if (!server.primary) return found;
     if (from < kFirstToKeepLogicalReplication)
         for (const std::string& name : server.subscriptions)
-            found.push_back(
-                fmt::format("The subscription \"{}\" would forget how far it is, which is kept only from "
-                            "PostgreSQL {} on. "
-                            "Drop it, and create it again afterwards.",
-                            name, kFirstToKeepLogicalReplication));
+            found.push_back(fmt::format(
+                "Subscription \"{}\" would lose its replication state, which is preserved only when "
+                "upgrading from PostgreSQL {} or later. Drop it, and re-create it afterwards.",
+                name, kFirstToKeepLogicalReplication));
     if (server.archive_fails)
         found.emplace_back(
             "WAL is not being archived, so the backups would lack the last commits of this version. Repair "

@@ -65,7 +65,7 @@ Async<void> run_pg_upgrade(const Job& job, std::vector<std::string> options) {
     if (result.succeeded()) co_return Status{};
     if (!result.output.contains("Failure, exiting")) co_return fail("pg_upgrade " + result.describe());
     const auto read = [](const std::string& path) { return read_file(path).value_or(""); };
-    co_return fail("pg_upgrade says: " + complaint_in(result.output, job.workspace.beside(), read));
+    co_return fail("pg_upgrade failed: " + complaint_in(result.output, job.workspace.beside(), read));
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ constexpr std::uint64_t kRoomForWalFiles = 4;
 Status check_room(const std::string& folder, std::uint64_t needed) {
     const std::uint64_t room = std::filesystem::space(folder).available;
     if (room >= needed) return {};
-    return fail(fmt::format("The volume of {} has {} MB left, and the upgrade needs {} MB.", folder,
+    return fail(fmt::format("The volume of {} has {} MB free, but the upgrade needs {} MB.", folder,
                             room >> 20, needed >> 20));
 }
 
@@ -39,10 +39,10 @@ Status check_place(const Workspace& workspace, const Survey& survey, int to) {
     std::error_code error;
     fs::create_hard_link(data + "/PG_VERSION", workspace.path("link"), error);
     if (error || fs::is_symlink(data))
-        return fail(
-            fmt::format("{} is a mount point or a link, so nothing beside it can share its files. Move the "
-                        "data into a directory of that volume, and name it as data_dir.",
-                        data));
+        return fail(fmt::format(
+            "{} is a mount point or a symbolic link, so its files cannot be hard-linked into a sibling "
+            "directory. Move the data into a subdirectory of that volume, and set data_dir to it.",
+            data));
     const std::uint64_t databases = survey.databases.size() + 1;  // and template0
     PGHERD_CHECK(check_room(data, kRoomForInstances + (databases * kRoomForDatabase)));
     const std::uint64_t wal_file = parse_uint(survey.wal_segment_megabytes).value_or(0) << 20;
@@ -82,10 +82,10 @@ Async<void> try_libraries(const Job& job) {
                                 result.output.contains("could not load library")))
         co_return Status{};
     const std::string gist = gist_of(result.output);
-    co_return fail(fmt::format(
-        "PostgreSQL {} cannot load a library. Install it for that version on every member, or take it out of "
-        "shared_preload_libraries and session_preload_libraries. {}",
-        job.target.major(), gist.substr(std::min(gist.find("could not"), gist.size()))));
+    co_return fail(
+        fmt::format("PostgreSQL {} cannot load a library. Install it for that version on every member, or "
+                    "remove it from shared_preload_libraries and session_preload_libraries. {}",
+                    job.target.major(), gist.substr(std::min(gist.find("could not"), gist.size()))));
 }
 
 // psql tells only the line of the dump that has failed. The comments above it say whose it is.
@@ -114,7 +114,7 @@ std::string refused_object(const std::string& dump_file, const std::string& psql
                                  schema == "-" ? "" : schema + ".", field(line, "-- Name: "));
         }
     }
-    return object.empty() ? "" : fmt::format("the {} in the database {}", object, database);
+    return object.empty() ? "" : fmt::format("the {} in database {}", object, database);
 }
 
 // In the mode of pg_upgrade, so that extensions come as they are, and none of their scripts runs.
@@ -143,8 +143,8 @@ Async<void> try_schema(const Job& job, const RunningServer& server, std::string 
     // 15.20, 17.12 and the other releases of their day give each new column this hidden option.
     if (restored->output.contains("unrecognized parameter \"pg_attver\""))
         co_return fail(fmt::format(
-            "This PostgreSQL {0} was released before the version that the cluster runs, and does not know "
-            "the option pg_attver of its columns. Install the newest minor release of PostgreSQL {0}.",
+            "This PostgreSQL {0} was released before the version that the cluster runs, and does not "
+            "recognize its column option pg_attver. Install the latest minor release of PostgreSQL {0}.",
             job.target.major()));
     std::string object;
     PGHERD_CO_CHECK(co_await job.with_files([&]() -> Status {
@@ -153,8 +153,8 @@ Async<void> try_schema(const Job& job, const RunningServer& server, std::string 
     }));
     const std::string gist = gist_of(restored->output);
     const auto error = gist.find("ERROR:");
-    co_return fail(fmt::format("PostgreSQL {} does not accept the schema. Change or drop {}. {}",
-                               job.target.major(), object.empty() ? "what it refuses" : object,
+    co_return fail(fmt::format("PostgreSQL {} rejects the schema. Change or drop {}. {}", job.target.major(),
+                               object.empty() ? "the rejected object" : object,
                                error == std::string::npos ? gist : gist.substr(error)));
 }
 
@@ -178,7 +178,7 @@ Async<void> rehearse(const Job& job, RunningServer server, std::string sockets) 
     PGHERD_CO_CHECK(co_await try_libraries(job));
     if (Status checked = co_await check_beside_server(job, sockets, server.port); !checked) {
         if (checked.error().message.contains("pg_hba.conf"))
-            checked.error().message += " Let the superuser in through the local socket.";
+            checked.error().message += " Allow the superuser to connect through the Unix-domain socket.";
         co_return checked;
     }
     if (server.survey.primary) {

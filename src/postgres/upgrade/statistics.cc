@@ -74,7 +74,7 @@ Async<void> restore_statistics(const Job& job, RunningServer server) {
         return {};
     }));
     if (failures.empty()) co_return Status{};
-    co_return fail("some planner statistics have to be made anew: " + join(failures, "; "));
+    co_return fail("some planner statistics must be regenerated: " + join(failures, "; "));
 }
 
 }  // namespace pgherd::postgres::upgrade

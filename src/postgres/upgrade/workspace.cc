@@ -96,14 +96,14 @@ Status Workspace::restore_control_file() const {
     if (there || !exists(control + ".old")) return {};
     std::error_code error;
     fs::rename(control + ".old", control, error);
-    if (error) return fail(fmt::format("cannot put {} back: {}", control, error.message()));
+    if (error) return fail(fmt::format("cannot restore {}: {}", control, error.message()));
     return sync_parent(control);
 }
 
 Status Workspace::check_tablespaces(int to) const {
     const auto taken = tablespace_folders(data_dir_, to);
     if (taken.empty()) return {};
-    return fail(fmt::format("{} exists already. Remove it, unless another cluster uses it.",
+    return fail(fmt::format("{} already exists. Remove it, unless another cluster uses it.",
                             fs::canonical(taken.front()).string()));
 }
 
@@ -141,7 +141,7 @@ Status Workspace::sync() const {
     for (const fs::path& place : places) {
         const Descriptor folder(::open(place.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
         if (folder.get() < 0 || ::syncfs(folder.get()) != 0)
-            return fail(fmt::format("cannot bring {} to disk: {}", place.string(),
+            return fail(fmt::format("cannot flush {} to disk: {}", place.string(),
                                     std::generic_category().message(errno)));
     }
     return {};
@@ -153,7 +153,7 @@ Status Workspace::discard() const {
     PGHERD_CHECK(remove_file(path(kNote)));
     PGHERD_CHECK(sync_parent(path(kNote)));
     PGHERD_TRY(const std::optional<int> live, data_version(data_dir_));
-    if (!live) return fail(fmt::format("cannot remove {}: {} has no instance", root(), data_dir_));
+    if (!live) return fail(fmt::format("cannot remove {}: {} is not a data directory", root(), data_dir_));
     for (const std::string& word : split(read_file(path(kClaim)).value_or(""), ' ')) {
         const int major = static_cast<int>(parse_int(word).value_or(*live));
         if (major == *live) continue;

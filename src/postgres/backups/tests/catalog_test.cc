@@ -71,8 +71,8 @@ TEST(Repository, CountsOnlyWholeSegmentsAndHistories) {
 TEST(Repository, KnowsABackupThatBuildsOnAMissingOne) {
     Repository repository{.backups = {{.label = "a"}, {.label = "b", .references = {"a"}}, {.label = "c"}}};
     mark_missing_backups(repository, {"b", "c"});
-    EXPECT_EQ(repository.backups[0].flaw, "its files are gone");
-    EXPECT_EQ(repository.backups[1].flaw, "it builds on a, which is gone");
+    EXPECT_EQ(repository.backups[0].flaw, "its files are missing");
+    EXPECT_EQ(repository.backups[1].flaw, "it depends on a, which is missing");
     EXPECT_TRUE(repository.backups[2].good());
 }
 

@@ -94,7 +94,7 @@ inline void change(Repository& repository, const std::string& how) {
     } else if (how == "no timeline 4") {
         std::erase_if(repository.segments, [](const WalFile& file) { return file.timeline.value == 4; });
     } else if (words[0] == "spoilt") {
-        repository.backups.at(number(words[1])).flaw = "its files are gone";
+        repository.backups.at(number(words[1])).flaw = "its files are missing";
     } else if (const auto place = split(words.back(), '/'); place.size() == 2) {
         EXPECT_EQ(repository.segments.erase({{number(place[0])}, 0, number(place[1])}), 1U);
     } else {

@@ -34,18 +34,18 @@ echo 'libx.so: no version information available (required by y) for now' >&2
 
 TEST(Binaries, OfAnUnsupportedVersionAreRefused) {
     EXPECT_EQ(version_of_programs("#!/bin/sh\necho 'pg_controldata (PostgreSQL) 13.1'\n"),
-              "PostgreSQL 14 to 18 is supported, this is 13");
+              "PostgreSQL 14 to 18 is supported, but this is 13");
 }
 
 TEST(Binaries, ThatCannotRunAreRefusedWithTheCause) {
     EXPECT_EQ(version_of_programs("#!/bin/sh\necho 'libx.so is missing' >&2; exit 127\n"),
-              "it does not tell its version: libx.so is missing");
-    EXPECT_EQ(version_of_programs("#!/bin/sh\n"), "it does not tell its version");
+              "it does not report its version: libx.so is missing");
+    EXPECT_EQ(version_of_programs("#!/bin/sh\n"), "it does not report its version");
     EXPECT_TRUE(version_of_programs("#!/no/such/shell\n").ends_with("No such file or directory"));
 }
 
 TEST(Binaries, ThatPrintWithoutEndAreRefused) {
-    EXPECT_EQ(version_of_programs("#!/bin/sh\nexec yes\n"), "it does not tell its version: y");
+    EXPECT_EQ(version_of_programs("#!/bin/sh\nexec yes\n"), "it does not report its version: y");
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ class Adoption : public ::testing::Test {
 TEST_F(Adoption, NeedsTheDirectoryOfTheSettingsThatCountedLast) {
     EXPECT_TRUE(obstacles().empty());
     postgres().config_dir = postgres().data_dir;
-    EXPECT_TRUE(is_refused_for("there is no " + path("data/postgresql.conf")));
+    EXPECT_TRUE(is_refused_for(path("data/postgresql.conf") + " does not exist"));
     put("data/postgresql.conf", "# left by initdb\n");
     put("data/postmaster.opts", R"(postgres "-c" "config_file=)" + path("etc/postgresql.conf") + "\"\n");
     EXPECT_TRUE(is_refused_for("set postgresql.config_dir to " + path("etc")));
@@ -70,7 +70,7 @@ TEST_F(Adoption, NeedsTheFilesThatAreIncluded) {
     put("etc/postgresql.conf", "include 'tuning.conf'\n");
     EXPECT_TRUE(is_refused_for(path("etc/tuning.conf")));
     put("etc/postgresql.base.conf", "");
-    EXPECT_TRUE(is_refused_for("postgresql.base.conf is taken"));
+    EXPECT_TRUE(is_refused_for("postgresql.base.conf already exists"));
 }
 
 TEST_F(Adoption, NeverRunsTheDataOfAnotherServer) {
@@ -86,7 +86,7 @@ TEST_F(Adoption, KeepsWhoMayLogIn) {
     put("etc/pg_hba.conf", "host all all 10.0.0.0/24 md5\n");
     EXPECT_TRUE(obstacles().empty());
     put("etc/pg_hba.conf", "local all all peer\nhost shop all all md5\n");
-    EXPECT_TRUE(is_refused_for("no line for the user postgres"));
+    EXPECT_TRUE(is_refused_for("no entry for user postgres"));
     std::filesystem::remove(path("etc/pg_hba.conf"));
     EXPECT_TRUE(is_refused_for("restore the file"));
     put("etc/postgresql.conf", "hba_file = '/elsewhere/rules'\n");
