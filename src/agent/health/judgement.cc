@@ -14,7 +14,7 @@ namespace {
 
 using Report = api::MemberStatus;
 
-constexpr const char* kSeePostgresLog = "PostgreSQL's log there says why.";
+constexpr const char* kSeePostgresLog = "See the PostgreSQL log on that member.";
 
 Problem ailing(Kind kind, const MemberName& member, Ailment ailment) {
     return {kind, member, describe(ailment, member), std::string(remedy(ailment))};
@@ -34,9 +34,10 @@ bool claims_to_lead(Role role) {
 }
 
 Problem not_running(Kind kind, const Member& member) {
-    return {kind, member.name,
-            fmt::format("{} does not run: its state is \"{}\".", member.name.text(), to_string(member.state)),
-            "Its log says why."};
+    return {
+        kind, member.name,
+        fmt::format("{} is not running: its state is \"{}\".", member.name.text(), to_string(member.state)),
+        "See its log for details."};
 }
 
 std::optional<Problem> holding_upgrade(const ClusterView& view) {
@@ -44,8 +45,9 @@ std::optional<Problem> holding_upgrade(const ClusterView& view) {
     return Problem{Kind::no_writes,
                    {},
                    describe(*view.upgrade),
-                   view.leader_member() ? "`pgherd ctl operations` shows its progress."
-                                        : "It goes on or back as soon as an agent runs."};
+                   view.leader_member()
+                       ? "`pgherd ctl operations` shows its progress."
+                       : "The upgrade resumes or rolls back as soon as an agent is running."};
 }
 
 // The cluster as its members say it is, and what is wrong with it.
@@ -67,7 +69,7 @@ class Inspection {
         miss_members();
         if (view_.leader_member() && (view_.members.size() > 1 || somebody_is_gone_)) seek_successor();
         if (config_.pause)
-            add(Kind::paused, {}, "The cluster is paused, so nobody takes over if the leader fails.",
+            add(Kind::paused, {}, "The cluster is paused, so automatic failover is disabled.",
                 "Run `pgherd ctl resume` when the maintenance is over.");
         if (!view_.config_error.empty())
             add(Kind::store, {},
@@ -98,12 +100,12 @@ class Inspection {
         const std::string& name = member.name.text();
         if (!asked->second)
             return add(Kind::no_answer, member.name,
-                       fmt::format("{} does not answer: {}.", name, asked->second.error().message),
+                       fmt::format("{} is unreachable: {}.", name, asked->second.error().message),
                        "Check its machine and its agent.");
         const Report* report = report_of(member.name);
         if (!report)
             return add(Kind::disagreement, member.name,
-                       fmt::format("{} answers at the address of {}.", asked->second->agent.name, name),
+                       fmt::format("{} responds at the address of {}.", asked->second->agent.name, name),
                        "Correct restapi.connect_address.");
         compare(member, *report);
         member.state = report->state;
@@ -122,17 +124,17 @@ class Inspection {
             return problems_.push_back(lacks_store(record.name));
         if (record.running() && claims_to_lead(record.role) != claims_to_lead(report.role))
             add(Kind::disagreement, record.name,
-                fmt::format("The store gives {} the role {}, but it says {} itself.", name,
+                fmt::format("The store lists {} with role {}, but the member reports {}.", name,
                             to_string(record.role), to_string(report.role)),
-                "If that lasts, check whether the store was restored or replaced.");
+                "If this persists, check whether the store was restored or replaced.");
         else if (report.cluster_unlocked && !view_.unlocked())
             add(Kind::disagreement, record.name,
-                fmt::format("The store names {} as the leader, but {} knows of none.", leader_name().text(),
+                fmt::format("The store lists {} as the leader, but {} sees no leader.", leader_name().text(),
                             name),
-                "If that lasts, check whether both use the same store.");
+                "If this persists, check whether both use the same store.");
         else if (report.leader_missed && !view_.unlocked())
             add(Kind::no_answer, record.name,
-                fmt::format("{} hears nothing from the leader {}.", name, leader_name().text()),
+                fmt::format("{} is not receiving heartbeats from the leader {}.", name, leader_name().text()),
                 "Check the network between them.");
     }
 
@@ -151,8 +153,8 @@ class Inspection {
             problems_.push_back(ailing(Kind::replay, leader.name, ailment));
         if (leader.role == Role::standby_leader && leader.replication_state.empty())
             add(Kind::not_streaming, leader.name,
-                fmt::format("The standby leader {} gets no WAL.", leader.name.text()),
-                "Check the cluster that it follows, and PostgreSQL's log.");
+                fmt::format("The standby leader {} is not receiving WAL.", leader.name.text()),
+                "Check the source cluster and PostgreSQL's log.");
         const Report* report = report_of(leader.name);
         if (!report || ailment != Ailment::none) return;
         const auto receivers = std::ranges::count_if(report->replication, &api::Receiver::streams);
@@ -163,9 +165,9 @@ class Inspection {
         });
         if (receivers < streaming)
             add(Kind::not_streaming, leader.name,
-                fmt::format("{} sends WAL to only {} of the {} standbys that say they stream.",
+                fmt::format("{} is sending WAL to only {} of the {} standbys that report streaming.",
                             leader.name.text(), receivers, streaming),
-                "Check the network, and whom they follow.");
+                "Check the network and each standby's upstream server.");
     }
 
     void inspect_standby(const Member& member) {
@@ -175,23 +177,23 @@ class Inspection {
             problems_.push_back(not_running(Kind::member_down, member));
         else if (member.role == Role::primary)
             add(Kind::member_down, member.name,
-                fmt::format("{} runs as a primary, but is not the leader.", name),
-                "Keep clients away from it.");
+                fmt::format("{} is running as a primary, but is not the leader.", name),
+                "Do not let clients connect to it.");
         else if (ailment != Ailment::none)
             problems_.push_back(
                 ailing(stops_replay(ailment) ? Kind::replay : Kind::member_down, member.name, ailment));
         else if (!gets_wal(member))
             add(Kind::not_streaming, member.name,
-                fmt::format("{} does not stream{}.", name,
+                fmt::format("{} is not streaming{}.", name,
                             member.replication_state == kInArchiveRecovery
-                                ? ", and gets WAL from the archive only"
+                                ? ", and receives WAL only from the archive"
                                 : ""),
                 kSeePostgresLog);
         else if (const Member* leader = view_.leader_member();
                  leader && leader->timeline && member.timeline && *member.timeline < *leader->timeline &&
                  !member.tags.nostream)
             add(Kind::not_streaming, member.name,
-                fmt::format("{} is still on timeline {}, and the leader is on {}.", name,
+                fmt::format("{} is still on timeline {}, but the leader is on timeline {}.", name,
                             member.timeline->value, leader->timeline->value),
                 kSeePostgresLog);
     }
@@ -218,16 +220,17 @@ class Inspection {
         const std::size_t present = view_.members.size();
         for (const auto& [slot, name] : traces)
             add(Kind::member_gone, name,
-                fmt::format("{} is gone.", name.empty() ? "The member with the slot " + slot : name.text()),
-                fmt::format("Start it again. If it was removed on purpose, it is forgotten after "
+                fmt::format("{} is missing.",
+                            name.empty() ? "The member with replication slot " + slot : name.text()),
+                fmt::format("Start it again. If it was removed intentionally, this clears after "
                             "member_slots_ttl ({} min).",
                             std::chrono::ceil<std::chrono::minutes>(config_.member_slots_ttl).count()));
         const bool too_few = std::cmp_less(present + traces.size(), expected);
         if (too_few)
             add(Kind::member_gone, {},
                 fmt::format("The cluster has {} of its {} members.", present, expected),
-                fmt::format("Start the others. If they were removed on purpose, run `pgherd ctl edit-config "
-                            "--set {}={}`.",
+                fmt::format("Start the others. If they were removed intentionally, run `pgherd ctl "
+                            "edit-config --set {}={}`.",
                             kMembersKey, present));
         somebody_is_gone_ = too_few || !traces.empty();
     }
@@ -256,14 +259,14 @@ class Inspection {
         };
         const auto nobody = [&](std::string_view why, std::string hint) {
             add(Kind::no_successor, {},
-                fmt::format("Nobody could take over from {}: {}.", leader_name().text(), why),
+                fmt::format("No member can take over from {}: {}.", leader_name().text(), why),
                 std::move(hint));
         };
         if (!any([](const Member&) { return true; }))
-            nobody("no standby follows it", "Bring one back.");
+            nobody("no standby is replicating from it", "Bring a standby back online.");
         else if (!any([](const Member& member) { return member.tags.may_lead(); }))
-            nobody("the tags of all standbys that follow it forbid them to lead",
-                   "Remove the tag nofailover from one.");
+            nobody("the tags of all its standbys prevent their promotion",
+                   "Remove the nofailover tag from one of them.");
         else if (is_synchronous(config_)) {
             if (!any([&](const Member& member) { return view_.sync.contains(member.name); }))
                 nobody("no standby is synchronous", "Check their lag and their tags.");
@@ -306,22 +309,20 @@ std::vector<Problem> judge(const ClusterView& view, const Reports& reports) {
 std::optional<Problem> why_no_writes(const ClusterView& view) {
     if (auto upgrade = holding_upgrade(view)) return upgrade;
     if (view.unlocked())
-        return Problem{Kind::no_writes,
-                       {},
-                       "The cluster has no leader.",
-                       "If that lasts, the members' logs say what they wait for."};
+        return Problem{
+            Kind::no_writes, {}, "The cluster has no leader.", "If this persists, see the members' logs."};
     const MemberName& name = view.leader->name;
     const Member* leader = view.leader_member();
     if (!leader)
         return Problem{Kind::no_writes, name,
-                       name.text() + " holds the lock, but has no record in the store.",
-                       "If that lasts, check its agent."};
+                       name.text() + " holds the leader lock, but has no member record in the store.",
+                       "If this persists, check its agent."};
     if (!leader->running()) return not_running(Kind::no_writes, *leader);
     Ailment ailment = ailment_in(*leader);
     if (config_of(view).standby_cluster) {
         if (leader->role != Role::standby_leader)
-            return Problem{Kind::no_writes, name, name.text() + " does not run as the standby leader yet.",
-                           "If that lasts, see its log."};
+            return Problem{Kind::no_writes, name, name.text() + " is not running as the standby leader yet.",
+                           "If this persists, see its log."};
         if (stops_replay(ailment)) return std::nullopt;
     } else if (leader->role != Role::primary || leader->replay_lsn) {
         // A member has the role from the start of its promotion, and a replay position until the end.
@@ -339,9 +340,8 @@ bool change_is_over(const ClusterView& view) {
 }
 
 Problem lacks_store(const MemberName& member) {
-    return {Kind::store, member,
-            member.text() + " says that the store is unreachable, and no failover is possible without it.",
-            "Repair the store or the network."};
+    return {Kind::store, member, member.text() + " cannot reach the store, which is required for failover.",
+            "Check the store and the network."};
 }
 
 }  // namespace pgherd::health

@@ -22,18 +22,17 @@ struct UsualHint {
 };
 // For a duty that fails and gives no hint itself. Those that are not here refer to the steward's log.
 constexpr auto kUsualHints = std::to_array<UsualHint>({
-    {"accounts",
-     "Correct the databases and users in the cluster spec, or the object that the message names."},
-    {"backup", "Repair the cause, and then run `pgherd ctl backup`."},
-    {"certificates", "Check the certificate files and the section `tls` of the cluster spec."},
-    {"collations", "Rebuild the affected indexes with the script that the primary's steward has written."},
-    {"configuration", "Correct the section `pgherd` with `pgherd ctl edit-config`."},
+    {"accounts", "Correct the databases and users in the cluster spec, or the object named in the message."},
+    {"backup", "Fix the cause, and then run `pgherd ctl backup`."},
+    {"certificates", "Check the certificate files and the `tls` section of the cluster spec."},
+    {"collations", "Rebuild the affected indexes with the script written by the primary's steward."},
+    {"configuration", "Correct the `pgherd` section with `pgherd ctl edit-config`."},
     {"disk", "Free some space, or enlarge the volume."},
     {"pooler", "See PgBouncer's log: `pgherd ctl logs -s pooler`."},
     {"standby_pooler", "See PgBouncer's log: `pgherd ctl logs -s pooler`."},
     {"verify", "Take a new backup with `pgherd ctl backup --type full`, and run `pgherd ctl verify`."},
     {api::kSilentSteward,
-     "Restart the steward. Its log may say why it has stopped: `pgherd ctl logs -s steward`."},
+     "Restart the steward, and see its log for the cause: `pgherd ctl logs -s steward`."},
 });
 
 std::string hint_for(const api::DutyReport& duty) {
@@ -82,26 +81,26 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
     const auto add = [&](std::string name, Level level, std::string text, std::string_view hint) {
         checks.push_back({std::move(name), member, Basis::agent, level, std::move(text), std::string(hint)});
     };
-    constexpr std::string_view kSeeLog = "The agent's log has the details: `pgherd ctl logs -s agent`.";
+    constexpr std::string_view kSeeLog = "See the agent's log: `pgherd ctl logs -s agent`.";
     for (const auto& [topic, text] : status.troubles) add(topic, Level::failed, text, kSeeLog);
     // Earlier releases have no topics.
     if (status.troubles.empty() && !status.needs_operator.empty())
         add("agent", Level::failed, status.needs_operator, kSeeLog);
     for (const auto& [name, reason] : status.parameters_not_in_force)
-        add("parameters", Level::failed, fmt::format("PostgreSQL runs without {}: {}", name, reason),
+        add("parameters", Level::failed, fmt::format("PostgreSQL is running without {}: {}", name, reason),
             "Correct or remove the parameter with `pgherd ctl edit-config`.");
     std::vector<std::string> pending;
     for (const auto& [name, values] : status.pending_restart_reason)
         if (name == kServerVersion)
             add("version", Level::warning,
-                fmt::format("PostgreSQL {} is running, and {} is installed", values.old_value,
+                fmt::format("PostgreSQL {} is running, but {} is installed", values.old_value,
                             values.new_value),
                 "Run `pgherd ctl upgrade`.");
         else
             pending.push_back(name);
     if (!pending.empty())
         add("parameters", Level::warning, "restart pending for " + join(pending, ", "),
-            "Run `pgherd ctl restart --rolling`, unless `pgherd ctl operations` shows one already.");
+            "Run `pgherd ctl restart --rolling`, unless `pgherd ctl operations` shows one in progress.");
 }
 
 std::string describe_healthy(const ClusterView& view) {
@@ -109,7 +108,7 @@ std::string describe_healthy(const ClusterView& view) {
     const std::size_t standbys = view.members.size() - 1;
     std::string text = fmt::format(
         "{} {}, with {} standby{}", view.unlocked() ? "" : view.leader->name.text(),
-        standby_cluster ? "leads a standby cluster" : "accepts writes", standbys, standbys == 1 ? "" : "s");
+        standby_cluster ? "is the standby leader" : "accepts writes", standbys, standbys == 1 ? "" : "s");
     if (view.upgrade && !view.upgrade->check_only) text += ". " + describe(*view.upgrade);
     return text;
 }

@@ -98,19 +98,19 @@ Async<void> ArchiveWatch::ask_server() {
 Status ArchiveWatch::check_command() const {
     if (server_.mode == "off")
         return fail(
-            "PostgreSQL does not archive its WAL (archive_mode is off): remove that parameter if it is "
-            "set, and restart the members");
+            "WAL archiving is disabled (archive_mode is off): remove that parameter if it is set, and "
+            "restart the members");
     if (!server_.library.empty())
         return fail(
-            fmt::format("PostgreSQL archives its WAL with the archive_library \"{}\", so none reaches "
-                        "pgherd's repositories: remove that parameter",
+            fmt::format("archive_library is set to \"{}\", so no WAL reaches pgherd's repositories: remove "
+                        "that parameter",
                         server_.library));
     if (server_.command.contains("pgbackrest")) return {};
     // The agent may not have set its command yet. Another one is not shown, as it may hold a password.
     const bool unset = server_.command.empty() || server_.command == postgres::kNoArchive;
     return fail(unset ? ErrorCode::conflict : ErrorCode::failed,
-                "PostgreSQL has another archive_command than pgherd's, so no WAL reaches the repositories: "
-                "remove that parameter, also if ALTER SYSTEM has set it, or let it also run: " +
+                "archive_command is overridden, so no WAL reaches the repositories: remove that parameter "
+                "(check ALTER SYSTEM too), or make it also run: " +
                     postgres::push_command(tools_.settings.agent));
 }
 
@@ -166,10 +166,9 @@ Async<void> ArchiveWatch::limit_queue(std::int64_t most) {
     while (state_.ready.size() > 1 && waiting() > most) {
         const care::WalFile oldest = *state_.ready.begin();
         PGHERD_CO_CHECK(queue_.mark_done(oldest));
-        tools_.log.warning("backup",
-                           fmt::format("the WAL file {} is discarded, because more than backup.queue "
-                                       "waits for the repository",
-                                       oldest.name()));
+        tools_.log.warning(
+            "backup", fmt::format("discarded WAL file {} because the unarchived WAL exceeds backup.queue",
+                                  oldest.name()));
         given_up_.insert(oldest);
         state_.ready.erase(oldest);
     }
@@ -283,7 +282,7 @@ Async<bool> ArchiveWatch::look_once(const BackupWish& wish, bool at_once) {
     PGHERD_CO_CHECK(
         co_await repositories_.renew_and_prepare(at_once ? Survey::Depth::whole : Survey::Depth::usual));
     if (repositories_.cluster().system_id != server_.system_id)
-        co_return fail(ErrorCode::conflict, "PostgreSQL was upgraded meanwhile");
+        co_return fail(ErrorCode::conflict, "PostgreSQL was upgraded in the meantime");
     if (repositories_.has_conflict()) PGHERD_CO_CHECK(permit_archiving(tools_, false));
     if (!repositories_.may_be_written()) co_return false;
     const bool permitted = may_archive(tools_);
@@ -322,7 +321,7 @@ Async<void> ArchiveWatch::look(BackupWish wish, bool at_once) {
 std::string ArchiveWatch::backlog() const {
     const bool stands_still = state_.behind >= kStandsStill && server_.since_archived >= kStandsStill;
     if (refusal_.empty() && !stands_still && state_.behind < kTooSlow) return {};
-    return fmt::format("{} MB of WAL wait for the repository, the oldest for {}{}", waiting() >> 20,
+    return fmt::format("{} MB of WAL is waiting to be archived, the oldest file for {}{}", waiting() >> 20,
                        to_text(std::chrono::floor<std::chrono::seconds>(state_.behind)),
                        refusal_.empty() ? "" : ": " + refusal_);
 }

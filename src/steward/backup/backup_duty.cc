@@ -81,14 +81,14 @@ bool BackupDuty::will_pass(const Error& why) {
 
 Async<Report> BackupDuty::attend_without_repository(const Situation& now) {
     PGHERD_CO_CHECK(co_await archive_->switch_off());
-    Report report{.text = "there are no backups, as the configuration names no repository",
+    Report report{.text = "backups are disabled: no repository is configured",
                   .warning = true,
-                  .hint = "Add a repository to the section `backup` of the cluster spec."};
+                  .hint = "Add a repository to the `backup` section of the cluster spec."};
     if (!orders_.next()) {
         waits_since_.reset();
         co_return report;
     }
-    if (now.primary && !now.beside_primary()) orders_.refuse("this member does not lead");
+    if (now.primary && !now.beside_primary()) orders_.refuse("this member is not the leader");
     const Status named = orders_.next() ? co_await name_repository() : Status{};
     if (!named && !will_pass(named.error())) orders_.refuse(named.error().message);
     report.again = 1s;
@@ -102,7 +102,7 @@ Async<void> BackupDuty::name_repository() {
         PGHERD_CO_TRY(place, co_await archive_->place_for_repository());
     }
     if (place.empty())
-        co_return invalid("the configuration names no repository for backups (pgherd.backup.repositories)");
+        co_return invalid("no repository is configured for backups (pgherd.backup.repositories)");
     const JsonObject repositories{{"local", JsonObject{{"path", place}}}};
     const JsonObject patch{{"pgherd", JsonObject{{"backup", JsonObject{{"repositories", repositories}}}}}};
     PGHERD_CO_CHECK(co_await agent_.demand({"PATCH", "config", to_text(patch)}));
@@ -114,13 +114,14 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
     if (!orders_.next())
         waits_since_.reset();
     else if (now->primary)
-        orders_.refuse("this member does not lead");
+        orders_.refuse("this member is not the leader");
     else if (!will_pass({.code = ErrorCode::conflict}))
-        orders_.refuse("no member is the primary");
+        orders_.refuse("the cluster has no primary");
     PGHERD_CO_TRY(const bool again_soon, co_await archive_->prepare_to_lead(now));
     const bool standby_cluster = now->config.standby_cluster.has_value();
-    Report report{.text = standby_cluster ? "a standby cluster makes no backups and archives no WAL"
-                                          : "pgBackRest is ready to archive when this member leads",
+    Report report{.text = standby_cluster
+                              ? "a standby cluster does not take backups or archive WAL"
+                              : "pgBackRest is ready to archive if this member becomes the leader",
                   .elsewhere = !standby_cluster};
     if (again_soon) report.again = kLookSoon;
     if (orders_.next()) report.again = 1s;
@@ -140,7 +141,7 @@ Async<Report> BackupDuty::attend_to_primary(News& news) {
         PGHERD_CO_CHECK(co_await begin_job(news));
     else if (!changing_)
         orders_.refuse(looked_.error().message);
-    orders_.explain(job_ ? "waiting for another backup or restore to end"
+    orders_.explain(job_ ? "waiting for another backup or restore to finish"
                          : care::trouble_of(archive_->repositories()));
     co_return report();
 }
@@ -189,14 +190,14 @@ Async<void> BackupDuty::begin_job(News& news) {
     }
     while (const auto order = orders_.next()) {
         if (order->kind != OperationKind::backup) {
-            orders_.ended(order->id, invalid("there is no such thing to do with backups"));
+            orders_.ended(order->id, invalid("unrecognized backup operation"));
             continue;
         }
         const auto kind = care::parse_backup_kind(order->type).value_or(care::BackupKind::incremental);
         Backups backups;
         for (const care::Repository& repository : archive_->repositories())
             if (repository.trouble.empty())
-                backups[repository.number] = {care::possible_kind(kind, repository), "it was asked for"};
+                backups[repository.number] = {care::possible_kind(kind, repository), "requested by a user"};
         spawn(news, order->kind, order->id, back_up(news, std::move(backups)));
         co_return Status{};
     }
@@ -245,13 +246,13 @@ asio::awaitable<std::string> BackupDuty::await_reason_to_stop(News& news) {
         orders_.take(*now);
         if (takes_over()) continue;
         if (job_->ordered() && orders_.is_cancelled(job_->operation.id)) co_return kCancelled;
-        if (now->primary && !now->beside_primary()) co_return "it was ended, as another member leads now";
-        if (major != 0 && archive_->data_major() > major)
-            co_return "it was ended, as PostgreSQL was upgraded";
+        if (now->primary && !now->beside_primary())
+            co_return "aborted because another member became the leader";
+        if (major != 0 && archive_->data_major() > major) co_return "aborted because PostgreSQL was upgraded";
         if (!are_same_places(now->care.backup.repositories, repositories))
-            co_return "it was ended, as the repositories were changed";
+            co_return "aborted because the repository configuration changed";
         if (const auto other = orders_.preempting(kind))
-            co_return fmt::format("the {} was ended, as a {} was asked for", to_string(kind),
+            co_return fmt::format("the {} was aborted because a {} was requested", to_string(kind),
                                   to_string(*other));
     }
 }
@@ -297,7 +298,7 @@ Async<Achievement> BackupDuty::restore(News& news, api::Order order) {
         orders_.take(*news.latest());
         PGHERD_CO_CHECK(orders_.commit(order.id, to_object(restored)));
     }
-    progress("the restored data takes over");
+    progress("switching to the restored data");
     Takeover takeover{clock_, agent_, *work_, news};
     co_return co_await takeover.run(std::move(restored), resumed);
 }
@@ -313,7 +314,7 @@ void BackupDuty::progress(std::string text) {
 Report BackupDuty::report() const {
     Instant again = next_look_;
     if (!looked_)
-        return {.text = changing_ ? "PostgreSQL is about to archive its WAL" : looked_.error().message,
+        return {.text = changing_ ? "WAL archiving is being enabled" : looked_.error().message,
                 .again = std::max<Duration>(again - clock_.now(), {}),
                 .trouble = !changing_};
     std::vector<std::string> troubles{care::trouble_of(archive_->repositories()), archive_->backlog().trouble,
@@ -323,7 +324,7 @@ Report BackupDuty::report() const {
             troubles.push_back(
                 fmt::format("repository {} needs a new backup: {}", repository.number, broken));
     for (const auto& [number, failure] : failed_) {
-        troubles.push_back("the last backup has failed: " + failure.text);
+        troubles.push_back("the last backup failed: " + failure.text);
         if (failure.next_attempt > clock_.now()) again = std::min(again, failure.next_attempt);
     }
     std::erase(troubles, "");
@@ -342,7 +343,7 @@ Report BackupDuty::report() const {
 }
 
 std::string BackupDuty::stuck() const {
-    return stuck_ ? "PostgreSQL or a repository does not answer" : "";
+    return stuck_ ? "PostgreSQL or a repository is not responding" : "";
 }
 
 void BackupDuty::show(api::DutyReport& shown) const {

@@ -78,25 +78,24 @@ std::string summary(const std::vector<care::Repository>& repositories,
     for (const care::Repository& repository : repositories)
         if (count == 0 && !repository.former.empty())
             return fmt::format(
-                "there is no backup of PostgreSQL {} yet, so nothing since the upgrade can be restored",
+                "no backup of PostgreSQL {} yet, so changes since the upgrade cannot be restored",
                 repository.major);
-    if (count == 0) return "there is no backup yet";
+    if (count == 0) return "no backup yet";
     const std::string backups = count_of_backups(count);
-    if (!window) return backups + ", but no recovery window up to the present";
+    if (!window) return backups + ", but point-in-time recovery cannot reach the present";
     const std::string gap =
-        window->gap ? fmt::format(" (before that, the WAL file {} is missing)", window->gap->name()) : "";
-    return fmt::format("{}; each moment since {} can be restored, up to {}{}", backups,
-                       to_iso(window->begins), to_iso(std::chrono::floor<std::chrono::seconds>(window->ends)),
-                       gap);
+        window->gap ? fmt::format(" (WAL file {} is missing before that)", window->gap->name()) : "";
+    return fmt::format("{}; recoverable from {}, up to {}{}", backups, to_iso(window->begins),
+                       to_iso(std::chrono::floor<std::chrono::seconds>(window->ends)), gap);
 }
 
 std::vector<std::string> former_summaries(const std::vector<care::Repository>& repositories) {
     std::vector<std::string> texts;
     for (const auto& [major, version] : former_versions(repositories)) {
-        std::string& text = texts.emplace_back(
-            fmt::format("{} of PostgreSQL {} for a new cluster", count_of_backups(version.backups), major));
+        std::string& text = texts.emplace_back(fmt::format(
+            "{} of PostgreSQL {}, usable for a new cluster only", count_of_backups(version.backups), major));
         if (version.window)
-            text += fmt::format(", with each moment from {} to {}", to_iso(version.window->begins),
+            text += fmt::format(", recoverable from {} to {}", to_iso(version.window->begins),
                                 to_iso(version.window->ends));
     }
     return texts;

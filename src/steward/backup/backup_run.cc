@@ -48,8 +48,8 @@ Async<void> check_database_names(const Tools& tools) {
                                 deadline));
     if (found.rows.empty()) co_return Status{};
     co_return invalid(
-        fmt::format("no backup is made, because pgBackRest could not restore it: a database has a line "
-                    "break in its name. Rename it with ALTER DATABASE U&{} RENAME TO …",
+        fmt::format("backup skipped: pgBackRest cannot restore a database whose name contains a line break. "
+                    "Rename it with ALTER DATABASE U&{} RENAME TO …",
                     found.at(0, "name")));
 }
 
@@ -58,7 +58,7 @@ Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBacku
     const std::string what = fmt::format("{} backup", care::to_string(backup.kind));
     const auto standby = (co_await source_.find(now)).value_or(std::nullopt);
     const std::string from = standby ? standby->name : "the primary";
-    tools_.log.info("backup", fmt::format("a {} of {} begins: {}", what, from, backup.why));
+    tools_.log.info("backup", fmt::format("starting {} of {}: {}", what, from, backup.why));
     progress_(what + " of " + from);
     const Status made =
         co_await read_files(repository, backup.kind, standby ? standby->options : std::vector<std::string>{});
@@ -67,11 +67,10 @@ Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBacku
     if (is_archive_timeout(made.error())) {
         const std::string trouble = pgbackrest_.archive_trouble();
         co_return trouble.empty() ? made
-                                  : fail("the WAL of the backup does not reach the repository: " + trouble);
+                                  : fail("the WAL required by the backup was not archived: " + trouble);
     }
     if (!standby) co_return made;
-    tools_.log.warning("backup",
-                       fmt::format("the files of {} cannot be used: {}", from, made.error().message));
+    tools_.log.warning("backup", fmt::format("cannot back up from {}: {}", from, made.error().message));
     progress_(what + " of the primary");
     co_return co_await read_files(repository, backup.kind, {});
 }
@@ -97,7 +96,7 @@ Async<care::BackupSeen> BackupRun::newest(int repository) const {
         co_await pgbackrest_.run({"info", "--output=json", fmt::format("--repo={}", repository)}, 2min));
     PGHERD_CO_TRY(const auto found, care::read_info(info));
     if (found.empty() || found.front().backups.empty())
-        co_return fail("the repository does not list the backup that was made: " + care::trouble_of(found));
+        co_return fail("the new backup is not listed in the repository: " + care::trouble_of(found));
     co_return found.front().backups.back();
 }
 

@@ -213,7 +213,7 @@ Status Draft::remove_own_files() const {
 Async<std::string> Draft::run(postgres::Parameters settings, Work work) const {
     using namespace asio::experimental::awaitable_operators;
     const Descriptor program(::open("/proc/self/exe", O_PATH | O_CLOEXEC));
-    if (!program) co_return fail(fmt::format("cannot open this program's file: {}", std::strerror(errno)));
+    if (!program) co_return fail(fmt::format("cannot open own executable: {}", std::strerror(errno)));
     PGHERD_CO_CHECK(configure(std::move(settings), program.get()));
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     PGHERD_CO_TRY(const postgres::Binaries programs, binaries());
@@ -242,9 +242,9 @@ Async<std::string> Draft::run(postgres::Parameters settings, Work work) const {
     if (server->output.contains(kWalEnded)) co_return fail(ErrorCode::not_found, std::string(kWalEnded));
     if (server->output.contains(kTooYoung)) co_return fail(ErrorCode::conflict, std::string(kTooYoung));
     const std::string fatal = last_fatal(server->output);
-    co_return fail("the recovery has failed: " + (!fatal.empty() ? fatal
-                                                  : !worked      ? worked.error().message
-                                                                 : server->describe()));
+    co_return fail("recovery failed: " + (!fatal.empty() ? fatal
+                                          : !worked      ? worked.error().message
+                                                         : server->describe()));
 }
 
 std::string Draft::session_settings() const {
@@ -318,7 +318,7 @@ Async<void> Draft::check(sql::Connection& session) const {
 
 Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work& work) const {
     while (true) {
-        if (ended) co_return fail("PostgreSQL has ended");
+        if (ended) co_return fail("PostgreSQL exited");
         const auto lock = postgres::read_lock_file(place_);
         if (work && lock && *lock && (*lock)->status == "ready") break;
         co_await pause_for(kLookForDraft);

@@ -75,8 +75,8 @@ Async<void> close_former_archive(const Tools& tools, const PgBackRest& single, c
         if (!is_new) continue;
         if (const Status pushed = co_await single.push_former(fmt::format("{}/{}", directory, name)); !pushed)
             co_return fail(
-                fmt::format("it lacks WAL of PostgreSQL {} that waits in {}; remove that directory "
-                            "to go on without it: {}",
+                fmt::format("WAL of PostgreSQL {} in {} has not been archived; remove that directory to "
+                            "continue without it: {}",
                             repository.major, directory, pushed.error().message));
     }
     const auto note =

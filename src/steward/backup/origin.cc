@@ -50,15 +50,15 @@ Status keep_runnable(const Tools& tools, const care::Repository& repository,
                      std::vector<care::Route>& routes) {
     const auto check = [&](const care::Route& route) -> Status {
         const int major = care::version_of(route, repository).major, wanted = tools.settings.postgres;
-        const std::string what = fmt::format("the backup {} is of PostgreSQL {}", route.backup.label, major);
+        const std::string what = fmt::format("backup {} is from PostgreSQL {}", route.backup.label, major);
         if (wanted != 0 && wanted != major)
             return invalid(
-                fmt::format("{}, and the spec asks for {}: write `postgres: {}`, and run `pgherd ctl "
-                            "upgrade` afterwards if you want a newer one",
+                fmt::format("{}, but the spec requires {}: set `postgres: {}`, and run `pgherd ctl upgrade` "
+                            "afterwards to get a newer version",
                             what, wanted, major));
         const auto programs = postgres::find_binaries(tools.settings.agent.postgres, major);
         if (programs) return {};
-        return invalid(fmt::format("{}, so install that and write `postgres: {}`: {}", what, major,
+        return invalid(fmt::format("{}, so install that version and set `postgres: {}`: {}", what, major,
                                    programs.error().message));
     };
     Status first = check(routes.front());
@@ -79,10 +79,10 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     PGHERD_CO_TRY(const care::Target target, co_await read_target(origin.to, now));
     Survey survey(pgbackrest);
     PGHERD_CO_TRY(const auto repositories, co_await survey.read(Survey::Depth::whole, {}));
-    if (repositories.empty()) co_return fail("pgBackRest knows no repository");
+    if (repositories.empty()) co_return fail("pgBackRest reports no repository");
     const care::Repository& repository = repositories.front();
     if (!repository.has_stanza)
-        co_return fail(fmt::format("the repository has no backups of a cluster \"{}\"", pgbackrest.stanza()));
+        co_return fail(fmt::format("the repository has no backups of cluster \"{}\"", pgbackrest.stanza()));
     PGHERD_CO_CHECK(co_await pgbackrest.check_version(repository.major, {}));
     PGHERD_CO_TRY(auto routes, care::routes_in_any_version(target, repository, now));
     PGHERD_CO_CHECK(keep_runnable(tools, repository, routes));
@@ -131,10 +131,10 @@ Async<void> check_programs(const ClusterDocument& document) {
     if (wish.repositories.empty() && wish.origin.to.empty()) co_return Status{};
     const auto version = co_await pgbackrest_version();
     if (!version) {
-        fmt::print(stderr,
-                   "whether pgBackRest is new enough for this PostgreSQL, and for S3 without TLS, was not "
-                   "checked: {}\n",
-                   version.error().message);
+        fmt::print(
+            stderr,
+            "could not check whether pgBackRest supports this PostgreSQL version and S3 without TLS: {}\n",
+            version.error().message);
         co_return Status{};
     }
     // If that PostgreSQL is not installed here, the spec is for another machine.
@@ -151,7 +151,7 @@ Status run_to_end(EventLoop& loop, Async<void> work) {
     }(std::move(work), done));
     loop.run_until([&] { return done.has_value(); }, 24h * 7);
     tasks.close();
-    return done ? *done : fail("it takes too long");
+    return done ? *done : fail("timed out");
 }
 
 }  // namespace
@@ -174,7 +174,7 @@ int first_data_main(const std::vector<std::string>& args) {
     const Tools tools{loop, log, *settings, *agent};
     const Status done =
         care ? run_to_end(loop, fetch_first_data(tools, *care)) : std::unexpected(care.error());
-    if (!done) fmt::print(stderr, "cannot begin with data from a backup: {}\n", done.error().message);
+    if (!done) fmt::print(stderr, "cannot initialize from a backup: {}\n", done.error().message);
     return done ? 0 : 1;
 }
 

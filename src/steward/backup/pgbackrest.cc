@@ -66,7 +66,7 @@ std::string why_it_failed(const postgres::ChildResult& result) {
 
 Error told(Error error) {
     if (error.code == ErrorCode::not_found)
-        error.message = "pgBackRest is not installed here (the package is called pgbackrest)";
+        error.message = "pgBackRest is not installed (package pgbackrest)";
     return error;
 }
 
@@ -111,7 +111,7 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
         auto secrets = secrets_of(repository);
         if (!secrets)
             return std::unexpected(
-                with_context(std::move(secrets).error(), fmt::format("cannot use the repository {}", name)));
+                with_context(std::move(secrets).error(), fmt::format("cannot use repository {}", name)));
         spec.secrets[name] = std::move(*secrets);
     }
     PGHERD_TRY(const std::string text, render_pgbackrest_conf(wish, spec));

@@ -117,7 +117,7 @@ Async<void> Recovery::follow(const care::Route& route) {
 }
 
 Async<void> Recovery::fetch(const care::Route& route) {
-    job_.progress("fetching the backup " + route.backup.label);
+    job_.progress("restoring backup " + route.backup.label);
     PGHERD_CO_CHECK(co_await draft_.fetch(route.repository, route.backup.label, job_.tablespaces));
     PGHERD_CO_CHECK(co_await raise_limits());
     co_return job_.prepare(route);
@@ -144,7 +144,7 @@ Async<void> Recovery::check_and_work(sql::Connection& session, const care::Route
                                      bool found_target) const {
     PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
     PGHERD_CO_TRY(const auto history, postgres::read_history(draft_.place(), begun));
-    if (history.empty()) co_return fail("the recovery has not said where it ended");
+    if (history.empty()) co_return fail("cannot determine where recovery ended");
     PGHERD_CO_CHECK(care::check_end(route, history.back().lsn, found_target));
     PGHERD_CO_CHECK(co_await remove_uncommitted_tablespaces(session, draft_.place()));
     co_return co_await job_.work(session);
@@ -158,8 +158,8 @@ Async<void> Recovery::at_target(sql::Connection& session, const care::Route& rou
         const std::string last = state.at(0, "last_commit");
         if (last_commit_ ? last != *last_commit_ : state.at(0, "half_dropped") == "t") {
             last_commit_ = last;
-            co_return invalid(
-                fmt::format("a database was being dropped at {}; name an earlier moment", route.target.text));
+            co_return invalid(fmt::format("a database was being dropped at {}; specify an earlier target",
+                                          route.target.text));
         }
     }
     co_return co_await check_and_work(session, route, route.target.kind != care::Target::Kind::latest);
@@ -192,8 +192,8 @@ Async<void> Recovery::stop_at_last_commit(const care::Route& route) {
     const care::Target& target = route.target;
     const std::string last = last_commit_.value_or("");
     PGHERD_CO_CHECK(co_await fetch(route));
-    job_.progress(
-        fmt::format("recovering to the last commit before {}, as a DROP DATABASE follows", target.text));
+    job_.progress(fmt::format("recovering to the last commit before {}, because a DROP DATABASE follows it",
+                              target.text));
     care::Target stop{.kind = care::Target::Kind::backup};
     if (!last.empty()) {
         auto settings = care::recovery_settings({.kind = care::Target::Kind::time, .text = last}, route);
@@ -227,15 +227,15 @@ Async<care::Target> read_target(std::string text, WallTime now) {
     if (target.zone.empty()) co_return target;
     if (std::error_code ignored;
         !std::filesystem::is_regular_file("/usr/share/zoneinfo/" + target.zone, ignored))
-        co_return invalid(fmt::format(
-            "this machine does not know the zone {}; write an offset, such as +02:00", target.zone));
+        co_return invalid(
+            fmt::format("time zone {} is not recognized on this machine; specify an offset, such as +02:00",
+                        target.zone));
     const auto earlier = co_await in_utc(target.time - 1h, target.zone);
     const auto later = co_await in_utc(target.time + 1h, target.zone);
     if (!earlier || !later || *later - *earlier != 2h)
-        co_return invalid(
-            fmt::format("the clocks in {} were changed at about that time; write an offset, such "
-                        "as +02:00",
-                        target.zone));
+        co_return invalid(fmt::format(
+            "the time is too close to a clock change in time zone {}; specify an offset, such as +02:00",
+            target.zone));
     co_return care::time_target(*earlier + 1h);
 }
 
@@ -252,8 +252,8 @@ Async<void> check_absent(sql::Connection& session, Care care) {
     }
     if (doomed.empty()) co_return Status{};
     co_return invalid(
-        fmt::format("nothing was restored, because the configuration says `absent: true` of {}, "
-                    "which would be removed again at once. Take that out of the configuration first",
+        fmt::format("nothing was restored: the configuration has `absent: true` for {}, which would be "
+                    "dropped again immediately. Remove that from the configuration first",
                     join(doomed, " and ")));
 }
 

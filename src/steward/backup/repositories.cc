@@ -113,9 +113,9 @@ void Repositories::judge(care::Repository& repository) {
     }
     care::Repository unusable{.number = repository.number, .has_stanza = true, .trouble = verdict.why};
     if (verdict.kind == Kind::unproven)
-        unusable.trouble +=
-            fmt::format(", or, if they are its own, run `{} stanza-upgrade` as PostgreSQL's user",
-                        postgres::pgbackrest_command(tools_.settings.agent));
+        unusable.trouble += fmt::format(
+            ", or, if they belong to this cluster, run `{} stanza-upgrade` as the PostgreSQL user",
+            postgres::pgbackrest_command(tools_.settings.agent));
     if (verdict.kind == Kind::outdated) {
         outdated_.push_back(repository);
         unusable.major = cluster_.major;
@@ -131,7 +131,7 @@ Async<void> Repositories::upgrade_stanza(const care::Repository& repository) con
     PGHERD_CO_TRY(const PgBackRest pgbackrest, single(repository.number));
     PGHERD_CO_CHECK(co_await close_former_archive(tools_, pgbackrest, repository));
     PGHERD_CO_CHECK(co_await pgbackrest.run({"stanza-upgrade"}, 5min));
-    tools_.log.info("backup", fmt::format("repository {} goes over from PostgreSQL {} to {}",
+    tools_.log.info("backup", fmt::format("upgrading repository {} from PostgreSQL {} to {}",
                                           repository.number, repository.major, cluster_.major));
     co_return Status{};
 }
@@ -162,7 +162,8 @@ Async<void> Repositories::renew_and_prepare(Survey::Depth depth) {
     PGHERD_CO_CHECK(co_await renew(depth));
     for (care::Repository& repository : all_)
         if (!repository.has_stanza)
-            repository.trouble = prepared ? "it has lost what was written to it" : prepared.error().message;
+            repository.trouble =
+                prepared ? "the repository has lost the data written to it" : prepared.error().message;
     co_return Status{};
 }
 

@@ -36,10 +36,9 @@ std::string way_to_former_version(const Tools& tools, const care::Target& target
     const bool is_name = target.kind == care::Target::Kind::name;
     const std::string timeline = target.timeline.known() ? fmt::format("@{}", target.timeline.value) : "";
     return fmt::format(
-        "a running cluster cannot go back to PostgreSQL {0}. Create a new cluster with another name, "
+        "a running cluster cannot be restored to PostgreSQL {0}. Create a new cluster with another name, "
         "`postgres: {0}`, and `backup: {{origin: {{to: {1}, cluster: {2}, repository: …}}}}` with the "
-        "settings "
-        "of this cluster's repository",
+        "settings of this cluster's repository",
         major, to_text(Json((is_name ? "name:" : "") + target.text + timeline)),
         to_text(Json(tools.settings.agent.scope)));
 }
@@ -53,12 +52,12 @@ Error explain_absence(const Tools& tools, const care::Target& target,
         if (!former) return former.error();
         if (*former)
             return {ErrorCode::not_found,
-                    fmt::format("{} lies before a major upgrade, and {}", target.text,
+                    fmt::format("{} is before a major upgrade, and {}", target.text,
                                 way_to_former_version(tools, target, (*former)->major))};
         if (repository.former.empty() ||
             (target.kind != care::Target::Kind::name && target.kind != care::Target::Kind::transaction))
             continue;
-        why.message += ". If it lies before the major upgrade: " +
+        why.message += ". If it is before the major upgrade: " +
                        way_to_former_version(tools, target, repository.former.front().major);
         break;
     }
@@ -129,8 +128,9 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     if (!reached) co_return std::unexpected(explained(reached.error()));
     PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
     if (begun != claimed_)
-        co_return fail(fmt::format(
-            "the archive has the timeline {} already, which this cluster has not written", claimed_.value));
+        co_return fail(
+            fmt::format("the archive already contains timeline {}, which was not written by this cluster",
+                        claimed_.value));
     const care::Line line(repositories.cluster().timeline, repositories.cluster().history);
     PGHERD_CO_CHECK(
         postgres::add_to_history(identity_, draft_.place(), care::restored_comment(line.founding(), next)));

@@ -153,7 +153,7 @@ Async<std::string> Survey::flaw_of(int repository, std::string label) const {
         if (said.contains("backup.manifest") && said.contains(kind))
             co_return fmt::format("pgBackRest cannot read its manifest ({})", kind);
     PGHERD_CO_CHECK(answer);
-    if (said.contains("status: error")) co_return fail("cannot read the manifest of the backup " + label);
+    if (said.contains("status: error")) co_return fail("cannot read the manifest of backup " + label);
     co_return std::string();
 }
 

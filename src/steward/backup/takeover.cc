@@ -27,7 +27,7 @@ Async<Achievement> Takeover::run(Restored restored, bool resumed) {
     for (const Instant deadline = clock.now() + kLongestTakeover;
          work.exchange(restored) != Exchange::done;) {
         if (work.exchange(restored) == Exchange::outdated)
-            co_return fail("nothing was restored, as PostgreSQL was upgraded meanwhile");
+            co_return fail("nothing was restored because PostgreSQL was upgraded in the meantime");
         const auto reply = co_await agent.call(request);
         // The exchange for an earlier request may have ended while this one was on its way.
         if ((reply && reply->ok()) || work.exchange(restored) == Exchange::done) break;
@@ -41,10 +41,10 @@ Async<Achievement> Takeover::run(Restored restored, bool resumed) {
         const bool leads_with_it = reply && reply->reason == api::Reason::attempt_failed &&
                                    work.exchange(restored) == Exchange::unfinished;
         if (!reply_was_lost || !leads_with_it)
-            co_return fail("the takeover did not succeed: " + api::accepted(reply).error().message);
+            co_return fail("could not switch to the restored data: " + api::accepted(reply).error().message);
         PGHERD_CO_CHECK(co_await work.clear_restore());
     }
-    co_return Achievement{fmt::format("the cluster is back at {}; the data from before is kept in {}",
+    co_return Achievement{fmt::format("the cluster was restored to {}; the previous data is kept in {}",
                                       restored.target, work.former_data())};
 }
 

@@ -78,7 +78,7 @@ Async<Report> VerifyDuty::attend(News& news) {
     }
     orders_.take(*now);
     if (wish.repositories.empty()) {
-        orders_.refuse("there are no backups");
+        orders_.refuse("backups are disabled");
         co_return Report{};
     }
     PGHERD_CO_CHECK(keep_outcome());
@@ -116,7 +116,7 @@ Async<Report> VerifyDuty::attend_elsewhere(const api::ClusterMember* verifier) {
     }
     if (latest_ && !latest_->good)
         co_return Report{.text = latest_->text, .again = kLookAtSchedule, .trouble = true};
-    co_return Report{.text = "another member verifies backups", .again = {}, .elsewhere = true};
+    co_return Report{.text = "backups are verified by another member", .again = {}, .elsewhere = true};
 }
 
 asio::awaitable<std::string> VerifyDuty::await_reason_to_stop(News& news) {
@@ -125,9 +125,9 @@ asio::awaitable<std::string> VerifyDuty::await_reason_to_stop(News& news) {
     for (;; co_await news.wait(Instant::max())) {
         orders_.take(*news.latest());
         if (order_ && orders_.is_cancelled(*order_)) co_return kCancelled;
-        if (tools_.is_upgraded_from(major)) co_return "it was ended, as PostgreSQL was upgraded";
+        if (tools_.is_upgraded_from(major)) co_return "aborted because PostgreSQL was upgraded";
         if (!led && news.latest()->beside_primary())
-            co_return "this member became the primary, so it has stopped to verify";
+            co_return "aborted because this member became the primary";
     }
 }
 
@@ -164,12 +164,12 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     }
     attempt.good = done.has_value();
     if (done) {
-        attempt.text = fmt::format("the backup {} is good; restoring it took {}", attempt.backup,
+        attempt.text = fmt::format("backup {} verified; the test restore took {}", attempt.backup,
                                    pgherd::to_text(attempt.took));
     } else {
         ++failures_;
         attempt.text =
-            fmt::format("the backup {} could not be verified: {}", attempt.backup, done.error().message);
+            fmt::format("verification of backup {} failed: {}", attempt.backup, done.error().message);
     }
     latest_ = std::move(attempt);
     if (const auto id = std::exchange(order_, std::nullopt))
@@ -180,11 +180,11 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
 
 // Error: cancelled, if it cannot begin for a reason that is no fault of a backup.
 Async<void> VerifyDuty::verify(Outcome& attempt) {
-    progress("looking for the newest backup");
+    progress("looking for the latest backup");
     PGHERD_CO_CHECK(co_await repositories_.renew(Survey::Depth::whole));
     const std::vector<care::Repository>& repositories = repositories_.all();
     if (care::any_is_usable(repositories) && !has_backups(repositories))
-        co_return fail(ErrorCode::cancelled, "there is no backup yet");
+        co_return fail(ErrorCode::cancelled, "no backup yet");
     PGHERD_CO_TRY(const auto routes, care::routes_to({}, repositories, sealed_position(repositories),
                                                      tools_.loop.clock().wall()));
     const care::BackupSeen& backup = routes.front().backup;
@@ -193,19 +193,18 @@ Async<void> VerifyDuty::verify(Outcome& attempt) {
     const auto room = std::filesystem::space(std::filesystem::path(draft_.place()).parent_path(), error);
     if (!error && std::int64_t(room.available) < backup.size + backup.size / 4 + kRoomBeside)
         co_return fail(ErrorCode::cancelled,
-                       fmt::format("it needs {} MB, and too little is free here", backup.size >> 20));
+                       fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
     const Instant began = boottime_now();
     PGHERD_CO_TRY(postgres::Parameters settings, co_await settings_of_server(tools_));
-    Recovery recovery(draft_,
-                      {.tablespaces = draft_.place() + ".tablespaces",
-                       .settings = std::move(settings),
-                       .progress = [this](std::string text) { progress(std::move(text)); },
-                       .work =
-                           [&](sql::Connection& session) {
-                               attempt.took = boottime_now() - began;
-                               progress("reading all tables and indexes of the backup " + backup.label);
-                               return draft_.check(session);
-                           }});
+    Recovery recovery(draft_, {.tablespaces = draft_.place() + ".tablespaces",
+                               .settings = std::move(settings),
+                               .progress = [this](std::string text) { progress(std::move(text)); },
+                               .work =
+                                   [&](sql::Connection& session) {
+                                       attempt.took = boottime_now() - began;
+                                       progress("checking all tables and indexes of backup " + backup.label);
+                                       return draft_.check(session);
+                                   }});
     PGHERD_CO_CHECK(co_await recovery.run({routes.front()}));
     co_return Status{};
 }

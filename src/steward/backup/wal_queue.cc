@@ -45,7 +45,7 @@ Status WalQueue::mark_done(const care::WalFile& file) const {
     std::error_code error;
     std::filesystem::rename(status_path(file.name() + ".ready"), status_path(file.name() + ".done"), error);
     if (error && error != std::errc::no_such_file_or_directory)
-        return fail(fmt::format("cannot discard the WAL file {}: {}", file.name(), error.message()));
+        return fail(fmt::format("cannot discard WAL file {}: {}", file.name(), error.message()));
     return {};
 }
 

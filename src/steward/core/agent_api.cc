@@ -26,9 +26,9 @@ class HttpAgentApi final : public AgentApi {
 
 Async<std::string> AgentApi::demand(api::Request request) {
     auto reply = co_await call(std::move(request));
-    if (!reply) co_return std::unexpected(with_context(std::move(reply).error(), "cannot ask the agent"));
+    if (!reply) co_return std::unexpected(with_context(std::move(reply).error(), "cannot reach the agent"));
     auto body = api::accepted(std::move(reply));
-    if (!body) co_return fail("the agent refuses: " + body.error().message);
+    if (!body) co_return fail("the agent rejected the request: " + body.error().message);
     co_return body;
 }
 

@@ -53,12 +53,12 @@ void Orders::resume(Entry& entry) const {
     if (entry.cancelled)
         why_not = kCancelled;
     else if (entry.server != file_->server())
-        why_not = "it was not finished, because PostgreSQL was restarted meanwhile";
+        why_not = "interrupted by a restart of PostgreSQL";
     else if (++entry.restarts > kMostRestarts)
-        why_not = fmt::format("it was given up, because the steward was restarted {} times", entry.restarts);
+        why_not = fmt::format("abandoned after {} restarts of the steward", entry.restarts);
     const bool goes_on = why_not.empty() || entry.wish.committed;
     entry.operation.state = goes_on ? OperationState::waiting : OperationState::failed;
-    entry.operation.text = goes_on ? "the steward was restarted, and goes on with it" : why_not;
+    entry.operation.text = goes_on ? "resuming after a restart of the steward" : why_not;
 }
 
 std::vector<const Orders::Entry*> Orders::oldest_first() const {

@@ -93,6 +93,6 @@ class Orders {
     std::map<std::string, Entry> entries_;
 };
 
-inline constexpr std::string_view kCancelled = "it was cancelled, and has changed nothing";
+inline constexpr std::string_view kCancelled = "cancelled; nothing was changed";
 
 }  // namespace pgherd::steward

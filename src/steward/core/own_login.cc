@@ -23,7 +23,7 @@ Async<void> keep_login(sql::Connection& session, Log& log, std::string role, std
     for (std::size_t row = 0; row < missing.rows.size(); ++row) {
         const std::string statement = missing.at(row, "statement");
         PGHERD_CO_CHECK(co_await session.query(statement, deadline));
-        log.warning("account-put-right", "pgherd has undone a change by SQL to its own role: " + statement);
+        log.warning("account-put-right", "reverted a manual change to pgherd's own role: " + statement);
     }
     co_return Status{};
 }

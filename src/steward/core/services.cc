@@ -42,7 +42,7 @@ Async<void> Services::stop(const std::string& name) {
 
 Async<Json> Services::planned(const std::string& name) {
     PGHERD_CO_TRY(const Json answer, co_await call("GET", "/v1/plan?format=yaml", ""));
-    if (!answer.is_string()) co_return fail("the supervisor's plan is no text");
+    if (!answer.is_string()) co_return fail("the supervisor's plan is not a string");
     PGHERD_CO_TRY(const Json plan, parse_yaml(answer.get_string(), "the supervisor's plan"));
     static const JsonObject empty;
     const JsonObject& services = object_or_empty(plan.is_object() ? plan.get_object() : empty, "services");
@@ -70,7 +70,7 @@ Async<void> Services::change(std::string_view action, const std::string& name) {
                                          id.is_string() ? std::string(id.get_string()) : "", kPatience / 1s);
     PGHERD_CO_TRY(const Json done, co_await call("GET", path, ""));
     const std::string error = done.is_object() ? text_in(done.get_object(), "err") : "";
-    if (!error.empty()) co_return fail(fmt::format("cannot {} the service {}: {}", action, name, error));
+    if (!error.empty()) co_return fail(fmt::format("cannot {} service {}: {}", action, name, error));
     co_return Result<void>();
 }
 
@@ -86,7 +86,7 @@ Async<Json> Services::call(std::string method, std::string path, std::string bod
     const Json* result = object.if_contains("result");
     if (answer->status / 100 != 2)
         co_return fail(fmt::format(
-            "the supervisor refuses {}: {}", path,
+            "the supervisor rejected {}: {}", path,
             result && result->is_object() ? text_in(result->get_object(), "message") : answer->body));
     if (text_in(object, "type") == "async") co_return Json(text_in(object, "change"));
     co_return result ? *result : Json(nullptr);

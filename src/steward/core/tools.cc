@@ -21,7 +21,7 @@ int Tools::data_major() const {
 
 Result<sql::ConnectionParameters> Tools::server_address() const {
     const auto pid_file = read_file(settings.agent.postgres.data_dir + "/postmaster.pid");
-    if (!pid_file) return fail(ErrorCode::unavailable, "PostgreSQL does not run here");
+    if (!pid_file) return fail(ErrorCode::unavailable, "PostgreSQL is not running on this member");
     const std::vector<std::string> lines = split(*pid_file, '\n');
     if (lines.size() <= kSocketDirectory) return fail(ErrorCode::unavailable, "PostgreSQL is starting");
     return sql::ConnectionParameters{

@@ -44,8 +44,8 @@ Async<Report> AccountsDuty::attend(News& news) {
     if (!now->beside_primary() || wishes.empty()) {
         forget();
         visited_.clear();
-        co_return Report{.text = wishes.empty() ? "no databases or users are asked for"
-                                                : "the steward beside the primary looks after them",
+        co_return Report{.text = wishes.empty() ? "no databases or users are configured"
+                                                : "managed by the primary's steward",
                          .elsewhere = !wishes.empty()};
     }
     const bool anew = settled_ != wishes;
@@ -146,8 +146,7 @@ Async<void> AccountsDuty::visit(std::string database, care::Visit next) {
     if (const Status settled = co_await settle_inside(database, next.wish); !settled) {
         PGHERD_CO_CHECK(tools_.server_address());
         problems_.push_back(
-            with_context(settled.error(), fmt::format("cannot look after the database \"{}\"", database))
-                .message);
+            with_context(settled.error(), fmt::format("cannot manage database \"{}\"", database)).message);
         unfinished_.insert(database);
     }
     if (problems_.size() == problems_before) visited_.emplace(std::move(database), std::move(next));

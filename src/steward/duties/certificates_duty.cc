@@ -41,7 +41,7 @@ std::vector<std::string> names_of(const std::string& host) {
 Status refuse_expired(const std::string& file, WallTime expiry) {
     if (expiry > wall_now()) return {};
     return fail(
-        fmt::format("the certificate {} has run out at {}, so clients that verify it are refused; replace it",
+        fmt::format("certificate {} expired at {}, so clients that verify it cannot connect; replace it",
                     file, day_and_time(expiry)));
 }
 
@@ -83,13 +83,12 @@ Async<Report> CertificatesDuty::attend(News& news) {
     }
     PGHERD_CO_CHECK(read_expiry());
     PGHERD_CO_TRY(const bool in_force, co_await bring_into_force(users));
-    Report report{.text = fmt::format("good until {}", until(*expiry_))};
-    if (authority_expiry_)
-        report.text += fmt::format(", their authority until {}", until(*authority_expiry_));
+    Report report{.text = fmt::format("valid until {}", until(*expiry_))};
+    if (authority_expiry_) report.text += fmt::format(", CA valid until {}", until(*authority_expiry_));
     if (!users.cert_file.empty()) {
         PGHERD_CO_TRY(const WallTime end, end_of_valid(users.cert_file));
-        report.text +=
-            fmt::format("; clients see {} (ssl_cert_file), good until {}", users.cert_file, until(end));
+        report.text += fmt::format("; clients are served {} (ssl_cert_file), valid until {}", users.cert_file,
+                                   until(end));
         expiry_ = std::min(*expiry_, end);
         again = std::min(again, end);
     }
@@ -113,7 +112,7 @@ Async<WallTime> CertificatesDuty::renew(const TlsWish& wish) {
     auto renewed = co_await call_on(worker_, work, kDiskPatience);
     if (!renewed)
         co_return fail(ErrorCode::timeout,
-                       fmt::format("cannot renew {}: the disk does not answer", settings.tls_cert_file));
+                       fmt::format("cannot renew {}: the disk is not responding", settings.tls_cert_file));
     co_return std::move(*renewed);
 }
 
@@ -124,7 +123,7 @@ Status CertificatesDuty::read_expiry() {
     expiry_ = certificates.front().valid.until;
     authority_expiry_.reset();
     if (!settings.tls_ca_file.empty()) {
-        PGHERD_TRY(const std::string trusted, read_file(settings.tls_ca_file, "certificate authorities"));
+        PGHERD_TRY(const std::string trusted, read_file(settings.tls_ca_file, "CA certificates"));
         PGHERD_TRY(const auto authorities, read_certificates(trusted, settings.tls_ca_file));
         const auto signer = std::ranges::find_if(authorities, [&](const Certificate& authority) {
             return is_signed_by(certificates.front(), authority);
@@ -146,7 +145,7 @@ Async<bool> CertificatesDuty::bring_into_force(TlsFiles users) {
         if (!session && session.error().code == ErrorCode::unavailable) co_return false;
         if (!session)
             co_return std::unexpected(
-                with_context(session.error(), "cannot tell PostgreSQL of its new certificate"));
+                with_context(session.error(), "cannot make PostgreSQL reload its certificate"));
         PGHERD_CO_CHECK(co_await (*session)->query("SELECT pg_reload_conf()", deadline));
     }
     in_force_ = stamp;

@@ -46,7 +46,7 @@ Async<Report> CollationsDuty::attend(News& news) {
             look_again_ = {};
             // Others tell that the server is away. What was found in it still holds.
             if (!report.trouble)
-                report.text = "It is not known whether collations have changed: " + looked.error().message;
+                report.text = "Could not check collation versions: " + looked.error().message;
             report.again = kWhileChanged;
             co_return report;
         }

@@ -61,7 +61,7 @@ Async<care::DatabaseCollations> read_collations(sql::Connection& session, int ma
             database.collations.back().indexes.push_back({std::move(index), seen.at(row, "excludes") == "t"});
     }
     if (seen.at(0, "versioned") == "t" && seen.at(0, "recorded").empty())
-        database.unknown = "PostgreSQL has recorded no version for its locale";
+        database.unknown = "PostgreSQL has not recorded a collation version for its locale";
     co_return database;
 }
 

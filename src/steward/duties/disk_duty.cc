@@ -19,7 +19,7 @@ asio::awaitable<std::invoke_result_t<Work&>> run_on(Worker& worker, Work work) {
     auto done = co_await call_on(worker, std::move(work), kVolumePatience);
     if (!done)
         co_return fail(ErrorCode::timeout,
-                       fmt::format("the disk has not answered within {}", pgherd::to_text(kVolumePatience)));
+                       fmt::format("the disk did not respond within {}", pgherd::to_text(kVolumePatience)));
     co_return std::move(*done);
 }
 
@@ -78,7 +78,7 @@ Async<void> DiskDuty::look_after_reserve(const Situation& situation) {
         return make ? make_reserve(path, wished) : give_back_reserve(path);
     }));
     tools_.log.info("disk-reserve",
-                    fmt::format("{} {} ({})", reserve_path(), make ? "made" : "given back", decision.rule));
+                    fmt::format("{} {} ({})", reserve_path(), make ? "created" : "released", decision.rule));
     const std::int64_t held = std::exchange(seen_.reserve, make ? wished : 0);
     volume.free += held - seen_.reserve;
     co_return Status();
@@ -93,8 +93,9 @@ Report DiskDuty::report(std::int64_t wished) const {
     }
     const bool used_up = seen_.reserve_fits && wished > 0 && seen_.reserve == 0;
     if (!seen_.reserve_fits && wished > 0)
-        parts.push_back(fmt::format("no reserve, as {} is on another volume", tools_.settings.directory));
-    if (used_up) parts.push_back("no room for the reserve: delete files or enlarge the volume");
+        parts.push_back(
+            fmt::format("no reserve file because {} is on another volume", tools_.settings.directory));
+    if (used_up) parts.push_back("no space for the reserve file: delete files or enlarge the volume");
     return {.text = join(parts, "; "),
             .again = care::next_look(seen_.volumes),
             .trouble = full || used_up,

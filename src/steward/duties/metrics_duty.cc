@@ -96,7 +96,7 @@ MetricsDuty::MetricsDuty(const Tools& tools)
 Async<Report> MetricsDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     if (tools_.settings.supervisor_socket.empty())
-        co_return Report{.text = "no supervisor here runs exporters"};
+        co_return Report{.text = "exporters are disabled: this member has no supervisor"};
     PGHERD_CO_CHECK(choose_protocol(now->care.monitoring));
     co_await keep_role(news);
     const Result<std::string> postgres = co_await serve_postgres(*now);
@@ -106,7 +106,7 @@ Async<Report> MetricsDuty::attend(News& news) {
     if (!now->care.monitoring.enabled) co_return Report{.text = "off"};
     Report report{.text = *postgres + *pooler, .again = role_complete_ ? kProbeEvery : kLookAtTrouble};
     if (role_.counts)
-        report.text += fmt::format(", cannot prepare the role {}: {}", postgres::kMonitorRole, role_.why);
+        report.text += fmt::format(", cannot set up role {}: {}", postgres::kMonitorRole, role_.why);
     for (const Tries* tries : {&role_, &postgres_.probes, &pooler_.probes}) {
         report.trouble = report.trouble || tries->counts;
         Duration next = tries->counts ? kLookAtTrouble : kLookSoon;
@@ -126,7 +126,8 @@ Status MetricsDuty::choose_protocol(const MonitoringWish& wish) {
     TlsFiles tls;
     if (wish.tls) tls = {.cert_file = settings.tls_cert_file, .key_file = settings.tls_key_file};
     if (wish.tls && tls.cert_file.empty())
-        return fail("the exporters cannot serve HTTPS (monitoring.tls), as this member has no certificate");
+        return fail(
+            "the exporters cannot serve HTTPS (monitoring.tls) because this member has no certificate");
     if (probe_token_.empty()) {
         PGHERD_TRY(probe_token_, random_password());
     }
@@ -158,13 +159,13 @@ Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
     const Endpoint listen = tools_.settings.metrics;
     if (!now.care.monitoring.enabled || listen.port == 0) {
         PGHERD_CO_CHECK(co_await ensure(postgres_, std::nullopt));
-        co_return "no exporter of PostgreSQL";
+        co_return "PostgreSQL exporter is disabled";
     }
     auto address = tools_.server_address();
     if (!address || !takes_logins(now)) {
         postgres_.probes = {};
         role_found_ = false;
-        co_return "waits for PostgreSQL";
+        co_return "waiting for PostgreSQL";
     }
     (*address)["user"] = postgres::kMonitorRole;
     (*address)["dbname"] = "postgres";
@@ -180,12 +181,12 @@ Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
         if (works) works = co_await probe(postgres_, listen);
         postgres_.probes.note(works, began);
     }
-    const std::string what = "PostgreSQL's metrics at " + to_string(listen);
-    if (postgres_.probes.counts) co_return fmt::format("{} fail: {}", what, postgres_.probes.why);
-    if (!works) co_return "waits for " + what;
+    const std::string what = "PostgreSQL metrics at " + to_string(listen);
+    if (postgres_.probes.counts) co_return fmt::format("{} are unavailable: {}", what, postgres_.probes.why);
+    if (!works) co_return "waiting for " + what;
     if (!helper.empty()) co_return what;
-    co_return fmt::format("{0} lack the settings, as {1} is not installed (`apt install {1}`)", what,
-                          kExporters.front());
+    co_return fmt::format("{0} do not include settings because {1} is not installed (`apt install {1}`)",
+                          what, kExporters.front());
 }
 
 Async<std::string> MetricsDuty::serve_pooler(const Situation& now) {
@@ -208,9 +209,9 @@ Async<std::string> MetricsDuty::serve_pooler(const Situation& now) {
         if (works) works = co_await probe(pooler_, listen);
         pooler_.probes.note(works, began);
     }
-    const std::string what = "PgBouncer's at " + to_string(listen);
-    if (pooler_.probes.counts) co_return fmt::format(", {} fail: {}", what, pooler_.probes.why);
-    co_return (works ? ", " : ", waits for ") + what;
+    const std::string what = "PgBouncer metrics at " + to_string(listen);
+    if (pooler_.probes.counts) co_return fmt::format(", {} are unavailable: {}", what, pooler_.probes.why);
+    co_return (works ? ", " : ", waiting for ") + what;
 }
 
 // A new file of a program, or another protocol, needs a restart.
@@ -258,11 +259,12 @@ Async<void> MetricsDuty::probe(Exporter& exporter, Endpoint listen) {
     if (answer && answer->headers[probe::kIdHeader] == id_of(exporter))
         co_return answer->status == 200 ? Status() : fail(answer->body);
     const std::string what =
-        answer ? fmt::format("another program has the port, and answers with HTTP status {}", answer->status)
-               : "the exporter does not answer: " + answer.error().message;
+        answer ? fmt::format("the port is in use by another program, which returned HTTP status {}",
+                             answer->status)
+               : "the exporter is not responding: " + answer.error().message;
     const Result<std::string> state = co_await exporter.services.state(service);
     if (state.value_or("active") == "active") co_return fail(what);
-    co_return fail(fmt::format("the service {} does not run, and its log says why; {}", service, what));
+    co_return fail(fmt::format("service {} is not running (see its log); {}", service, what));
 }
 
 }  // namespace pgherd::steward

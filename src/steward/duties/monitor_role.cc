@@ -79,7 +79,7 @@ Async<void> find_monitor_role(const Tools& tools) {
     PGHERD_CO_TRY(const auto server, co_await tools.connect("postgres", deadline));
     PGHERD_CO_TRY(const bool there, co_await has_monitor_role(*server, deadline));
     if (there) co_return Status();
-    co_return fail(fmt::format("the role {} does not exist here; the primary's steward creates it",
+    co_return fail(fmt::format("role {} does not exist on this member yet; the primary's steward creates it",
                                postgres::kMonitorRole));
 }
 

@@ -54,7 +54,7 @@ Async<Report> RestartDuty::attend(News& news) {
     note_goal(roll, *now, facts);
     if (!roll.failure.empty()) co_return Report{.text = roll.failure, .trouble = true, .hint = kByHand};
     if (clock_.now() < roll.not_before)
-        co_return Report{"a rolling restart continues in a moment", roll.not_before - clock_.now()};
+        co_return Report{"the rolling restart will continue shortly", roll.not_before - clock_.now()};
     facts.attempts = roll.attempts;
     rolling::Step step = rolling::next_step(facts);
     if (step.acts()) co_return co_await take(roll, std::move(step), now);
@@ -67,7 +67,7 @@ Async<Report> RestartDuty::attend(News& news) {
         .text = "a rolling restart is waiting: " + step.text,
         .again = again,
         .warning = waited >= kLongWait,
-        .hint = step.action == Action::stuck ? kByHand : "It continues by itself once that is resolved."};
+        .hint = step.action == Action::stuck ? kByHand : "It continues automatically once that is resolved."};
 }
 
 // A member's configuration is read before its status, so that the status is about that configuration.

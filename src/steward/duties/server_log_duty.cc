@@ -72,7 +72,7 @@ Async<bool> ServerLogFollower::looked(Instant deadline) {
     const std::uint64_t before = reads_;
     while (reading_ && reads_ == before && boottime_now() < deadline) co_await read_.wait(deadline);
     if (reading_ && reads_ == before)
-        co_return fail(ErrorCode::timeout, "the disk with PostgreSQL's log files does not answer");
+        co_return fail(ErrorCode::timeout, "the disk holding PostgreSQL's log files is not responding");
     if (!file_) co_return std::unexpected(file_.error());
     co_return !file_->empty();
 }
@@ -94,7 +94,7 @@ Async<Report> ServerLogDuty::attend(News&) {
     PGHERD_CO_TRY(const bool writes, co_await events_.looked(after(kLogPatience)));
     PGHERD_CO_CHECK(co_await beside_.looked(after(kLogPatience)));
     // Without events, a look now and then has to do.
-    co_return Report{.text = writes ? "passes on PostgreSQL's log files" : "",
+    co_return Report{.text = writes ? "forwarding PostgreSQL's log files" : "",
                      .again = rotated_->working() ? std::nullopt : std::optional<Duration>(kPause)};
 }
 

@@ -25,8 +25,7 @@ std::unexpected<Error> cannot(std::string_view what, const std::string& path, in
 Status add_volume(VolumesSeen& seen, const std::string& path, std::string holds) {
     struct stat place{};
     struct statvfs room{};
-    if (::stat(path.c_str(), &place) != 0 || ::statvfs(path.c_str(), &room) != 0)
-        return cannot("look at", path);
+    if (::stat(path.c_str(), &place) != 0 || ::statvfs(path.c_str(), &room) != 0) return cannot("stat", path);
     const auto known = std::ranges::find(seen.devices, place.st_dev);
     if (known != seen.devices.end()) {
         seen.volumes[std::size_t(known - seen.devices.begin())].holds.push_back(std::move(holds));
@@ -64,7 +63,7 @@ Result<VolumesSeen> look_at_volumes(const std::string& data_dir, const std::stri
     const std::string directory = fs::path(reserve).parent_path().string();
     if (::mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST) return cannot("create", directory);
     struct stat place{};
-    if (::stat(directory.c_str(), &place) != 0) return cannot("look at", directory);
+    if (::stat(directory.c_str(), &place) != 0) return cannot("stat", directory);
     seen.reserve_fits = place.st_dev == seen.devices.front();
     if (::stat(reserve.c_str(), &place) == 0) seen.reserve = place.st_size;
     return seen;

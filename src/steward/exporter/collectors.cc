@@ -14,20 +14,20 @@ constexpr std::array kServerCollectors{
     Collector{
         .name = "static",
         .prefix = "pg",
-        .about = "The version of PostgreSQL",
+        .about = "PostgreSQL version",
         .labels = "server short_version version",
         .gauges = "*",
         .sql = R"(SELECT version(), format('%s.%s.0', n / 10000, n % 10000) AS short_version, 1 AS static
   FROM (SELECT current_setting('server_version_num')::int) AS v(n))"},
     Collector{.name = "postmaster",
               .prefix = "pg_postmaster",
-              .about = "When PostgreSQL was started",
+              .about = "Time at which PostgreSQL was started",
               .labels = "server",
               .gauges = "*",
               .sql = "SELECT extract(epoch FROM pg_postmaster_start_time()) AS start_time_seconds"},
     Collector{.name = "replication",
               .prefix = "pg_replication",
-              .about = "How old the last replayed commit of a standby is while there is more to replay",
+              .about = "Age of the last replayed commit on a standby that has WAL left to replay",
               .labels = "server",
               .gauges = "*",
               .sql = R"(SELECT CASE WHEN NOT pg_is_in_recovery()
@@ -35,7 +35,7 @@ constexpr std::array kServerCollectors{
   ELSE greatest(0, extract(epoch FROM now() - pg_last_xact_replay_timestamp())) END AS lag_seconds)"},
     Collector{.name = "replication_slots",
               .prefix = "pg_replication_slots",
-              .about = "Whether a slot is in use, and how many bytes of WAL it retains",
+              .about = "Whether a slot is active, and how many bytes of WAL it retains",
               .labels = "database server slot_name",
               .gauges = "*",
               .sql = R"(SELECT slot_name, database, active::int, CASE WHEN pg_is_in_recovery()
@@ -44,7 +44,7 @@ constexpr std::array kServerCollectors{
     Collector{
         .name = "stat_replication",
         .prefix = "pg_stat_replication",
-        .about = "The WAL position here, the bytes that a standby has yet to replay, and its last reply",
+        .about = "Current WAL position, each standby's replay lag in bytes, and the time of its last reply",
         .labels = "application_name client_addr server slot_name state",
         .gauges = "*",
         .sql =
@@ -96,14 +96,14 @@ constexpr std::array kServerCollectors{
   extract(epoch FROM stats_reset) AS stats_reset FROM pg_stat_database)"},
     Collector{.name = "conflicts",
               .prefix = "pg_stat_database_conflicts",
-              .about = "Queries that a standby has cancelled",
+              .about = "Queries cancelled on a standby by recovery conflicts",
               .labels = "datid datname server",
               .gauges = "",
               .sql = "SELECT * FROM pg_stat_database_conflicts"},
     Collector{
         .name = "activity",
         .prefix = "pg_stat_activity",
-        .about = "The sessions in this state, and the seconds of their longest transaction",
+        .about = "Number of sessions in this state, and the duration of their longest transaction in seconds",
         .labels = "datname server state",
         .gauges = "*",
         .sql =
@@ -113,23 +113,25 @@ constexpr std::array kServerCollectors{
   max(extract(epoch FROM now() - xact_start)) AS longest FROM pg_stat_activity GROUP BY 1, 2) a USING (oid, state))"},
     Collector{.name = "locks",
               .prefix = "pg_locks",
-              .about = "Locks that are held or waited for",
+              .about = "Locks held or awaited",
               .labels = "datname mode server",
               .gauges = "*",
               .sql = R"(SELECT datname, mode, coalesce(l.count, 0) AS count
   FROM pg_database CROSS JOIN unnest(ARRAY['accesssharelock', 'rowsharelock', 'rowexclusivelock', 'shareupdateexclusivelock',
   'sharelock', 'sharerowexclusivelock', 'exclusivelock', 'accessexclusivelock', 'sireadlock']) AS mode
   LEFT JOIN (SELECT database AS oid, lower(mode COLLATE "C") AS mode, count(*) FROM pg_locks GROUP BY 1, 2) l USING (oid, mode))"},
-    Collector{.name = "wraparound",
-              .prefix = "pg_database",
-              .about = "The age of the oldest transaction or multixact. VACUUM must come before two billion",
-              .labels = "datname server",
-              .gauges = "*",
-              .sql = R"(SELECT datname, age(datfrozenxid) AS wraparound_age_datfrozenxid_transactions,
+    Collector{
+        .name = "wraparound",
+        .prefix = "pg_database",
+        .about =
+            "Age of the oldest transaction ID or multixact ID. VACUUM must run before it reaches two billion",
+        .labels = "datname server",
+        .gauges = "*",
+        .sql = R"(SELECT datname, age(datfrozenxid) AS wraparound_age_datfrozenxid_transactions,
   mxid_age(datminmxid) AS multixact_age FROM pg_database WHERE datallowconn)"},
     Collector{.name = "database",
               .prefix = "pg_database",
-              .about = "The disk space that a database uses",
+              .about = "Disk space used by a database",
               .labels = "datname server",
               .gauges = "*",
               .sql = "SELECT datname, pg_database_size(oid) AS size_bytes FROM pg_database",
@@ -138,7 +140,7 @@ constexpr std::array kServerCollectors{
     Collector{
         .name = kStatementsCollector,
         .prefix = "pg_stat_statements",
-        .about = "Of the 50 queries that took the most time",
+        .about = "Statistics of the 50 queries with the highest total time",
         .labels = "datname query queryid server",
         .gauges = "",
         .sql =

@@ -35,16 +35,16 @@ constexpr std::uint16_t kPoolerPort = 9127;
 constexpr std::uint16_t kPostgresPort = 9187;
 constexpr const char* kConnectionVariable = "PGBOUNCER_EXPORTER_CONNECTION_STRING";
 constexpr const char* kFooter =
-    "The connection string defaults to port=6432 user=pgbouncer dbname=pgbouncer, on the socket: as "
-    "the user that\n"
+    "The connection string defaults to port=6432 user=pgbouncer dbname=pgbouncer, on the socket: as the user "
+    "that\n"
     "PgBouncer runs as, no password is needed there. Others must be in PgBouncer's stats_users or "
-    "admin_users.\n"
-    "\nexamples:\n"
+    "admin_users.\n\n"
+    "examples:\n"
     "  pgherd exporter\n"
     "  PGBOUNCER_EXPORTER_CONNECTION_STRING='host=127.0.0.1 user=stats password=secret' pgherd exporter\n"
     "  pgherd exporter --web.listen-address 127.0.0.1:9127\n"
-    "  pgherd exporter --postgres 'host=/run/postgresql user=pgherd_monitor'\n"
-    "\nexit codes: 0 stopped by a signal, 1 the address cannot be listened on, 2 wrong usage.";
+    "  pgherd exporter --postgres 'host=/run/postgresql user=pgherd_monitor'\n\n"
+    "exit codes: 0 stopped by a signal, 1 cannot listen on the address, 2 usage error.";
 
 // Scrapes at the same time share one reading of the source, so their number does not matter to the server.
 class Exporter {
@@ -62,9 +62,10 @@ class Exporter {
 
     void answer(const HttpRequest& request, Reply done) {
         if (request.path != "/metrics")
-            return done({request.path == "/" ? 200 : 404, "The metrics are at /metrics\n", "text/plain", {}});
+            return done(
+                {request.path == "/" ? 200 : 404, "Metrics are served at /metrics\n", "text/plain", {}});
         if (request.method != "GET" && request.method != "HEAD")
-            return done({405, "only GET\n", "text/plain", {{"Allow", "GET, HEAD"}}});
+            return done({405, "only GET is allowed\n", "text/plain", {{"Allow", "GET, HEAD"}}});
         (request.parameter(probe::kParameter) ? probes_ : scrapers_).push_back(std::move(done));
         if (!std::exchange(reading_, true)) tasks_.spawn(read());
     }
@@ -91,7 +92,7 @@ class Exporter {
         if (trouble == trouble_) return;
         trouble_ = trouble;
         if (trouble.empty())
-            log_.info("scrape", "scrapes work again");
+            log_.info("scrape", "scrapes are succeeding again");
         else
             log_.warning("scrape", trouble);
     }
@@ -154,22 +155,22 @@ int serve(const ExporterOptions& options, const WebConfig& web) {
         if (const auto changed = read_web_config(options.web_config))
             doorkeeper = Doorkeeper(changed->users, changed->probe_token);
         else
-            log.error("web-config", "the old passwords stay: " + changed.error().message);
+            log.error("web-config", "keeping the previous passwords: " + changed.error().message);
     };
     const auto server = HttpServer::listen(
         loop, {.listen = options.listen, .tls = web.tls},
         HttpHandler([&](HttpRequest request, std::move_only_function<void(HttpResponse)> done) {
             follow_passwords();
             if (doorkeeper.lets_in(request)) return exporter.answer(request, std::move(done));
-            done({401, "a user and a password are needed\n", "text/plain", {{"WWW-Authenticate", "Basic"}}});
+            done({401, "authentication required\n", "text/plain", {{"WWW-Authenticate", "Basic"}}});
         }));
     if (!server) return complain(server.error(), 1);
     WatchedFiles renewed(loop, [&] {
         if (const Status taken = (*server)->reload_tls(web.tls, "none"); !taken)
-            log.error("certificate", "the old certificate stays: " + taken.error().message);
+            log.error("certificate", "keeping the previous certificate: " + taken.error().message);
     });
     if (!web.tls.cert_file.empty()) renewed.watch({web.tls.cert_file, web.tls.key_file});
-    log.info("listening", fmt::format("metrics are at port {}", (*server)->port()));
+    log.info("listening", fmt::format("serving metrics on port {}", (*server)->port()));
     loop.run();
     return 0;
 }
@@ -186,20 +187,21 @@ int exporter_main(const std::vector<std::string>& args) {
                           kFooter);
     parser
         .option("--pgBouncer.connectionString", "TEXT", connection,
-                "how to reach PgBouncer, as libpq takes it; put a password in the variable instead")
+                "libpq connection string for PgBouncer; if it has a password, use the environment variable "
+                "instead")
         .otherwise = fmt::format("${}", kConnectionVariable);
     parser.option("--postgres", "TEXT", postgres,
-                  "serve PostgreSQL's statistics instead: how to reach it, as libpq takes it");
+                  "serve PostgreSQL's statistics instead, using this libpq connection string");
     parser.option("--postgres-exporter", "FILE", options.postgres_exporter,
                   "with --postgres: run this postgres_exporter for the server's settings");
-    parser.option("--web.listen-address", "ADDRESS", listen, "where to serve").otherwise =
+    parser.option("--web.listen-address", "ADDRESS", listen, "address to listen on").otherwise =
         fmt::format(":{}, or :{} with --postgres", kPoolerPort, kPostgresPort);
     parser.option("--web.config.file", "FILE", options.web_config,
-                  "who may read, and with which certificate, as for Prometheus' own exporters");
+                  "authentication and TLS settings, in the format of the Prometheus exporters");
     if (const auto code = parser.read(args)) return *code;
     options.of_postgres = !postgres.empty();
     if (!options.of_postgres && !options.postgres_exporter.empty())
-        return complain({ErrorCode::invalid, "--postgres-exporter needs --postgres"}, 2);
+        return complain({ErrorCode::invalid, "--postgres-exporter requires --postgres"}, 2);
     auto parameters = read_connection(options.of_postgres ? postgres : connection, options.of_postgres);
     if (!parameters) return complain(parameters.error(), 2);
     options.server = std::move(*parameters);

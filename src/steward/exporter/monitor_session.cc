@@ -64,7 +64,7 @@ Async<bool> MonitorSession::make_room() {
 }
 
 Async<sql::Table> MonitorSession::query(std::string sql, std::vector<std::string> parameters) {
-    if (!connection_) co_return fail(ErrorCode::unavailable, "cannot ask PostgreSQL: no connection");
+    if (!connection_) co_return fail(ErrorCode::unavailable, "cannot query PostgreSQL: no connection");
     co_return co_await connection_->query(std::move(sql), std::move(parameters), after(kSessionPatience));
 }
 

@@ -147,7 +147,7 @@ Async<void> PostgresExporter::serve() {
     why_down_.clear();
     failing_since_.reset();
     PGHERD_CO_TRY(const int code, co_await run(std::move(options), Instant::max()));
-    co_return fail(fmt::format("it has ended with exit code {}", code));
+    co_return fail(fmt::format("exited with exit code {}", code));
 }
 
 Async<std::string> PostgresExporter::read_help() {
@@ -157,7 +157,7 @@ Async<std::string> PostgresExporter::read_help() {
     options.environment = current_environment();
     options.standard_output = options.standard_error = help.get();
     PGHERD_CO_TRY(const int code, co_await run(std::move(options), after(kHelpPatience)));
-    if (code != 0) co_return fail(fmt::format("it has ended with exit code {} when asked for --help", code));
+    if (code != 0) co_return fail(fmt::format("exited with exit code {} when run with --help", code));
     co_return read_file(fmt::format("/proc/self/fd/{}", help.get()));
 }
 
@@ -189,17 +189,17 @@ Async<std::string> PostgresExporter::scrape() {
     if (!failing_since_) failing_since_ = boottime_now();
     if (pid_ != 0 && why_down_.empty() && boottime_now() - *failing_since_ > kReplaceAfter)
         std::ignore = processes_.signal(pid_, SIGKILL);
-    co_return fail(fmt::format("{} fails: {}", program_, text.error().message));
+    co_return fail(fmt::format("{} failed: {}", program_, text.error().message));
 }
 
 Async<std::string> PostgresExporter::fetch() {
     if (!why_down_.empty()) co_return fail(why_down_);
-    if (url_.empty()) co_return fail("it is starting");
+    if (url_.empty()) co_return fail("still starting");
     const HttpHeaders login{basic_authorization("pgherd", password_)};
     PGHERD_CO_TRY(HttpClientResponse answer,
                   co_await ask(client_, "GET", url_, login, "", after(kChildPatience)));
-    if (answer.status != 200) co_return fail(fmt::format("it answers with HTTP status {}", answer.status));
-    if (!answer.body.contains("\npg_settings_")) co_return fail("it reports no settings; its log says why");
+    if (answer.status != 200) co_return fail(fmt::format("returned HTTP status {}", answer.status));
+    if (!answer.body.contains("\npg_settings_")) co_return fail("reported no settings; see its log");
     co_return std::move(answer.body);
 }
 

@@ -87,25 +87,25 @@ Async<void> PostgresSource::collect(Depth depth, Exposition& out) {
             add_figures(out, *collector, std::array{Rows{&*table, {{"server", server_}}}});
         else if (all && !collector->optional)
             all = std::unexpected(
-                with_context(table.error(), fmt::format("the collector {} fails", collector->name)));
+                with_context(table.error(), fmt::format("collector {} failed", collector->name)));
     }
     co_return all;
 }
 
 Async<sql::Table> PostgresSource::read(const Collector& collector, Run& run) {
-    if (!session_.ok()) co_return fail(ErrorCode::unavailable, "the connection to PostgreSQL is lost");
+    if (!session_.ok()) co_return fail(ErrorCode::unavailable, "the connection to PostgreSQL was lost");
     std::string schema;
     if (collector.name == kStatementsCollector) {
         PGHERD_CO_TRY(const sql::Table found, co_await session_.query(kStatementsSchema));
         if (found.rows.empty()) co_return sql::Table{};
         schema = found.at(0, "schema");
     }
-    Result<sql::Table> table = fail("it has failed twice, and pauses");
+    Result<sql::Table> table = fail("suspended after two failures");
     if (!collector.optional || run.setbacks.allow_try(boottime_now())) {
         table = co_await session_.query(in_schema(collector.sql, schema));
         if (!table && collector.optional && !run.setbacks.any())
             log_.warning("collector",
-                         fmt::format("the collector {} fails: {}", collector.name, table.error().message));
+                         fmt::format("collector {} failed: {}", collector.name, table.error().message));
         run.setbacks.note(table.has_value(), boottime_now());
     }
     if (table || collector.fallback.empty()) co_return table;
@@ -113,12 +113,12 @@ Async<sql::Table> PostgresSource::read(const Collector& collector, Run& run) {
 }
 
 void PostgresSource::add_own_figures(Exposition& out, bool up, bool troubled, Duration took) {
-    out.unlisted_family("pg_exporter_last_scrape_duration_seconds", "gauge", "How long this scrape took.");
+    out.unlisted_family("pg_exporter_last_scrape_duration_seconds", "gauge", "Duration of this scrape.");
     out.sample(in_seconds(took));
     out.unlisted_family("pg_exporter_last_scrape_error", "gauge",
-                        "1 if this scrape lacks figures of the server.");
+                        "1 if some server metrics are missing from this scrape.");
     out.sample(int(troubled));
-    out.unlisted_family("pg_exporter_scrapes_total", "counter", "How often the figures were read.");
+    out.unlisted_family("pg_exporter_scrapes_total", "counter", "Total number of scrapes.");
     out.sample(++scrapes_);
     // Existing alerts use this metric. It is always 0, because the queries are compiled in.
     out.unlisted_family("pg_exporter_user_queries_load_error", "gauge",
@@ -127,9 +127,10 @@ void PostgresSource::add_own_figures(Exposition& out, bool up, bool troubled, Du
     out.unlisted_family("pg_up", "gauge", "1 if the exporter can log in to PostgreSQL.");
     out.sample(int(up));
     if (!up) return;
-    out.unlisted_family("pg_scrape_collector_duration_seconds", "gauge", "How long this collector took.");
+    out.unlisted_family("pg_scrape_collector_duration_seconds", "gauge",
+                        "Duration of this collector's scrape.");
     for (const auto& [name, run] : runs_) out.sample(in_seconds(run.took), {{"collector", name}});
-    out.unlisted_family("pg_scrape_collector_success", "gauge", "1 if this collector has worked.");
+    out.unlisted_family("pg_scrape_collector_success", "gauge", "1 if this collector succeeded.");
     for (const auto& [name, run] : runs_) out.sample(int(run.worked), {{"collector", name}});
 }
 

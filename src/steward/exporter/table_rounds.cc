@@ -79,14 +79,14 @@ asio::awaitable<void> TableRounds::go_round() {
 // An error is about the server, and ends the round. What is wrong with one database is only logged.
 Async<void> TableRounds::visit(std::string oid) {
     PGHERD_CO_TRY(const bool spare, co_await session_.make_room());
-    if (!spare) co_return fail("the server has no connection to spare");
+    if (!spare) co_return fail("the server has no free connection slots");
     PGHERD_CO_TRY(const sql::Table open, co_await session_.query(kMayVisit, {oid}));
     Database& database = databases_.at(oid);
     if (!open.rows.empty()) {
         auto tables = co_await read_tables(open.at(0, "datname"), open.at(0, "encoding"));
         if (!tables && sql::refused_for_now(tables.error())) co_return std::unexpected(tables.error());
         if (!tables && !database.setbacks.any())
-            log_.warning("tables", fmt::format("the tables of database {:?} are left out: {}", database.name,
+            log_.warning("tables", fmt::format("skipping the tables of database {:?}: {}", database.name,
                                                tables.error().message));
         database.setbacks.note(tables.has_value(), boottime_now());
         if (tables) {

@@ -24,10 +24,11 @@ using namespace std::chrono_literals;
 constexpr Duration kSignOfLife = 15s;  // the agent shows a steward as failing that is silent for longer
 
 constexpr const char* kFooter =
-    "The file is the agent's own. Its section `steward` says where the pooler and the exporters listen.\n"
-    "\nexamples:\n"
-    "  pgherd steward /etc/pgherd/member.yml\n"
-    "\nexit codes: 0 stopped by a signal, 1 the configuration prevents it from running, 2 wrong usage.";
+    "The steward reads the agent's configuration file. Its `steward` section sets where the pooler and the "
+    "exporters listen.\n\n"
+    "examples:\n"
+    "  pgherd steward /etc/pgherd/member.yml\n\n"
+    "exit codes: 0 stopped by a signal, 1 the configuration prevents it from running, 2 usage error.";
 
 class Steward {
   public:
@@ -113,7 +114,8 @@ class Steward {
     void reload() {
         auto settings = load_settings(path_);
         if (!settings)
-            return log_.error("reload-refused", "the old configuration stays: " + settings.error().message);
+            return log_.error("reload-refused",
+                              "keeping the previous configuration: " + settings.error().message);
         if (files_.watch(files_of(settings->agent))) return reload();
         settings_ = std::move(*settings);
         configured_ = settings_.agent;
@@ -151,7 +153,7 @@ int steward_main(const std::vector<std::string>& args) {
                           "member, next to its agent.",
                           kFooter);
     parser.word("CONFIG", path, "the agent's configuration file, or a directory of *.yml files").otherwise =
-        "the variable PATRONI_CONFIGURATION";
+        "the PATRONI_CONFIGURATION environment variable";
     if (const auto code = parser.read(args)) return *code;
     auto settings = load_settings(path);
     if (!settings) {

@@ -34,7 +34,7 @@ class ServerPlanner {
     AccountPlan plan() {
         if (wishes_.empty()) return {};
         if (!seen_.roles.contains(std::string(kGiver)))
-            add("create the role in whose name pgherd gives memberships",
+            add("create the role that pgherd uses as the grantor of memberships",
                 fmt::format("CREATE ROLE {} NOINHERIT", id(kGiver)));
         close_template();
         for (const auto& [name, user] : wishes_.users)
@@ -44,8 +44,8 @@ class ServerPlanner {
                 settle_groups(groups_of(name));
                 settle_database(name);
             } else {
-                plan_.problems.push_back(
-                    fmt::format("there is no database \"{}\" for its users; add it under databases", name));
+                plan_.problems.push_back(fmt::format(
+                    "database \"{}\" does not exist, but users refer to it; add it under databases", name));
             }
         }
         for (const auto& [name, user] : wishes_.users) {
@@ -89,10 +89,10 @@ class ServerPlanner {
         const bool of_agents = seen_.agents_users.contains(name) || name == seen_.superuser;
         if (!of_agents && !is_somebody_elses(name)) return true;
         const std::string_view why = of_agents
-                                         ? "belongs to the agents, whose configuration is the place for it"
-                                         : "exists already, and is left as it is; choose another name";
+                                         ? "is reserved for the agents; define it in their configuration"
+                                         : "already exists and was not changed; choose another name";
         if (plan_.refused.insert(name).second)
-            plan_.problems.push_back(fmt::format("the user \"{}\" {}", name, why));
+            plan_.problems.push_back(fmt::format("user \"{}\" {}", name, why));
         return false;
     }
 
@@ -101,8 +101,9 @@ class ServerPlanner {
     void close_template() {
         const auto seen = seen_.databases.find("template1");
         if (seen == seen_.databases.end() || !seen->second.open_to_all) return;
-        add("close the database \"template1\" to users", "REVOKE CONNECT ON DATABASE template1 FROM PUBLIC");
-        add("end the users' sessions in the database \"template1\"",
+        add("revoke public access to database \"template1\"",
+            "REVOKE CONNECT ON DATABASE template1 FROM PUBLIC");
+        add("terminate user sessions in database \"template1\"",
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1' AND NOT "
             "has_database_privilege(usesysid, 'template1', 'CONNECT')");
     }
@@ -120,21 +121,22 @@ class ServerPlanner {
             options += " IN ROLE " + id(kCreated);
         }
         if (options.empty()) return;
-        add(fmt::format("{} the user \"{}\"", seen ? "change" : "create", name),
+        add(fmt::format("{} user \"{}\"", seen ? "change" : "create", name),
             fmt::format("{} ROLE {}{}", seen ? "ALTER" : "CREATE", id(name), options), new_password);
     }
 
     // A role that nobody logs in with, and that has no rights by itself.
     void make_role(const std::string& name) {
         if (!role(name) && made_.insert(name).second)
-            add(fmt::format("create the role \"{}\"", name), "CREATE ROLE " + id(name));
+            add(fmt::format("create role \"{}\"", name), "CREATE ROLE " + id(name));
     }
 
     void settle_groups(const Groups& groups) {
         for (const std::string& group : {groups.reads, groups.writes, groups.heirs}) make_role(group);
         const RoleSeen* writers = role(groups.writes);
         if (!writers || !writers->member_of.contains(groups.reads))
-            add("let writers read", fmt::format("GRANT {} TO {}", id(groups.reads), id(groups.writes)));
+            add("grant read access to writers",
+                fmt::format("GRANT {} TO {}", id(groups.reads), id(groups.writes)));
     }
 
     void settle_database(const std::string& name) {
@@ -143,7 +145,7 @@ class ServerPlanner {
         const std::string owner = wish == wishes_.databases.end() ? "" : known_owner(name, wish->second);
         const bool fresh = seen == seen_.databases.end();
         if (fresh) {
-            add(fmt::format("create the database \"{}\"", name),
+            add(fmt::format("create database \"{}\"", name),
                 fmt::format("CREATE DATABASE {}{} ALLOW_CONNECTIONS false", id(name),
                             owner.empty() ? "" : " OWNER " + id(owner)));
         } else if (!owner.empty() && seen->second.owner != owner) {
@@ -155,17 +157,17 @@ class ServerPlanner {
         // A database opens when it is closed to strangers, so an interruption leaves none that is open to
         // all.
         if (fresh || seen->second.unfinished)
-            add(fmt::format("open the database \"{}\" for its users", name),
+            add(fmt::format("allow connections to database \"{}\"", name),
                 fmt::format(
                     "REVOKE ALL ON DATABASE {0} FROM PUBLIC; {1}; ALTER DATABASE {0} ALLOW_CONNECTIONS "
                     "true",
                     id(name), invite));
         else if (!seen->second.guests.contains(readers))
-            add(fmt::format("let its users into the database \"{}\"", name), invite);
+            add(fmt::format("grant its users access to database \"{}\"", name), invite);
     }
 
     void give_database(const std::string& name, const std::string& owner) {
-        add(fmt::format("give the database \"{}\" to \"{}\"", name, owner),
+        add(fmt::format("change the owner of database \"{}\" to \"{}\"", name, owner),
             fmt::format("ALTER DATABASE {} OWNER TO {}", id(name), id(owner)));
     }
 
@@ -174,8 +176,8 @@ class ServerPlanner {
         if (is_somebody_elses(wish.owner)) return "";
         if (wish.owner.empty() || has_role(wish.owner)) return wish.owner;
         plan_.problems.push_back(fmt::format(
-            "cannot give the database \"{}\" to \"{}\": there is no such role; add it under users", name,
-            wish.owner));
+            "cannot change the owner of database \"{}\" to \"{}\": role does not exist; add it under users",
+            name, wish.owner));
         return "";
     }
 
@@ -193,7 +195,7 @@ class ServerPlanner {
                 wished.insert(other);
             else
                 plan_.problems.push_back(
-                    fmt::format("cannot make \"{}\" a member of \"{}\": there is no such role", name, other));
+                    fmt::format("cannot make \"{}\" a member of \"{}\": role does not exist", name, other));
         }
         return wished;
     }
@@ -211,7 +213,7 @@ class ServerPlanner {
                 add(fmt::format("make \"{}\" a member of \"{}\"", name, group), membership(group, name));
         for (const std::string& group : seen.given)
             if (!wished.contains(group) && !holds_a_right(group))
-                add(fmt::format("end the membership of \"{}\" in \"{}\"", name, group),
+                add(fmt::format("revoke the membership of \"{}\" in \"{}\"", name, group),
                     end_of_membership(group, name));
     }
 
@@ -230,7 +232,7 @@ class ServerPlanner {
             const bool wished = std::ranges::find(wish.rights, right) != wish.rights.end();
             if (wished == role_or_nothing(name).given.contains(holders)) continue;
             if (wished) make_role(holders);
-            add(fmt::format("{} \"{}\" the right \"{}\"", wished ? "give" : "take from", name, right),
+            add(fmt::format("{} \"{}\" the attribute \"{}\"", wished ? "grant" : "revoke from", name, right),
                 fmt::format("ALTER ROLE {} {}{}; {}", id(name), wished ? "" : "no", right,
                             wished ? membership(holders, name) : end_of_membership(holders, name)));
         }
@@ -238,12 +240,12 @@ class ServerPlanner {
 
     void remove_database(const std::string& name) {
         if (name == kHomeDatabase) {
-            plan_.problems.push_back(
-                fmt::format("the database \"{}\" stays, as agents and tools connect to it", name));
+            plan_.problems.push_back(fmt::format(
+                "database \"{}\" cannot be dropped because agents and tools connect to it", name));
             return;
         }
         if (seen_.databases.contains(name))
-            add(fmt::format("remove the database \"{}\"", name),
+            add(fmt::format("drop database \"{}\"", name),
                 fmt::format("DROP DATABASE {} WITH (FORCE)", id(name)));
         const Groups groups = groups_of(name);
         for (const std::string& group : {groups.writes, groups.reads, groups.heirs})
@@ -252,8 +254,9 @@ class ServerPlanner {
 
     void remove_user(const std::string& name) {
         if (!role(name)) return;
-        add(fmt::format("lock out the user \"{}\"", name), fmt::format("ALTER ROLE {} NOLOGIN", id(name)));
-        add(fmt::format("end the sessions of the user \"{}\"", name),
+        add(fmt::format("disable login for user \"{}\"", name),
+            fmt::format("ALTER ROLE {} NOLOGIN", id(name)));
+        add(fmt::format("terminate the sessions of user \"{}\"", name),
             fmt::format("SELECT pg_terminate_backend(pid, 3000) FROM pg_stat_activity WHERE usename = {}",
                         quote_literal(name)));
         remove_role(name);
@@ -279,11 +282,12 @@ class ServerPlanner {
             const std::string heir = is_superuser ? seen_.superuser : groups_of(database).heirs;
             if (!is_superuser) make_role(heir);
             plan_.statements.push_back(
-                {fmt::format("give what \"{}\" owns in the database \"{}\" to \"{}\"", name, database, heir),
+                {fmt::format("reassign objects owned by \"{}\" in database \"{}\" to \"{}\"", name, database,
+                             heir),
                  database,
                  fmt::format("REASSIGN OWNED BY {0} TO {1}; DROP OWNED BY {0}", id(name), id(heir))});
         }
-        add(fmt::format("remove the role \"{}\"", name), "DROP ROLE " + id(name));
+        add(fmt::format("drop role \"{}\"", name), "DROP ROLE " + id(name));
     }
 
     const AccountWishes& wishes_;
@@ -330,25 +334,24 @@ AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, c
     AccountPlan plan;
     const auto add = [&](std::string what, std::string sql) {
         plan.statements.push_back(
-            {fmt::format("{} in the database \"{}\"", what, database), database, std::move(sql)});
+            {fmt::format("{} in database \"{}\"", what, database), database, std::move(sql)});
     };
     if (seen.hashes_are_open)
-        add("remove the unprotected function pgherd.login", "DROP FUNCTION pgherd.login(text)");
+        add("drop the unprotected function pgherd.login", "DROP FUNCTION pgherd.login(text)");
     if (seen.public_is_open)
-        add("give the schema public to the owner",
+        add("transfer schema public to the database owner",
             "ALTER SCHEMA public OWNER TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC");
     for (const std::string& grant : grants(groups_of(database), seen.gaps))
-        add("set the rights of readers and writers", grant);
+        add("set the privileges of readers and writers", grant);
     for (const std::string& extension : wish.extensions) {
         if (seen.extensions.contains(extension)) continue;
         if (seen.available.contains(extension)) {
-            add(fmt::format("create the extension \"{}\"", extension),
+            add(fmt::format("create extension \"{}\"", extension),
                 fmt::format("CREATE EXTENSION IF NOT EXISTS {} SCHEMA public CASCADE", id(extension)));
             plan.statements.back().needed = false;
         } else {
             plan.problems.push_back(fmt::format(
-                "the database \"{0}\" cannot have the extension \"{1}\": it is not installed on this "
-                "machine; "
+                "cannot create extension \"{1}\" in database \"{0}\": it is not installed on this machine; "
                 "install its package on all members (on Debian: apt-cache search postgresql-{2} {1})",
                 database, extension, seen.version));
         }

@@ -41,7 +41,7 @@ std::string describe_changes(const DatabaseCollations& database) {
     for (const auto& [name, excludes] : affected_indexes(database)) indexes.push_back(name);
     return fmt::format("in database {} ({}), which affects {}", quote_identifier(database.name),
                        first_few(changes, kNamedIndexes, ", "),
-                       indexes.empty() ? "no index" : first_few(indexes, kNamedIndexes, ", "));
+                       indexes.empty() ? "no indexes" : first_few(indexes, kNamedIndexes, ", "));
 }
 
 // The name of the database is percent-encoded, as a line break would end a command of psql. Other names are
@@ -66,10 +66,11 @@ std::string repair_script(const DatabaseCollations& database, int major) {
 }
 
 std::string advice_on_collations(const CollationFacts& facts) {
-    if (!facts.primary) return "Give all members the same libraries; then the primary says what to run";
+    if (!facts.primary)
+        return "Install the same collation libraries on all members; the primary then reports what to run";
     return fmt::format(
-        "Once all members have the same libraries, run {} with psql as a superuser: it has the statements "
-        "REINDEX and REFRESH VERSION",
+        "Once all members have the same libraries, run {} with psql as a superuser: it contains the REINDEX "
+        "and REFRESH VERSION statements",
         facts.script_file);
 }
 
@@ -97,12 +98,11 @@ CollationVerdict judge_collations(const CollationFacts& facts) {
     if (!verdict.script.empty()) verdict.script.insert(0, "\\set ON_ERROR_STOP on\n");
     if (verdict.changed > 0) {
         with_indexes.insert(with_indexes.end(), without.begin(), without.end());
-        sentences = {
-            "The versions of collations have changed " + first_few(with_indexes, kNamedDatabases, "; "),
-            advice_on_collations(facts)};
+        sentences = {"Collation versions have changed " + first_few(with_indexes, kNamedDatabases, "; "),
+                     advice_on_collations(facts)};
     }
     if (!unknown.empty())
-        sentences.push_back("It is not known whether collations have changed in " +
+        sentences.push_back("Could not check collation versions in " +
                             first_few(unknown, kNamedDatabases, "; "));
     if (!sentences.empty()) verdict.text = visible(join(sentences, ". ") + ".");
     return verdict;

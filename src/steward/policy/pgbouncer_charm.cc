@@ -87,10 +87,10 @@ AccountPlan plan_pgbouncer_charm(const AccountWishes& wishes, const ServerSeen& 
     };
     for (const auto& [name, options] : kRoles)
         if (!seen.roles.contains(std::string(name)))
-            add(fmt::format("create the role \"{}\"", name), fmt::format("CREATE ROLE {}{}", name, options));
+            add(fmt::format("create role \"{}\"", name), fmt::format("CREATE ROLE {}{}", name, options));
     if (const std::string name(pgbouncer_charm::kDatabase); !seen.databases.contains(name)) {
-        add(fmt::format("create the database \"{}\"", name), fmt::format("CREATE DATABASE {}", name));
-        add(fmt::format("close the database \"{}\" to others", name),
+        add(fmt::format("create database \"{}\"", name), fmt::format("CREATE DATABASE {}", name));
+        add(fmt::format("revoke public access to database \"{}\"", name),
             fmt::format("REVOKE ALL ON DATABASE {} FROM PUBLIC", name));
     }
     return plan;
@@ -106,7 +106,7 @@ std::string pgbouncer_charm_functions_query() {
 // In pg_catalog no client can replace them, and no dump has them. They run with the rights of whoever has
 // logged in, so they give nobody more than that.
 Statement pgbouncer_charm_functions(const std::string& database) {
-    return {fmt::format("create the functions for pgbouncer-k8s in the database \"{}\"", database), database,
+    return {fmt::format("create the functions for pgbouncer-k8s in database \"{}\"", database), database,
             fmt::format(
                 "CREATE OR REPLACE FUNCTION pg_catalog.pgherd_adopt_clients() RETURNS event_trigger"
                 " LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $body${}$body$;"

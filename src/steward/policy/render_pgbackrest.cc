@@ -20,7 +20,7 @@ class Conf {
     Result<std::string> take() {
         if (broken_.empty()) return std::move(text_);
         return invalid(
-            fmt::format("cannot write pgbackrest.conf: {} has a line break or a zero byte", broken_));
+            fmt::format("cannot write pgbackrest.conf: {} contains a line break or a zero byte", broken_));
     }
 
   private:

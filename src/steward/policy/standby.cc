@@ -30,10 +30,10 @@ constexpr std::array<StandbyRule, 5> kStandbyRules{{
     {"the primary has the WAL",
      [](const StandbyFacts& f) { return f.oldest.empty() || segment(f.oldest) <= segment(f.missed); },
      StandbyOrder::wait},
-    {"the primary has removed WAL that this standby needs; it is fetched from the repository",
+    {"the primary has removed WAL that this standby needs; fetching it from the repository",
      [](const StandbyFacts& f) { return f.has_repository && f.missed_for < kArchivePatience; },
      StandbyOrder::fetch},
-    {"nobody has the WAL any more that this standby needs; it is copied anew",
+    {"the WAL that this standby needs is no longer available; re-cloning the standby",
      [](const StandbyFacts&) { return true; }, StandbyOrder::copy},
 }};
 

@@ -80,14 +80,14 @@ std::optional<std::string> reclaim_membership(const AccountWishes& wishes, const
 VersionAdvice advise_on_version(int wanted, int running, int first) {
     if (wanted == 0 || wanted == running) return {};
     if (wanted > running)
-        return {fmt::format("the spec asks for PostgreSQL {0}, the cluster runs {1}: run `pgherd ctl upgrade "
-                            "--to {0}`",
+        return {fmt::format("the spec requires PostgreSQL {0}, but the cluster runs {1}: run `pgherd ctl "
+                            "upgrade --to {0}`",
                             wanted, running),
                 true};
     if (wanted >= first)
-        return {fmt::format("the spec still says `postgres: {}`: write `postgres: {}`", wanted, running)};
-    return {fmt::format("the spec asks for PostgreSQL {0}, the cluster runs {1} and cannot go back: write "
-                        "`postgres: {1}`",
+        return {fmt::format("the spec still has `postgres: {}`: set `postgres: {}`", wanted, running)};
+    return {fmt::format("the spec requires PostgreSQL {0}, but the cluster runs {1} and cannot be "
+                        "downgraded: set `postgres: {1}`",
                         wanted, running),
             true};
 }

@@ -182,13 +182,13 @@ Async<std::unique_ptr<sql::Connection>> PgBouncer::open_console(Instant deadline
         if (boottime_now() + kMoment >= deadline)
             co_return std::unexpected(
                 with_context(std::move(console).error(),
-                             "PgBouncer does not answer; see the log of " + identity_.service));
+                             "PgBouncer is not responding; see the log of " + identity_.service));
         co_await pause_for(kMoment);
     }
 }
 
 Async<void> PgBouncer::tell(std::string command) {
-    if (!console_) co_return fail(ErrorCode::unavailable, "PgBouncer does not run");
+    if (!console_) co_return fail(ErrorCode::unavailable, "PgBouncer is not running");
     const auto answer = co_await console_->query(command, after(command == "RELOAD" ? kReload : kCommand));
     if (!console_->ok()) console_.reset();
     if (!answer) co_return std::unexpected(answer.error());
@@ -274,7 +274,7 @@ Async<void> PgBouncer::resume(bool first_those_who_wait, const std::string& logi
         co_await await_first_logins();
         co_await tell("RESUME");
         // It goes on by itself when nobody is at its console any more.
-        if (!console_) co_return fail("PgBouncer does not answer any more");
+        if (!console_) co_return fail("PgBouncer has stopped responding");
     }
     ++pauses_;
     pausing_.close();

@@ -22,7 +22,7 @@ std::string first_error(const std::string& output) {
         for (const std::string_view level : {" ERROR ", " FATAL "})
             if (const std::size_t at = line.find(level); at != std::string::npos)
                 return line.substr(at + level.size());
-    return "it gave no reason";
+    return "no reason given";
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ Async<void> PgBouncerProgram::examine(Values settings, std::vector<std::string> 
     for (const auto& [name, why] : refused) {
         accepted.erase(name);
         refusals.push_back(
-            fmt::format("PgBouncer {} runs without pooler.settings.{}: {}", version.number, name, why));
+            fmt::format("PgBouncer {} is running without pooler.settings.{}: {}", version.number, name, why));
     }
     stamp_ = std::move(stamp);
     examined_ = std::move(settings);

@@ -45,20 +45,20 @@ class PoolerDuty : public Duty {
         news_ = &news;
         const SituationPtr now = news.latest();
         hold_.note(*now);
-        if (tools_.settings.pooler.port == 0) co_return Report{.text = "this member has none"};
+        if (tools_.settings.pooler.port == 0) co_return Report{.text = "not configured on this member"};
         if (!now->care.pooler.enabled) co_return co_await stand_down(*now);
         const std::string& program = tools_.settings.pgbouncer;
         if (::access(program.c_str(), X_OK) != 0)
             co_return Report{
-                .text =
-                    fmt::format("there is no PgBouncer at {}; `apt install pgbouncer` installs it", program)};
+                .text = fmt::format("PgBouncer not found at {}; install it with `apt install pgbouncer`",
+                                    program)};
         PGHERD_CO_CHECK(
             co_await files_->prepare(news, now, session_.state() == care::PoolerFacts::Session::refused));
         const std::optional<Endpoint> primary = address_of(now->primary_member());
         session_.follow(primary, files_->session_on(*now, primary.value_or(Endpoint{}), kPoolerSession));
         if (!files_->knows_users()) {
             hold_.stand_aside(*now);
-            co_return report(*now, "waits for the users' passwords", false);
+            co_return report(*now, "waiting for user passwords", false);
         }
         PGHERD_CO_CHECK(co_await pooler_.run(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
@@ -114,16 +114,16 @@ class PoolerDuty : public Duty {
         held_since_ = open || !now.primary || hold_.handing_over() ? Instant::max()
                                                                    : std::min(held_since_, boottime_now());
         std::vector<std::string> parts = files_->troubles();
-        if (open && !probe_.trouble().empty()) parts.push_back("it serves no client: " + probe_.trouble());
+        if (open && !probe_.trouble().empty()) parts.push_back("cannot serve clients: " + probe_.trouble());
         const bool trouble = !parts.empty() || boottime_now() - kLongHold > held_since_;
         parts.insert(parts.begin(), std::move(text));
         if (!files_->keeps_prepared_statements(now) && !files_->version().prepared_statements)
             parts.push_back(fmt::format(
-                "drivers that prepare statements must connect directly (PgBouncer {} is older than {})",
+                "drivers that use prepared statements must connect directly (PgBouncer {} is older than {})",
                 files_->version().number, care::kFirstWithPreparedStatements));
         if (files_->search_path() == care::SearchPath::ignored)
             parts.push_back(
-                fmt::format("a search_path in a connection string is ignored (PgBouncer {} can keep it only "
+                fmt::format("search_path in a connection string is ignored (PgBouncer {} can track it only "
                             "with PostgreSQL 18 or later)",
                             files_->version().number));
         return {.text = join(parts, "; "), .again = next_look(), .trouble = trouble};
@@ -131,10 +131,10 @@ class PoolerDuty : public Duty {
 
     std::string describe(const Situation& now, std::string_view rule) const {
         if (pooler_.state() == PgBouncer::State::open)
-            return fmt::format("leads to {}{}", now.primary.value_or("nobody"),
-                               probe_.has_passed() ? "" : " (not tried yet)");
+            return fmt::format("routes to {}{}", now.primary.value_or("no member"),
+                               probe_.has_passed() ? "" : " (not checked yet)");
         const std::string& why = session_.trouble();
-        return fmt::format("holds clients ({}){}", rule, why.empty() ? "" : ": " + why);
+        return fmt::format("client connections are paused ({}){}", rule, why.empty() ? "" : ": " + why);
     }
     Duration next_look() const {
         const bool awaits_login =

@@ -114,7 +114,7 @@ bool PoolerFiles::keeps_prepared_statements(const Situation& now) const {
 std::vector<std::string> PoolerFiles::troubles() const {
     std::vector<std::string> troubles = program_.refusals();
     if (!passwords_.trouble().empty())
-        troubles.push_back("cannot read the users' passwords: " + passwords_.trouble());
+        troubles.push_back("cannot read user passwords: " + passwords_.trouble());
     if (search_path() == care::SearchPath::unreliable)
         troubles.push_back(
             fmt::format("PgBouncer {} can run a transaction with another client's search_path "
@@ -123,12 +123,13 @@ std::vector<std::string> PoolerFiles::troubles() const {
     for (const char* own : {"auth_type", "auth_hba_file"})
         if (hba_.restricts_somebody() && program_.accepted().contains(own))
             troubles.push_back(fmt::format(
-                "with pooler.settings.{}, the users' `from` does not hold through the pooler", own));
+                "with pooler.settings.{}, the users' `from` restrictions are not enforced through the pooler",
+                own));
     for (const char* own : {"auth_query", "auth_user"})
         if (!version().looks_up_centrally && program_.accepted().contains(own))
             troubles.push_back(fmt::format(
-                "pooler.settings.{} has no effect with PgBouncer {}, which gets all passwords in a file", own,
-                version().number));
+                "pooler.settings.{} has no effect with PgBouncer {}, which reads all passwords from a file",
+                own, version().number));
     return troubles;
 }
 
@@ -219,7 +220,7 @@ Async<std::string> PoolerFiles::role_with(std::string password) const {
     PGHERD_CO_TRY(const sql::Table found,
                   co_await session->query(care::pooler_roles_query(kPoolerRole), after(kAnswer)));
     if (auto role = login_with(password, pooler_roles(found))) co_return *role;
-    co_return fail(ErrorCode::unavailable, "the password of the poolers has no login yet");
+    co_return fail(ErrorCode::unavailable, "no role exists for the pooler password yet");
 }
 
 Status PoolerFiles::write_users() {

@@ -29,14 +29,15 @@ class PoolerLoginDuty : public Duty {
         if (!now->beside_primary()) {
             last_in_use_.reset();
             functions_are_gone_ = false;
-            co_return Report{.text = enabled ? "the primary's steward does it" : "off", .elsewhere = enabled};
+            co_return Report{.text = enabled ? "managed by the primary's steward" : "off",
+                             .elsewhere = enabled};
         }
         if (!enabled && functions_are_gone_) co_return Report{.text = "off"};
         PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", after(kStatement)));
         if (enabled) PGHERD_CO_CHECK(co_await care_for_roles(*session));
         PGHERD_CO_TRY(const std::string users, co_await remove_functions(*session));
-        std::string text = enabled ? "the poolers can read the users' passwords" : "off";
-        if (!users.empty()) text += "; the function pgherd.login stays for the earlier release on " + users;
+        std::string text = enabled ? "the poolers can look up user passwords" : "off";
+        if (!users.empty()) text += "; function pgherd.login is kept for the earlier release on " + users;
         co_return Report{.text = std::move(text), .again = kLookAtRoles};
     }
 
@@ -101,9 +102,8 @@ class PoolerLoginDuty : public Duty {
         std::vector<std::string> problems;
         for (std::size_t row = 0; row < databases.rows.size(); ++row)
             if (const Status removed = co_await remove_function(databases.at(row, "datname")); !removed)
-                problems.push_back(
-                    fmt::format("cannot remove the function pgherd.login from the database \"{}\": {}",
-                                databases.at(row, "datname"), removed.error().message));
+                problems.push_back(fmt::format("cannot drop function pgherd.login in database \"{}\": {}",
+                                               databases.at(row, "datname"), removed.error().message));
         if (!problems.empty()) co_return fail(join(problems, "; "));
         co_return "";
     }

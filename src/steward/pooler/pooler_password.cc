@@ -13,8 +13,8 @@ Result<std::string> pooler_password(const AgentConfig& agent) {
         server.replication.password.empty() ? server.superuser.password : server.replication.password;
     if (secret.empty())
         return fail(
-            "the pooler needs a password for replication (postgresql.authentication.replication), from which "
-            "its own is made");
+            "the pooler requires a replication password (postgresql.authentication.replication), from which "
+            "its own is derived");
     return derived_password(secret, fmt::format("{} {}", kPoolerRole, agent.scope));
 }
 

@@ -17,8 +17,7 @@ Async<void> try_as_client(PoolerProbe::Visit visit) {
     PGHERD_CO_TRY(const auto session, co_await sql::Connection::open(visit.client, deadline));
     PGHERD_CO_TRY(const sql::Table answer,
                   co_await session->query(visit.statement, {visit.client["user"]}, deadline));
-    if (answer.rows.size() != 1)
-        co_return fail("the lookup of passwords does not find the pooler's own login");
+    if (answer.rows.size() != 1) co_return fail("the password lookup did not find the pooler's own role");
     co_return Status{};
 }
 

@@ -54,7 +54,7 @@ asio::awaitable<void> PrimarySession::stay(sql::ConnectionParameters parameters,
             become(State::open);
             co_await await_end(**session, number);
             if (number != number_) co_return;
-            trouble_ = "the primary has ended our session";
+            trouble_ = "the primary closed the connection";
             become(State::broken);
             continue;
         }

@@ -35,7 +35,8 @@ class StandbyPoolerDuty : public Duty {
     Async<Report> attend(News& news) override {
         news_ = &news;
         const SituationPtr now = news.latest();
-        if (tools_.settings.standby_pooler.port == 0) co_return Report{.text = "this member has none"};
+        if (tools_.settings.standby_pooler.port == 0)
+            co_return Report{.text = "not configured on this member"};
         if (!now->care.pooler.enabled) {
             probe_.repeat({});
             files_->rest();
@@ -43,11 +44,13 @@ class StandbyPoolerDuty : public Duty {
             co_return Report{.text = "off"};
         }
         PGHERD_CO_CHECK(co_await files_->prepare(news, now));
-        if (!files_->knows_users()) co_return Report{.text = "waits for the users' passwords"};
+        if (!files_->knows_users()) co_return Report{.text = "waiting for user passwords"};
         std::vector<Endpoint> places =
             care::places_for_readers(standbys(*now), now->self, now->care.pooler.max_lag, places_,
                                      address_of(now->primary_member()), takes_only_one_host(*now));
-        if (places.empty()) co_return Report{.text = "there is no server for readers", .again = kLookAtLags};
+        if (places.empty())
+            co_return Report{.text = "no server is available for read-only connections",
+                             .again = kLookAtLags};
         places_ = std::move(places);
         const PgBouncer::Setup setup = files_->setup(*now, tools_.settings.standby_pooler, places_);
         PGHERD_CO_CHECK(co_await pooler_.run(setup));
@@ -57,7 +60,8 @@ class StandbyPoolerDuty : public Duty {
         if (must_hold(*now)) {
             probe_.repeat({});
             if (!holds()) pooler_.pause(true);
-            co_return Report{.text = "holds clients during a major upgrade", .again = kLookAtLags};
+            co_return Report{.text = "client connections are paused during a major upgrade",
+                             .again = kLookAtLags};
         }
         if (pooler_.state() != PgBouncer::State::open)
             PGHERD_CO_CHECK(co_await pooler_.resume(pooler_.surprised(), files_->login().role));
@@ -108,9 +112,9 @@ class StandbyPoolerDuty : public Duty {
     std::string describe() const {
         std::vector<std::string> names;
         for (const Endpoint& place : places_) names.push_back(to_string(place));
-        const std::string text = "leads readers to " + join(names, ", ");
-        if (!probe_.trouble().empty()) return text + "; it serves no client: " + probe_.trouble();
-        return probe_.has_passed() ? text : text + " (not tried yet)";
+        const std::string text = "routes read-only connections to " + join(names, ", ");
+        if (!probe_.trouble().empty()) return text + "; cannot serve clients: " + probe_.trouble();
+        return probe_.has_passed() ? text : text + " (not checked yet)";
     }
 
     const Tools& tools_;

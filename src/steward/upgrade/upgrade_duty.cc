@@ -24,13 +24,13 @@ std::string_view doing(care::UpgradeStep::Work work) {
     switch (work) {
         case begin:
         case estimate:
-        case end_estimates: return "making rough planner statistics";
-        case memberships: return "marking the memberships that the spec has given";
+        case end_estimates: return "collecting minimal planner statistics";
+        case memberships: return "marking the memberships granted by the spec";
         case extensions: return "updating extensions";
         case statistics:
         case finish: break;
     }
-    return "making full planner statistics";
+    return "collecting full planner statistics";
 }
 
 bool is_for_each_database(care::UpgradeStep::Work work) {
@@ -76,7 +76,7 @@ Async<Report> UpgradeDuty::finish(const postgres::PastUpgrade& upgrade, care::Ac
     if (const Status read = co_await read_upgrade_facts(tools_, facts); !read) done = read;
     if (!done && done.error().code == ErrorCode::conflict) {
         state_ = {};
-        co_return Report{.text = "waits for PostgreSQL", .again = kLookForServer};
+        co_return Report{.text = "waiting for PostgreSQL", .again = kLookForServer};
     }
     if (!done)
         co_return std::unexpected(with_context(
@@ -84,7 +84,7 @@ Async<Report> UpgradeDuty::finish(const postgres::PastUpgrade& upgrade, care::Ac
     // ANALYZE would make anew what the agent is about to restore.
     if (!facts.progress.began && !facts.progress.finished &&
         postgres::exists(postgres::upgrade::Workspace(tools_.settings.agent.postgres.data_dir).statistics()))
-        co_return Report{.text = "waits for the agent to restore the planner statistics",
+        co_return Report{.text = "waiting for the agent to restore the planner statistics",
                          .again = kLookForServer};
     choose_step();
     co_return report(upgrade);
@@ -96,7 +96,7 @@ Async<void> UpgradeDuty::take(care::UpgradeStep step, care::AccountWishes wishes
     auto problems = co_await take_upgrade_step(tools_, step, state_.facts, std::move(wishes));
     if (!problems && !is_for_each_database(step.work)) co_return std::unexpected(problems.error());
     if (!problems)
-        problems = std::vector{fmt::format("cannot work in the database \"{}\" ({}): repair it or drop it",
+        problems = std::vector{fmt::format("cannot process database \"{}\" ({}): repair it or drop it",
                                            step.database, problems.error().message)};
     state_.facts.tried.insert(step);
     state_.problems.erase(step);
@@ -122,7 +122,7 @@ void UpgradeDuty::choose_step() {
 Report UpgradeDuty::report(const postgres::PastUpgrade& upgrade) const {
     const std::string what = fmt::format("the upgrade from PostgreSQL {} to {}", upgrade.from, upgrade.to);
     if (state_.facts.progress.finished) {
-        const std::string text = fmt::format("finished {} of {}", what,
+        const std::string text = fmt::format("finished {} (upgraded at {})", what,
                                              to_iso(std::chrono::floor<std::chrono::seconds>(upgrade.time)));
         return {.text = text, .gist = text};
     }

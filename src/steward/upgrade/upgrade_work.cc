@@ -83,7 +83,7 @@ Async<Chores> analyses(sql::Connection& session, const care::UpgradeFacts& facts
     const std::string command = roughly ? "ANALYZE (SKIP_LOCKED) " : "ANALYZE ";
     Chores chores;
     for (const std::string& table : care::tables_to_analyze(tables, facts.to, roughly))
-        chores.push_back({"make the planner's statistics", command + table});
+        chores.push_back({"collect planner statistics", command + table});
     co_return chores;
 }
 
@@ -91,7 +91,7 @@ Async<Chores> updates(sql::Connection& session) {
     PGHERD_CO_TRY(const sql::Table found, co_await session.query(kExtensions, after(kQuery)));
     Chores chores;
     for (std::size_t row = 0; row < found.rows.size(); ++row)
-        chores.push_back({fmt::format("update the extension {} from {} to {}", found.at(row, "name"),
+        chores.push_back({fmt::format("update extension {} from {} to {}", found.at(row, "name"),
                                       found.at(row, "extversion"), found.at(row, "default_version")),
                           fmt::format("ALTER EXTENSION {} UPDATE", found.at(row, "name"))});
     co_return chores;
@@ -103,7 +103,7 @@ Async<Chores> memberships(sql::Connection& session, const care::AccountWishes& w
     Chores chores;
     for (std::size_t row = 0; row < found.rows.size(); ++row)
         if (auto sql = care::reclaim_membership(wishes, found.at(row, "member"), found.at(row, "role")))
-            chores.push_back({"mark a membership as given by the spec", std::move(*sql)});
+            chores.push_back({"mark a membership as granted by the spec", std::move(*sql)});
     co_return chores;
 }
 
@@ -169,7 +169,7 @@ Async<std::vector<std::string>> take_upgrade_step(const Tools& tools, care::Upgr
         if (done) continue;
         if (!session->ok()) co_return std::unexpected(done.error());
         problems.push_back(
-            fmt::format("cannot {} in the database \"{}\" ({}): remove the cause, or run `{}` there yourself",
+            fmt::format("cannot {} in database \"{}\" ({}): fix the cause, or run `{}` there manually",
                         chore.what, step.database, done.error().message, chore.sql));
     }
     co_return problems;

@@ -63,7 +63,7 @@ TEST(Verdict, WarnsOfPendingRestartsAndOfWhatADutyAsksFor) {
     const api::MemberStatus status{
         .pending_restart_reason = {{"server_version", {"17.9", "17.10"}}, {"port", {"1", "2"}}}};
     EXPECT_EQ(rows_of({duty("well", "soon full", R"(,"warning":true)")}, status),
-              (Lines{"version WARNING [] PostgreSQL 17.9 is running, and 17.10 is installed",
+              (Lines{"version WARNING [] PostgreSQL 17.9 is running, but 17.10 is installed",
                      "parameters WARNING [] restart pending for port", "disk WARNING [] soon full"}));
 }
 

@@ -80,7 +80,7 @@ TEST(PgBackRestConf, NoValueAddsALine) {
         render_pgbackrest_conf({.repositories = {{"disk", {.path = "/b\ncompress-level=7"}}}}, member());
     ASSERT_FALSE(path);
     EXPECT_EQ(path.error().message,
-              "cannot write pgbackrest.conf: repo1-path has a line break or a zero byte");
+              "cannot write pgbackrest.conf: repo1-path contains a line break or a zero byte");
     BackupSpec spec = member();
     spec.stanza = "a]\n[global";
     EXPECT_FALSE(render_pgbackrest_conf({}, spec));

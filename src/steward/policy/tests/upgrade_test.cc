@@ -66,9 +66,9 @@ TEST(SpecVersion, IsTroubleUnlessTheClusterWasUpgradedFromIt) {
     EXPECT_EQ(advise_on_version(0, 15, 15).text, "");
     EXPECT_EQ(advise_on_version(18, 18, 15).text, "");
     EXPECT_EQ(advise_on_version(18, 15, 15).text,
-              "the spec asks for PostgreSQL 18, the cluster runs 15: run `pgherd ctl upgrade --to 18`");
+              "the spec requires PostgreSQL 18, but the cluster runs 15: run `pgherd ctl upgrade --to 18`");
     EXPECT_TRUE(advise_on_version(18, 17, 15).trouble);
-    EXPECT_TRUE(advise_on_version(15, 18, 15).text.contains("write `postgres: 18`"));
+    EXPECT_TRUE(advise_on_version(15, 18, 15).text.contains("set `postgres: 18`"));
     EXPECT_FALSE(advise_on_version(15, 18, 15).trouble);
     EXPECT_TRUE(advise_on_version(14, 18, 15).trouble);
 }
