@@ -23,8 +23,8 @@ const std::map<std::string, Format> kFormats{{"pretty", Format::pretty},
 const std::map<std::string, std::string> kShells{{"bash", "bash"}, {"fish", "fish"}, {"zsh", "zsh"}};
 
 constexpr const char* kFooter =
-    R"(--dir, -c or --store say where the cluster is, before or after the verb. Without them it is looked for in $PGHERD_DIR,
-in $PATRONICTL_CONFIG_FILE, and where `pgherd up` keeps its cluster.
+    R"(--dir, -c or --store locate the cluster, before or after the command. By default ctl tries $PGHERD_DIR,
+$PATRONICTL_CONFIG_FILE, and the default directory of `pgherd up`.
 
 Examples:
   pgherd ctl list                                    the cluster of `pgherd up`
@@ -32,7 +32,7 @@ Examples:
   pgherd ctl -c /etc/patroni.yml switchover --force  a cluster of agents
   pgherd ctl --store etcd://10.0.0.1:2379 --scope demo edit-config -s ttl=10 --force
 
-Exit codes: 0 done, 1 the operation failed, 2 usage, 3 the cluster or its store was not found or cannot be reached.)";
+Exit codes: 0 success, 1 the operation failed, 2 usage error, 3 the cluster or its store was not found or is unreachable.)";
 
 }  // namespace
 
@@ -88,14 +88,13 @@ void VerbLine::watch(double& seconds) {
         seconds = kWatchEvery;
         return {};
     };
-    parser_->option("-W", "", often, "The same as --watch 2");
+    parser_->option("-W", "", often, "Same as --watch 2");
 }
 
 void VerbLine::examples(const std::string& lines) {
-    parser_->set_more(
-        "Examples:\n" + lines +
-        "\nThe cluster is the one of `pgherd up`, or the one that --dir, -c or --store names; see "
-        "`pgherd ctl --help`.");
+    parser_->set_more("Examples:\n" + lines +
+                      "\nThe default cluster is that of `pgherd up`; select another with --dir, -c or "
+                      "--store. See `pgherd ctl --help`.");
 }
 
 CommandLine::CommandLine(std::string program)
@@ -105,7 +104,7 @@ CommandLine::CommandLine(std::string program)
     parser_.option("--dir", "DIR", location_.dir, "Directory of `pgherd up`").may_be_empty = false;
     parser_
         .option("-c,--config,--config-file", "FILE", location_.config,
-                "The configuration of an agent (a file or a directory) or of patronictl")
+                "Configuration of an agent (a file or a directory) or of patronictl")
         .may_be_empty = false;
     parser_
         .option("--store,--dcs-url,--dcs", "URL", location_.store,
@@ -128,7 +127,7 @@ VerbLine CommandLine::verb(const std::string& name, const std::string& about) {
 VerbLine CommandLine::member_verb(const std::string& name, const std::string& about,
                                   std::vector<std::string>& members) {
     ArgumentParser& parser = parser_.subcommand(name, about);
-    parser.word("MEMBER", members, "Names of members; the first may be the name of the cluster");
+    parser.word("MEMBER", members, "Member names; the first may be the cluster name");
     return {parser, verbs_[&parser]};
 }
 
@@ -139,7 +138,7 @@ VerbLine CommandLine::bare_verb(const std::string& name, const std::string& abou
 
 VerbLine CommandLine::document_verb(const std::string& name, const std::string& about, std::string& file) {
     ArgumentParser& parser = parser_.subcommand(name, about);
-    parser.word("DOCUMENT", file, "The cluster spec; - is standard input").required = true;
+    parser.word("SPEC", file, "The cluster spec; - is standard input").required = true;
     return {parser, verbs_[&parser]};
 }
 

@@ -19,8 +19,8 @@ Status ask_a_member(Context& context, const ClusterView& view, const JsonObject&
             return fail(ErrorCode::invalid, "nothing was changed: " + answer->body);
     }
     context.terminal.complain(
-        "No member could check the parameters of PostgreSQL: it runs without those that it "
-        "refuses, and its member's log says so");
+        "No member could validate the PostgreSQL parameters; any that PostgreSQL rejects will be ignored and "
+        "logged");
     return {};
 }
 
@@ -28,7 +28,7 @@ Status ask_a_member(Context& context, const ClusterView& view, const JsonObject&
 Status check(Context& context, const LiveConfig& live, const JsonObject& wanted) {
     const auto refused = [](const Error& why) {
         return fail(ErrorCode::invalid,
-                    "the new configuration is not valid, nothing was changed: " + why.message);
+                    "the new configuration is invalid, nothing was changed: " + why.message);
     };
     if (auto understood = parse_dynamic_config(wanted); !understood) return refused(understood.error());
     if (auto understood = check_new_care(wanted, live.document); !understood)
@@ -49,7 +49,7 @@ Result<LiveConfig> load_config(Context& context) {
     if (!record)
         return fail("the cluster has no configuration yet: it is written when the cluster is bootstrapped");
     auto document = parse_json_object(record->value);
-    if (!document) return fail("the configuration in the store is broken: " + document.error().message);
+    if (!document) return fail("the configuration in the store is invalid: " + document.error().message);
     return LiveConfig{loaded.view, record->modified, std::move(*document)};
 }
 
@@ -57,7 +57,8 @@ Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject 
                            const ChangeOptions& options) {
     for (const std::string& user : keep_restrictions(live.document, wanted))
         if (!options.quiet)
-            context.say("User \"{}\" keeps its `from`, which is noted under {}", user, kFormerUsers);
+            context.say("User \"{}\" keeps its `from` restriction, which is recorded under {}", user,
+                        kFormerUsers);
     if (wanted == live.document) {
         if (!options.quiet) context.say("Not changed");
         return false;
@@ -68,14 +69,13 @@ Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject 
     if (!options.force && options.no_answer)
         return fail(
             ErrorCode::invalid,
-            "nothing was changed: with the configuration on standard input, --force is needed to apply it");
+            "nothing was changed: --force is required when the configuration is read from standard input");
     if (!options.force) PGHERD_CHECK(confirm(context.terminal, "Apply these changes?", "the change"));
     auto written =
         context.remote.swap({.key = "config", .expect = IfRevision{live.modified}, .value = to_text(wanted)});
     if (!written && written.error().code == ErrorCode::conflict)
         return fail(
-            "nothing was changed: somebody else has changed the configuration at the same time; look at it "
-            "and try again");
+            "nothing was changed: the configuration was modified concurrently; review it and try again");
     if (!written) return std::unexpected(with_context(written.error(), "cannot write the configuration"));
     context.say("Configuration changed");
     return true;

@@ -36,9 +36,10 @@ Status apply_assignment(JsonObject& document, const std::string& assignment) {
     if (equals == std::string::npos || path.empty() || path.front() == '.' || path.back() == '.')
         return fail(
             ErrorCode::invalid,
-            fmt::format("\"{}\" is not a setting: expected key=value, for instance ttl=10", assignment));
+            fmt::format("invalid setting \"{}\": expected key=value, for example ttl=10", assignment));
     const std::vector<std::string> keys = split(path, '.');
-    if (keys.size() > kMaxYamlDepth) return invalid(fmt::format("a key has at most {} parts", kMaxYamlDepth));
+    if (keys.size() > kMaxYamlDepth)
+        return invalid(fmt::format("a key can have at most {} parts", kMaxYamlDepth));
     PGHERD_TRY(const auto value,
                read_flawless_yaml(std::string_view(assignment).substr(equals + 1), assignment));
     set(document, keys, value.json, false);

@@ -45,11 +45,9 @@ Result<Location> from_directory(const std::filesystem::path& dir) {
     auto path = dir / "cluster.json";
     auto text = read_named_file(path, ErrorCode::not_found);
     if (!text)
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("there is no cluster in {}: {}; `pgherd up` starts one, and --dir, -c or --store "
-                        "name one that is elsewhere",
-                        dir.string(), text.error().message));
+        return fail(ErrorCode::not_found, fmt::format("no cluster found in {}: {}; start one with `pgherd "
+                                                      "up`, or specify one with --dir, -c or --store",
+                                                      dir.string(), text.error().message));
     auto document = parse_json_object(*text);
     if (!document) return std::unexpected(wrong(path.string(), document.error().message));
     Location location;
@@ -172,11 +170,10 @@ Result<Location> parse_store_url(const std::string& url) {
     std::string scheme = url.substr(0, colon);
     std::string rest = colon == std::string::npos ? "" : url.substr(colon + 1);
     auto bad = [&] {
-        return fail(
-            ErrorCode::invalid,
-            fmt::format("\"{}\" is not the URL of a store: expected etcd://host:port[,host:port][/namespace] "
-                        "or sqlite:/path/to/file",
-                        url));
+        return fail(ErrorCode::invalid,
+                    fmt::format("invalid store URL \"{}\": expected etcd://host:port[,host:port][/namespace] "
+                                "or sqlite:/path/to/file",
+                                url));
     };
     if (scheme == "sqlite") {
         if (rest.starts_with("//")) rest.erase(0, 2);
@@ -204,15 +201,14 @@ Result<Location> parse_store_url(const std::string& url) {
 
 Result<Location> locate(const LocationOptions& options, const Environment& environment) {
     int given = !options.dir.empty() + !options.config.empty() + !options.store.empty();
-    if (given > 1)
-        return fail(ErrorCode::invalid,
-                    "--dir, -c and --store exclude one another: each says where the cluster is");
+    if (given > 1) return fail(ErrorCode::invalid, "options --dir, -c and --store cannot be used together");
     PGHERD_TRY(auto location, choose(options, environment));
     if (!options.scope.empty()) {
         if (location.store.kind == StoreKind::sqlite && !location.scope.empty() &&
             location.scope != options.scope)
-            return fail(ErrorCode::not_found, fmt::format("no cluster \"{}\": {} is of \"{}\"", options.scope,
-                                                          location.source, location.scope));
+            return fail(ErrorCode::not_found,
+                        fmt::format("cluster \"{}\" not found: {} belongs to cluster \"{}\"", options.scope,
+                                    location.source, location.scope));
         location.scope = options.scope;
     }
     if (location.rest.username.empty()) {

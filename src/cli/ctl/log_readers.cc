@@ -126,10 +126,10 @@ ReadLines agent_reader(EventLoop& loop, MemberClient& client, std::string api_ur
     return only_new([&loop, &client, api_url = std::move(api_url)]() -> Result<Lines> {
         PGHERD_TRY(auto answer, complete(loop, client.call("GET", api_url, "log", "", after(kLogPatience))));
         if (answer.status == 404)
-            return fail("it runs Patroni or an earlier pgherd, which do not tell their log");
+            return fail("it runs Patroni or an earlier pgherd, which do not serve their logs");
         if (answer.status != 200)
-            return fail(fmt::format("the agent answers with status {}: {}", answer.status,
-                                    printable(trim(answer.body))));
+            return fail(
+                fmt::format("the agent returned status {}: {}", answer.status, printable(trim(answer.body))));
         return take_lines(answer.body);
     });
 }

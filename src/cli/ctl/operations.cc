@@ -14,7 +14,7 @@ namespace pgherd::ctl {
 
 Result<api::Reply> Waiter::call(const std::string& member, const api::Request& request) {
     const Member* found = view_.member(MemberName(member));
-    if (!found) return fail(ErrorCode::not_found, fmt::format("there is no member \"{}\"", member));
+    if (!found) return fail(ErrorCode::not_found, fmt::format("member \"{}\" does not exist", member));
     return context_.remote.call(*found, request);
 }
 
@@ -82,7 +82,7 @@ Result<std::string> ask_about_upgrade(Context& context, const ClusterView& view,
         const std::string text(trim(answer->body));
         if (answer->ok()) return text;
         if (answer->status == 501)
-            return fail(fmt::format("{} cannot upgrade PostgreSQL. Upgrade pgherd there first.",
+            return fail(fmt::format("{} cannot upgrade PostgreSQL. Upgrade pgherd on that member first.",
                                     member->name.text()));
         return fail(answer->status == 400 ? ErrorCode::invalid : ErrorCode::failed, text);
     }

@@ -39,7 +39,7 @@ Result<T> wait_for(EventLoop& loop, Duration patience, const std::string& whom, 
           Done<T>([answer](Result<T> result) { *answer = std::move(result); }));
     loop.run_until([&] { return answer->has_value(); }, patience + kGrace);
     if (!*answer)
-        return fail(ErrorCode::timeout, fmt::format("no answer within {}", to_text(patience)),
+        return fail(ErrorCode::timeout, fmt::format("no response within {}", to_text(patience)),
                     Certainty::maybe_done);
     return std::move(**answer);
 }
@@ -53,7 +53,7 @@ Result<std::unique_ptr<Store>> open_store(EventLoop& loop, const StoreConfig& co
                 return fail(
                     ErrorCode::not_found,
                     errno == ENOENT
-                        ? fmt::format("no cluster: the store {} does not exist", config.path)
+                        ? fmt::format("no cluster found: the store {} does not exist", config.path)
                         : fmt::format("cannot open the store {}: {}", config.path, std::strerror(errno)));
             return open_sqlite_store(loop, config.path);
         case StoreKind::etcd: return open_etcd_store(loop, config, prefix);
@@ -89,11 +89,12 @@ class ConnectedRemote final : public Remote {
 
     Result<api::Reply> call(const Member& member, const api::Request& call) override {
         if (member.api_url.empty())
-            return fail(fmt::format("cannot ask \"{}\": it has published no address", member.name.text()));
+            return fail(
+                fmt::format("cannot contact \"{}\": it has not published an address", member.name.text()));
         auto answer = detour_ ? detour_->call(member, call) : call_directly(member, call);
         if (!answer)
             return fail(ErrorCode::failed,
-                        fmt::format("cannot ask \"{}\": {}", member.name.text(), answer.error().message),
+                        fmt::format("cannot contact \"{}\": {}", member.name.text(), answer.error().message),
                         answer.error().certainty);
         return reply_of(std::move(*answer));
     }
@@ -158,7 +159,7 @@ Result<std::set<std::string>> scopes(EventLoop& loop, const Location& location) 
     auto snapshot =
         wait_for<SnapshotPtr>(loop, kStorePatience, "the store",
                               [&](Instant deadline, auto done) { store->load(deadline, std::move(done)); });
-    if (!snapshot) return std::unexpected(with_context(snapshot.error(), "cannot look for clusters"));
+    if (!snapshot) return std::unexpected(with_context(snapshot.error(), "cannot list clusters"));
     std::set<std::string> names;
     for (const auto& [key, record] : (*snapshot)->records)
         if (auto slash = key.find('/'); slash != std::string::npos) names.insert(key.substr(0, slash));
@@ -179,7 +180,7 @@ Status choose_scope(EventLoop& loop, Location& location) {
     PGHERD_TRY(auto names, scopes(loop, location));
     if (names.empty())
         return fail(ErrorCode::not_found,
-                    fmt::format("no cluster below /{}/ in {}", location.namespace_, location.source));
+                    fmt::format("no cluster found under /{}/ in {}", location.namespace_, location.source));
     if (names.size() > 1)
         return fail(ErrorCode::invalid, fmt::format("{} holds several clusters: {}; choose one with --scope",
                                                     location.source, joined(names)));
@@ -193,9 +194,10 @@ Status require_records(EventLoop& loop, const Location& location, Remote& remote
     if (!loaded.snapshot->records.empty()) return {};
     if (location.store.kind == StoreKind::sqlite) return {};
     PGHERD_TRY(auto names, scopes(loop, location));
-    return fail(ErrorCode::not_found,
-                fmt::format("no cluster \"{}\" in {}{}", location.scope, location.source,
-                            names.empty() ? "; there is none at all" : "; there is: " + joined(names)));
+    return fail(
+        ErrorCode::not_found,
+        fmt::format("cluster \"{}\" not found in {}{}", location.scope, location.source,
+                    names.empty() ? "; it holds no clusters" : "; available clusters: " + joined(names)));
 }
 
 }  // namespace

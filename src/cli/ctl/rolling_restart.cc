@@ -44,7 +44,7 @@ class RollingRestart {
                 context_.terminal,
                 fmt::format("Are you sure you want to {} cluster {}?", verb(), context_.scope), verb()));
         PGHERD_CHECK(take_steps());
-        context_.say("{}", upgrades() ? versions() : "No restart is pending any more.");
+        context_.say("{}", upgrades() ? versions() : "No restarts are pending.");
         return {};
     }
 
@@ -98,8 +98,8 @@ class RollingRestart {
             if (step.action == rolling::Step::Action::stuck && waited >= kAgentsNotice)
                 return fail(fmt::format("the {} has stopped: {}", verb(), obstacle));
             if (waited >= kLongestWait)
-                return fail(fmt::format("the {} is not finished, because {}; run it again to continue",
-                                        verb(), obstacle));
+                return fail(fmt::format("the {} is incomplete because {}; run it again to continue", verb(),
+                                        obstacle));
             context_.remote.sleep(kBetweenLooks);
             waited += kBetweenLooks;
         }
@@ -116,10 +116,10 @@ class RollingRestart {
             return "";
         }
         if (reply && reply->reason == api::Reason::busy)
-            return fmt::format("{} says: {}", step.member, done.error().message);
+            return fmt::format("{} reports: {}", step.member, done.error().message);
         return fail(
-            fmt::format("the {} has stopped, because it could not {}: {}; look at `pgherd ctl list`, and "
-                        "run it again to continue",
+            fmt::format("the {} stopped because it could not {}: {}; check `pgherd ctl list`, and run it "
+                        "again to continue",
                         verb(), step.text, done.error().message));
     }
 

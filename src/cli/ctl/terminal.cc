@@ -14,8 +14,8 @@ namespace {
 
 Status require_somebody(const Terminal& terminal, const std::string& question) {
     if (terminal.interactive()) return {};
-    return fail(ErrorCode::invalid, fmt::format("cannot ask \"{}\": standard input is not a terminal; say "
-                                                "everything on the command line and add --force",
+    return fail(ErrorCode::invalid, fmt::format("cannot prompt for \"{}\": standard input is not a terminal; "
+                                                "specify all options on the command line and add --force",
                                                 question));
 }
 

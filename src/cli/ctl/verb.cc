@@ -68,7 +68,7 @@ Result<std::vector<const Member*>> choose_members(Context& context, const Cluste
     if (eligible.empty())
         return fail(choice.role == RoleFilter::any
                         ? "the cluster has no members"
-                        : fmt::format("the cluster has no member with the role {}", to_string(choice.role)));
+                        : fmt::format("the cluster has no member with role {}", to_string(choice.role)));
     if (!choice.force) show_list(context, view);
     std::vector<std::string> names = member_names(choice.names, context.scope, view);
     if (names.empty() && choice.all_by_default) return eligible;
@@ -87,7 +87,7 @@ Result<std::vector<const Member*>> choose_members(Context& context, const Cluste
                                     listed(members_with_role(view, RoleFilter::any))));
         if (std::ranges::find(eligible, member) == eligible.end())
             return fail(ErrorCode::invalid,
-                        fmt::format("\"{}\" does not have the role {}", name, to_string(choice.role)));
+                        fmt::format("\"{}\" does not have role {}", name, to_string(choice.role)));
         if (std::ranges::find(chosen, member) == chosen.end()) chosen.push_back(member);
     }
     return chosen;
@@ -95,7 +95,8 @@ Result<std::vector<const Member*>> choose_members(Context& context, const Cluste
 
 Result<const Member*> one_member(const ClusterView& view, std::optional<RoleFilter> role,
                                  const std::string& name) {
-    if (role && !name.empty()) return fail(ErrorCode::invalid, "--role and --member exclude each other");
+    if (role && !name.empty())
+        return fail(ErrorCode::invalid, "options --role and --member cannot be used together");
     const Member* found = nullptr;
     if (!name.empty()) {
         found = view.member(MemberName(name));
@@ -106,10 +107,10 @@ Result<const Member*> one_member(const ClusterView& view, std::optional<RoleFilt
     }
     if (!found)
         return fail(view.members.empty() ? "no member of the cluster is running"
-                    : name.empty()       ? "no member has that role now"
+                    : name.empty()       ? "no member currently has that role"
                                          : fmt::format("\"{}\" is not a member of the cluster", name));
     if (found->host().empty())
-        return fail(fmt::format("\"{}\" has published no address", found->name.text()));
+        return fail(fmt::format("\"{}\" has not published an address", found->name.text()));
     return found;
 }
 
@@ -122,7 +123,7 @@ Result<std::optional<WallTime>> parse_scheduled(const std::string& text) {
     auto time = parse_iso(text);
     if (!time)
         return fail(ErrorCode::invalid,
-                    fmt::format("--scheduled: {}; expected for instance 2026-01-31T04:00:00+01:00",
+                    fmt::format("--scheduled: {}; expected for example 2026-01-31T04:00:00+01:00",
                                 time.error().message));
     return *time;
 }

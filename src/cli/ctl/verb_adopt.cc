@@ -21,32 +21,33 @@ std::string obstacle_in_store(Location& location) {
     if (!loaded) return loaded.error().message;
     if (!loaded->view.initialize_exists && loaded->view.members.empty()) return "";
     return fmt::format(
-        "the cluster {} exists already, and an instance can only be the first member. If it is new and "
-        "empty, stop its members, delete their data and run `pgherd ctl remove`",
+        "cluster {} already exists, and an instance can be adopted only as the first member. If the cluster "
+        "is new and empty, stop its members, delete their data and run `pgherd ctl remove`",
         location.scope);
 }
 
 Status adopt_instance(Location& location, Terminal& terminal, const AdoptOptions& options) {
-    if (!location.agent) return invalid("name the agent's file of the new member with -c");
+    if (!location.agent) return invalid("specify the new member's agent configuration file with -c");
     const AgentConfig agent = *location.agent;
     if (options.instance.size() != 1)
-        return invalid("name one instance: VERSION/NAME of Debian, or a data directory");
+        return invalid("specify one instance: a Debian VERSION/NAME, or a data directory");
     PGHERD_TRY(adopt::Plan plan, adopt::make_plan(agent, options.instance.front(), options.networks));
     if (std::string obstacle = obstacle_in_store(location); !obstacle.empty())
         plan.obstacles.push_back(std::move(obstacle));
     if (!plan.obstacles.empty())
-        return fail(fmt::format("cannot adopt {}, which is left untouched:\n  - {}", plan.instance.data_dir,
+        return fail(fmt::format("cannot adopt {}; nothing was changed:\n  - {}", plan.instance.data_dir,
                                 join(plan.obstacles, "\n  - ")));
     terminal.print(adopt::describe(plan, agent));
     if (options.check) {
-        terminal.print("Nothing stands in the way, and nothing was changed.\n");
+        terminal.print("All checks passed. Nothing was changed.\n");
         return {};
     }
     if (!options.force) PGHERD_CHECK(confirm(terminal, "Stop PostgreSQL and adopt it?", "the adoption"));
     PGHERD_CHECK(adopt::carry_out(plan, agent));
-    terminal.print(fmt::format(
-        "PostgreSQL is stopped, and belongs to {} now. Start pgherd here, and then on the other machines.\n",
-        agent.name.text()));
+    terminal.print(
+        fmt::format("PostgreSQL is stopped and now belongs to {}. Start pgherd on this machine, and then on "
+                    "the others.\n",
+                    agent.name.text()));
     return {};
 }
 
@@ -56,11 +57,10 @@ void add_adopt(CommandLine& line) {
     auto options = std::make_shared<AdoptOptions>();
     VerbLine verb =
         line.bare_verb("adopt", "Make an existing PostgreSQL on this machine the first member of a cluster");
-    verb.words("INSTANCE", options->instance,
-               "VERSION/NAME as pg_lsclusters shows them, or a data directory");
+    verb.words("INSTANCE", options->instance, "VERSION/NAME as shown by pg_lsclusters, or a data directory");
     verb.texts("--network", options->networks,
-               "Where the members are, for pg_hba.conf; required, and may be repeated", "ADDRESS/BITS");
-    verb.flag("--check", options->check, "Only say what would be done, or what stands in the way");
+               "The members' network, for pg_hba.conf; required, and may be repeated", "ADDRESS/BITS");
+    verb.flag("--check", options->check, "Only show what would be done, or what prevents it");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples("  pgherd ctl -c /etc/pgherd/agent.yml adopt 15/main --network 10.0.0.0/24 --check\n");
     verb.runs_without_store([options](Location& location, Terminal& terminal) {

@@ -29,9 +29,8 @@ void compare_members(Context& context, const ClusterDocument& document, const Cl
     const auto members = static_cast<int>(view.members.size());
     if (members == document.members) return;
     context.say(
-        "The cluster has {} members, and the document {}: `pgherd up DOCUMENT` adds or removes members on "
-        "one "
-        "machine, `kubectl scale` changes their number on Kubernetes",
+        "The cluster has {} members, but the spec has {}: add or remove members with `pgherd up SPEC` on one "
+        "machine, or with `kubectl scale` on Kubernetes",
         members, document.members);
 }
 
@@ -50,22 +49,21 @@ Status compare_versions(Context& context, const ClusterDocument& document, const
         if (major == 0) continue;
         const std::string remedy =
             document.postgres > major
-                ? fmt::format("Run `pgherd ctl upgrade --to {}` first, and then apply it again",
+                ? fmt::format("Run `pgherd ctl upgrade --to {}` first, and then apply the spec again",
                               document.postgres)
-                : fmt::format("No cluster can go back to an older version, so write `postgres: {}`", major);
+                : fmt::format("A cluster cannot be downgraded, so set `postgres: {}`", major);
         return invalid(fmt::format(
-            "nothing was changed: the document has `postgres: {}`, but the cluster runs PostgreSQL {}. {}",
+            "nothing was changed: the spec has `postgres: {}`, but the cluster runs PostgreSQL {}. {}",
             document.postgres, major, remedy));
     }
-    context.terminal.complain(
-        "No member could tell its version of PostgreSQL, so `postgres` was not checked");
+    context.terminal.complain("No member reported its PostgreSQL version, so `postgres` was not checked");
     return {};
 }
 
 void tell_what_is_left(Context& context, const ClusterDocument& document) {
     for (const auto& [name, user] : document.care.users)
         if (!user.absent && user.password.empty())
-            context.say("User \"{}\" has no password yet: name one in the document, as password_file", name);
+            context.say("User \"{}\" has no password yet: set password_file in the spec", name);
 }
 
 Status apply(Context& context, const ApplyOptions& options) {
@@ -73,8 +71,8 @@ Status apply(Context& context, const ApplyOptions& options) {
     print_warnings(document, options.file);
     if (!document.name.empty() && document.name != context.scope)
         return invalid(
-            fmt::format("{} describes the cluster \"{}\", and this one is \"{}\"; --dir, -c or --store "
-                        "name another cluster",
+            fmt::format("{} describes cluster \"{}\", but this is cluster \"{}\"; select another cluster "
+                        "with --dir, -c or --store",
                         options.file, document.name, context.scope));
     PGHERD_TRY(const LiveConfig live, load_config(context));
     PGHERD_CHECK(compare_versions(context, document, live.view));
@@ -89,7 +87,7 @@ Status apply(Context& context, const ApplyOptions& options) {
     compare_members(context, document, live.view);
     if (!changed) return {};
     tell_what_is_left(context, document);
-    context.say("The members go over to it now; `pgherd ctl list` says which of them have to restart for it");
+    context.say("The members are applying it; `pgherd ctl list` shows which of them need a restart");
     return {};
 }
 
@@ -101,8 +99,8 @@ void add_apply(CommandLine& line) {
     verb.flag("--dry-run", options->dry_run, "Only show what would change");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
-        "  pgherd ctl apply shop.yml             shows what changes, and asks\n"
-        "  pgherd ctl apply shop.yml --dry-run   only shows it\n");
+        "  pgherd ctl apply shop.yml             shows the changes, and asks for confirmation\n"
+        "  pgherd ctl apply shop.yml --dry-run   only shows the changes\n");
     verb.runs([options](Context& context) { return apply(context, *options); });
 }
 

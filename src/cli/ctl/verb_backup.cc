@@ -16,7 +16,7 @@ std::string size_text(std::int64_t bytes) {
 }
 
 Result<MemberName> leader_of(const ClusterView& view) {
-    if (!view.leader_member()) return fail(ErrorCode::unavailable, "the cluster has no leader now");
+    if (!view.leader_member()) return fail(ErrorCode::unavailable, "the cluster currently has no leader");
     return view.leader_member()->name;
 }
 
@@ -80,7 +80,7 @@ Status backups(Context& context, Format format) {
     if (!people) return {};
     for (const auto& [label, proof] : proved)
         if (!proof.good) context.say("{}", proof.text);
-    if (!duty.work.empty()) context.say("under way: {}", duty.work);
+    if (!duty.work.empty()) context.say("in progress: {}", duty.work);
     context.say("{}", duty.text);
     return {};
 }
@@ -104,14 +104,14 @@ struct RestoreOptions {
 Status restore(Context& context, const RestoreOptions& options) {
     if (options.to.empty())
         return invalid(
-            "say to which moment: --to latest, a time with its zone, a backup, an LSN, a transaction or a "
-            "name");
+            "no recovery target specified: --to takes latest, a time with time zone, a backup label, an LSN, "
+            "a transaction ID or a restore point");
     if (!options.force)
-        PGHERD_CHECK(
-            confirm(context.terminal,
-                    fmt::format("Bring the whole cluster back to {}? What was written since is set aside.",
-                                options.to),
-                    "restore"));
+        PGHERD_CHECK(confirm(
+            context.terminal,
+            fmt::format("Restore the whole cluster to {}? Data written after that will be moved aside.",
+                        options.to),
+            "restore"));
     api::Order order = new_order(api::OperationKind::restore);
     order.to = options.to;
     return order_at_leader(context, order);
@@ -131,14 +131,15 @@ void add_backup(CommandLine& line) {
 
 void add_backups(CommandLine& line) {
     auto format = std::make_shared<Format>(Format::pretty);
-    VerbLine verb = line.verb("backups", "Show the backups, and how far back a restore can go");
+    VerbLine verb = line.verb("backups", "List the backups and the recovery window");
     verb.format("-f,--format", *format);
     verb.examples("  pgherd ctl backups --format json\n");
     verb.runs([format](Context& context) { return backups(context, *format); });
 }
 
 void add_verify(CommandLine& line) {
-    VerbLine verb = line.verb("verify", "Verify the newest backup with a test restore next to a standby");
+    VerbLine verb =
+        line.verb("verify", "Verify the latest backup with a test restore on a standby's machine");
     verb.runs([](Context& context) { return verify(context); });
 }
 
@@ -146,9 +147,9 @@ void add_restore(CommandLine& line) {
     auto options = std::make_shared<RestoreOptions>();
     VerbLine verb = line.verb("restore", "Restore the whole cluster to a point in time");
     verb.text("--to", options->to,
-              "latest, a time with its time zone, a backup's label, an LSN, a transaction ID, or a restore "
-              "point's name",
-              "MOMENT");
+              "Recovery target: latest, a time with time zone, a backup label, an LSN, a transaction ID or a "
+              "restore point",
+              "TARGET");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl restore --to '2026-12-17 21:30:00+01:00'\n"

@@ -71,7 +71,7 @@ class TemporaryFile {
     Status written() const {
         if (written_) return {};
         return fail(
-            fmt::format("cannot write {} for the editor: {}; TMPDIR names another directory", path_, why_));
+            fmt::format("cannot write {} for the editor: {}; set TMPDIR to another directory", path_, why_));
     }
 
   private:
@@ -132,16 +132,18 @@ Status edit_config(Context& context, const EditOptions& options) {
 void add_edit_config(CommandLine& line) {
     auto options = std::make_shared<EditOptions>();
     VerbLine verb = line.verb("edit-config", "Change the cluster's dynamic configuration");
-    verb.flag("-q,--quiet", options->quiet, "Do not show what changes");
+    verb.flag("-q,--quiet", options->quiet, "Do not show the changes");
     verb.texts("-s,--set", options->settings, "Set a key; null removes it; may be repeated", "KEY=VALUE");
-    verb.texts("-p,--pg", options->parameters, "Set a key below postgresql.parameters", "KEY=VALUE");
-    verb.text("--apply", options->apply, "Merge a YAML file into it; - is standard input", "FILE");
-    verb.text("--replace", options->replace, "Replace it with a YAML file; - is standard input", "FILE");
+    verb.texts("-p,--pg", options->parameters, "Set a key under postgresql.parameters", "KEY=VALUE");
+    verb.text("--apply", options->apply, "Merge a YAML file into the configuration; - is standard input",
+              "FILE");
+    verb.text("--replace", options->replace,
+              "Replace the configuration with a YAML file; - is standard input", "FILE");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl edit-config                     opens the configuration in $EDITOR\n"
         "  pgherd ctl edit-config -s ttl=10 --force   changes one key without confirmation\n"
-        "  pgherd ctl edit-config -p work_mem=16MB    changes a parameter of PostgreSQL\n");
+        "  pgherd ctl edit-config -p work_mem=16MB    changes a PostgreSQL parameter\n");
     verb.runs([options](Context& context) { return edit_config(context, *options); });
 }
 

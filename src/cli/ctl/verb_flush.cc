@@ -51,12 +51,12 @@ Status flush_switchover(Context& context, const Loaded& loaded) {
         context.say("Success: {}", answer->body);
         return {};
     }
-    context.terminal.complain("no member answers; the store is changed directly");
+    context.terminal.complain("no member is reachable; updating the store directly");
     const Record* record = loaded.record("failover");
     auto written = context.remote.swap(
         {.key = "failover", .expect = IfRevision{record->modified}, .value = write_failover({})});
     if (!written)
-        return std::unexpected(with_context(written.error(), "cannot take back the scheduled switchover"));
+        return std::unexpected(with_context(written.error(), "cannot cancel the scheduled switchover"));
     context.say("Success: scheduled switchover deleted");
     return {};
 }
@@ -64,7 +64,7 @@ Status flush_switchover(Context& context, const Loaded& loaded) {
 Status flush(Context& context, MemberChoice choice) {
     if (choice.names.empty() || (choice.names.back() != "restart" && choice.names.back() != "switchover"))
         return fail(ErrorCode::invalid,
-                    "say what to flush: `flush [MEMBER...] restart` or `flush switchover`");
+                    "specify what to flush: `flush [MEMBER...] restart` or `flush switchover`");
     std::string target = choice.names.back();
     choice.names.pop_back();
     PGHERD_TRY(auto loaded, context.remote.load());

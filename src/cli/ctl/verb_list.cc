@@ -50,13 +50,13 @@ void add_list(CommandLine& line) {
     VerbLine verb = line.verb("list", "Show the members of the cluster");
     verb.format("-f,--format", options->list.format);
     verb.flag("-e,--extended", options->list.extended,
-              "Also show each member's build, and the columns of restarts and tags when they are empty");
-    verb.flag("-t,--timestamp", options->list.timestamp, "Print the time first");
+              "Also show each member's build, and the restart and tag columns even if they are empty");
+    verb.flag("-t,--timestamp", options->list.timestamp, "Print a timestamp first");
     verb.watch(options->watch);
     verb.examples(
         "  pgherd ctl list                 once\n"
-        "  pgherd ctl list -W              again and again, until Ctrl-C\n"
-        "  pgherd ctl list --format json   for programs\n");
+        "  pgherd ctl list -W              repeatedly, until Ctrl-C\n"
+        "  pgherd ctl list --format json   for scripts\n");
     verb.runs([options](Context& context) { return list(context, *options); });
 }
 

@@ -137,9 +137,8 @@ class Logs {
             add({name, "agent", agent_reader(loop_, client_, member.api_url)});
             if (shared && !collected && services_.contains("postgres"))
                 terminal_.complain(
-                    fmt::format("PostgreSQL of {} writes to the output of its agent, which `journalctl -u "
-                                "UNIT` shows. With "
-                                "log.dir in the agent's file, it writes to a file that is shown here.",
+                    fmt::format("PostgreSQL on {} logs to its agent's output; see `journalctl -u UNIT`. To "
+                                "read it here, set log.dir in the agent's configuration file.",
                                 name));
             return;
         }
@@ -168,8 +167,8 @@ class Logs {
         add({member.name.text(), "agent", agent_reader(loop_, client_, member.api_url)});
         if (services_ != std::set<std::string>{"agent"})
             terminal_.complain(
-                fmt::format("Of {}, only the agent's log can be read from here. For the others, run "
-                            "`pgherd ctl logs` on its machine, with its agent's file.",
+                fmt::format("Only the agent's log of {} can be read remotely. For the other logs, run "
+                            "`pgherd ctl logs` on its machine with the agent's configuration file.",
                             member.name.text()));
     }
 
@@ -220,14 +219,14 @@ class Logs {
 
 Status show_logs(Location& location, Terminal& terminal, const LogsOptions& options) {
     const auto last = options.lines == "all" ? Result<std::uint64_t>(UINT32_MAX) : parse_uint(options.lines);
-    if (!last) return invalid(fmt::format("--lines: \"{}\" is neither a number nor all", options.lines));
+    if (!last) return invalid(fmt::format("--lines: expected a number or all, got \"{}\"", options.lines));
     std::set<std::string> services(kLoggers.begin(), kLoggers.end());
     if (!options.services.empty()) {
         const std::vector<std::string> named = split(join(options.services, ","), ',');
         for (const std::string& name : named)
             if (!services.contains(name))
                 return invalid(
-                    fmt::format("--service: \"{}\" is none of agent, postgres, steward, pooler", name));
+                    fmt::format("--service: \"{}\" is not one of agent, postgres, steward, pooler", name));
         services = {named.begin(), named.end()};
     }
     Logs logs(location, terminal, std::move(services), *last);
@@ -239,12 +238,12 @@ Status show_logs(Location& location, Terminal& terminal, const LogsOptions& opti
 
 void add_logs(CommandLine& line) {
     auto options = std::make_shared<LogsOptions>();
-    VerbLine verb = line.member_verb("logs", "Show the logs of members, in the order of time (default: all)",
-                                     options->members);
+    VerbLine verb = line.member_verb(
+        "logs", "Show the members' logs in chronological order (default: all members)", options->members);
     verb.texts("-s,--service", options->services, "Only agent, postgres, steward or pooler; may be repeated",
                "NAME");
-    verb.text("-n,--lines", options->lines, "How many of the last lines to show, or all (default: 40)", "N");
-    verb.flag("-f,--follow", options->follow, "Go on showing new lines, until Ctrl-C");
+    verb.text("-n,--lines", options->lines, "Number of lines to show, or all (default: 40)", "N");
+    verb.flag("-f,--follow", options->follow, "Keep showing new lines until Ctrl-C");
     verb.examples(
         "  pgherd ctl logs                           the last lines of all members\n"
         "  pgherd ctl logs member-2 -s postgres -f   follows one server\n");

@@ -12,10 +12,10 @@ Result<api::Operation> ordered_operation(Context& context, const ClusterView& vi
     const auto found = std::ranges::find(all, id, &api::Operation::id);
     if (found == all.end())
         return fail(ErrorCode::not_found,
-                    fmt::format("there is no operation \"{}\"; see `pgherd ctl operations`", id));
+                    fmt::format("operation \"{}\" does not exist; see `pgherd ctl operations`", id));
     if (found->automatic)
-        return fail(fmt::format("this {} is automatic, and can be neither followed nor cancelled",
-                                to_string(found->kind)));
+        return fail(
+            fmt::format("this {} is automatic, and cannot be followed or cancelled", to_string(found->kind)));
     return *found;
 }
 
@@ -43,7 +43,7 @@ Status operations(Context& context, const OperationsOptions& options) {
                               Json(to_string(operation.state)), Json(to_seconds(operation.began)),
                               Json(operation.text)});
     if (table.rows.empty() && options.format == Format::pretty)
-        context.say("There are no operations");
+        context.say("No operations");
     else
         context.terminal.print(render(table, options.format, true));
     return {};
@@ -58,7 +58,7 @@ Status cancel_one(Context& context, const ClusterView& view, const api::Operatio
     Waiter waiter(context, view);
     const auto ended =
         api::run_order(waiter, operation.member, api::Order::of(operation.kind, operation.id).cancellation());
-    if (ended) return fail(ErrorCode::conflict, "it was too late to cancel: " + ended->text);
+    if (ended) return fail(ErrorCode::conflict, "too late to cancel: " + ended->text);
     if (ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
     context.say("{} on {}: {}", to_string(operation.kind), operation.member, ended.error().message);
     return {};
@@ -70,14 +70,14 @@ Status cancel(Context& context, const std::string& id) {
     if (!id.empty()) {
         PGHERD_TRY(const api::Operation operation, ordered_operation(context, loaded.view, id));
         if (!operation.open())
-            return fail(ErrorCode::conflict, "the operation has already ended: " + operation.text);
+            return fail(ErrorCode::conflict, "the operation has already finished: " + operation.text);
         return cancel_one(context, loaded.view, operation);
     }
     std::vector<api::Operation> orders = list_operations(context, loaded.view);
     std::erase_if(orders, [](const api::Operation& operation) {
         return !operation.open() || operation.automatic || api::duty_of(operation.kind).empty();
     });
-    if (orders.empty()) context.say("No backup, verification or restore was asked for");
+    if (orders.empty()) context.say("No backup, verification or restore has been requested");
     // Otherwise a waiting order would begin when the one before it has been cancelled.
     std::ranges::sort(orders, {}, &api::Operation::state);
     for (const api::Operation& operation : orders) PGHERD_CHECK(cancel_one(context, loaded.view, operation));
@@ -101,8 +101,8 @@ void add_operations(CommandLine& line) {
 
 void add_cancel(CommandLine& line) {
     auto id = std::make_shared<std::string>();
-    VerbLine verb =
-        line.verb("cancel", "Cancel a backup, a verification, or a restore that has not taken over");
+    VerbLine verb = line.verb(
+        "cancel", "Cancel a backup, a verification, or a restore that has not yet replaced the data");
     verb.text("--id", *id, "Only this operation, which may also be a major upgrade", "ID");
     verb.runs([id](Context& context) { return cancel(context, *id); });
 }

@@ -24,13 +24,14 @@ Status wait_for_all(Context& context, bool pause, Duration loop_wait) {
         if (missing.empty()) return {};
         context.remote.sleep(kLookEvery);
     }
-    return fail(fmt::format("{} did not follow within {}", join(missing, ", "), to_text(loop_wait)));
+    return fail(
+        fmt::format("{} did not acknowledge the change within {}", join(missing, ", "), to_text(loop_wait)));
 }
 
 Status toggle(Context& context, bool pause, bool wait) {
     PGHERD_TRY(auto loaded, context.remote.load());
     bool paused = loaded.view.config && loaded.view.config->pause;
-    if (paused == pause) return fail(pause ? "the cluster is paused already" : "the cluster is not paused");
+    if (paused == pause) return fail(pause ? "the cluster is already paused" : "the cluster is not paused");
     Duration loop_wait =
         loaded.view.config ? loaded.view.config->loop_wait : Duration(std::chrono::seconds(10));
     for (const Member* member : leader_first(loaded.view)) {
@@ -47,7 +48,7 @@ Status toggle(Context& context, bool pause, bool wait) {
         context.say("Success: cluster management is {}", pause ? "paused" : "resumed");
         return {};
     }
-    return fail("no member of the cluster answers");
+    return fail("no member of the cluster is reachable");
 }
 
 void add(CommandLine& line, const std::string& name, const std::string& about, bool pause) {
@@ -62,7 +63,9 @@ void add(CommandLine& line, const std::string& name, const std::string& about, b
 
 void add_pause(CommandLine& line) {
     add(line, "pause",
-        "Enter maintenance mode: no automatic failover and no starts of PostgreSQL until `resume`", true);
+        "Enter maintenance mode: disable automatic failover and automatic starts of PostgreSQL until "
+        "`resume`",
+        true);
 }
 void add_resume(CommandLine& line) {
     add(line, "resume", "Leave maintenance mode", false);

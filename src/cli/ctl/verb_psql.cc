@@ -41,8 +41,7 @@ Result<std::string> find_psql(const Location& location, Environment environment)
         }
     if (auto found = find_executable("psql", environment["PATH"])) return found;
     return fail(
-        "cannot find psql on PATH; `apt install postgresql-client` installs it, and `pgherd ctl query` needs "
-        "none");
+        "psql not found in PATH; install it with `apt install postgresql-client`, or use `pgherd ctl query`");
 }
 
 // libpq ignores a password file that others may read, and so does this.
@@ -61,7 +60,7 @@ Result<Descriptor> password_file(std::string text, const Location& location, Env
                                                            : environment["PGPASSFILE"]);
     Descriptor file(::memfd_create("pgpass", 0));
     if (!file || ::fchmod(file.get(), S_IRUSR | S_IWUSR) != 0 || !write_all(file.get(), text))
-        return fail(fmt::format("cannot hand the password to psql: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot pass the password to psql: {}", std::strerror(errno)));
     return file;
 }
 
@@ -112,8 +111,9 @@ void add_psql(CommandLine& line) {
     auto options = std::make_shared<PsqlOptions>();
     VerbLine verb = line.bare_verb("psql", "Run psql on a member, as the superuser (default: the leader)");
     verb.words("ARGUMENT", options->arguments,
-               "For psql: all that is no option of ctl, and all after --. Here -c is psql's");
-    verb.text("-m,--member", options->member, "On this member", "MEMBER");
+               "Passed to psql: anything that is not a ctl option, and everything after --. Here -c is "
+               "psql's option");
+    verb.text("-m,--member", options->member, "Run on this member", "MEMBER");
     verb.role(options->role);
     verb.examples(
         "  pgherd ctl psql                            on the primary\n"

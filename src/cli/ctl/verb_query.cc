@@ -25,7 +25,7 @@ struct QueryOptions {
 
 Result<std::string> statement(const QueryOptions& options) {
     if (options.command.empty() == options.file.empty())
-        return fail(ErrorCode::invalid, "say what to run with either --command or --file");
+        return fail(ErrorCode::invalid, "specify either --command or --file");
     if (!options.command.empty()) return options.command;
     return read_named_file(options.file, ErrorCode::invalid);
 }
@@ -46,7 +46,8 @@ sql::ConnectionParameters address_of(const Member& member, const std::string& da
 Async<sql::Table> ask(sql::ConnectionParameters address, std::string sql, std::string member) {
     auto connection = co_await sql::Connection::open(std::move(address), after(std::chrono::seconds(5)));
     if (!connection)
-        co_return std::unexpected(with_context(connection.error(), fmt::format("cannot ask \"{}\"", member)));
+        co_return std::unexpected(
+            with_context(connection.error(), fmt::format("cannot query \"{}\"", member)));
     auto answer = co_await (*connection)->query(std::move(sql), Instant::max());
     if (answer) co_return answer;
     const std::string& said = (*connection)->server_error().text;
@@ -109,19 +110,18 @@ Status query(Context& context, const QueryOptions& options) {
 void add_query(CommandLine& line) {
     auto options = std::make_shared<QueryOptions>();
     VerbLine verb = line.verb("query", "Run SQL on a member (default: the leader)");
-    verb.text("-c,--command", options->command, "What to run", "SQL");
-    verb.text("-f,--file", options->file, "Run what is in this file", "FILE");
+    verb.text("-c,--command", options->command, "SQL to run", "SQL");
+    verb.text("-f,--file", options->file, "Run the SQL in this file", "FILE");
     verb.text("-d,--dbname", options->database, "Database", "NAME");
     verb.text("-U,--username", options->user,
-              "User of PostgreSQL; the superuser, where the cluster's files name it", "NAME");
+              "PostgreSQL user; defaults to the superuser if the cluster's files specify one", "NAME");
     verb.flag(
         "--password", options->ask_password,
-        "Ask for the password; without this, the one in the cluster's files, $PGPASSWORD or ~/.pgpass is "
-        "used");
-    verb.text("-m,--member", options->member, "On this member", "MEMBER");
+        "Prompt for the password; by default it is taken from the cluster's files, $PGPASSWORD or ~/.pgpass");
+    verb.text("-m,--member", options->member, "Run on this member", "MEMBER");
     verb.role(options->role);
     verb.format("--format", options->format);
-    verb.text("--delimiter", options->delimiter, "Between columns, in tsv", "CHARACTER");
+    verb.text("--delimiter", options->delimiter, "Column separator for tsv", "CHARACTER");
     verb.watch(options->watch);
     verb.examples(
         "  pgherd ctl query -c 'select now()'                                     on the leader\n"

@@ -13,7 +13,7 @@ Status show_config(Context& context, Format format) {
     const Record* record = loaded.record("config");
     if (!record) return fail("the cluster has no configuration yet");
     auto config = parse_json_object(record->value);
-    if (!config) return fail("the configuration in the store is broken: " + config.error().message);
+    if (!config) return fail("the configuration in the store is invalid: " + config.error().message);
     context.terminal.print(format == Format::json ? to_pretty(*config) + "\n"
                                                   : to_yaml(sorted_keys(*config)));
     return {};

@@ -73,9 +73,9 @@ std::size_t wait_for(Context& context, std::vector<Copy> copies, int patience) {
                 context.say("Reinitialize is completed on: {}", name);
                 return true;
             }
-            context.terminal.complain(fmt::format("Failed: member {} {}; its log says why", name,
-                                                  now.failed ? "has a new copy, and PostgreSQL does not start"
-                                                             : "still runs with its former data"));
+            context.terminal.complain(fmt::format("Failed: member {} {}; see its log", name,
+                                                  now.failed ? "was re-cloned, but PostgreSQL does not start"
+                                                             : "is still running with its old data"));
             ++failures;
             return true;
         });
@@ -86,7 +86,7 @@ std::size_t wait_for(Context& context, std::vector<Copy> copies, int patience) {
 Status reinit(Context& context, const ReinitOptions& options) {
     if (options.members.names.empty() && options.members.force)
         return fail(ErrorCode::invalid,
-                    "name the members to reinitialize: all data of theirs is copied anew");
+                    "specify the members to reinitialize; all their data will be re-cloned");
     PGHERD_TRY(auto loaded, context.remote.load());
     PGHERD_TRY(auto members, choose_members(context, loaded.view, options.members, "reinitialize"));
     if (!options.members.force)

@@ -34,7 +34,7 @@ Status reload(Context& context, const MemberChoice& choice) {
     std::size_t failures = 0;
     for (const Member* member : members) failures += reload_member(context, *member, loaded.view) ? 0 : 1;
     if (failures > 0)
-        return fail(fmt::format("{} of {} members did not take the reload", failures, members.size()));
+        return fail(fmt::format("{} of {} members did not accept the reload", failures, members.size()));
     return {};
 }
 

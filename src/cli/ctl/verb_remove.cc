@@ -19,21 +19,21 @@ Status remove(Context& context, Format format) {
     PGHERD_TRY(auto loaded, context.remote.load());
     context.terminal.print(render_list(loaded.view, context.scope, {.format = format}, wall_now()));
     PGHERD_CHECK(expect_answer(context, "Please confirm the cluster name to remove", context.scope,
-                               "that is not the name of the cluster"));
+                               "the cluster name does not match"));
     PGHERD_CHECK(expect_answer(
         context,
         fmt::format("You are about to remove all information in the store for {}, please type: \"{}\"",
                     context.scope, kAwareness),
-        kAwareness, "that is not what was to be typed"));
+        kAwareness, "the confirmation does not match"));
     if (!loaded.view.unlocked())
         PGHERD_CHECK(expect_answer(
             context, "This cluster currently is healthy. Please specify the leader name to continue",
-            loaded.view.leader->name.text(), "that is not the leader"));
+            loaded.view.leader->name.text(), "the leader name does not match"));
     for (const auto& [key, record] : loaded.snapshot->records)
         if (auto removed = context.remote.swap({.key = key, .expect = Always{}, .value = std::nullopt});
             !removed)
             return std::unexpected(with_context(removed.error(), fmt::format("cannot remove \"{}\"", key)));
-    context.say("Cluster {} is removed from the store; data directories were not touched", context.scope);
+    context.say("Cluster {} was removed from the store; data directories were not touched", context.scope);
     return {};
 }
 

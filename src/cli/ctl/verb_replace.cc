@@ -23,15 +23,16 @@ struct ReplaceOptions {
 // Without another member that leads, this one may have the only copy of some commits.
 Status check_dispensable(const ClusterView& view, const std::string& name) {
     if (view.upgrade && view.upgrade->under_way())
-        return fail("a major upgrade is under way; wait for its end, or run `pgherd ctl upgrade --cancel`");
+        return fail(
+            "a major upgrade is in progress; wait for it to finish, or run `pgherd ctl upgrade --cancel`");
     if (view.led_by(MemberName(name)))
         return fail(fmt::format("{} is the leader; run `pgherd ctl switchover` first", name));
     const Member* leader = view.leader_member();
     if (!leader || !leader->running() ||
         (leader->role != Role::standby_leader && (!leader->takes_writes() || leader->replay_lsn)))
         return fail(
-            fmt::format("no other member runs as the leader, so {} may have commits that all others lack; "
-                        "`pgherd ctl status` says what the cluster waits for",
+            fmt::format("no other member is running as the leader, so {} may have commits that no other "
+                        "member has; see `pgherd ctl status`",
                         name));
     if (view.config && view.config->pause)
         return fail("the cluster is paused; run `pgherd ctl resume` first");
@@ -42,10 +43,9 @@ Status not_here(const Location& location, const std::vector<MemberHere>& here, c
     if (!location.directory.empty() && !here.empty())
         return invalid(fmt::format("\"{}\" is not a member of the cluster in {}", name, location.directory));
     return invalid(
-        fmt::format("the files of {0} are not here. Run this on its machine, with -c and its agent's file; "
-                    "from here, `pgherd "
-                    "ctl reinit {0}` asks its agent for a new copy. If the machine is lost, start an empty "
-                    "member of that name on another",
+        fmt::format("the files of {0} are not on this machine. Run this command on its machine with -c and "
+                    "its agent's configuration file, or re-clone it remotely with `pgherd ctl reinit {0}`. "
+                    "If the machine is lost, start an empty member with the same name on another one",
                     join_command({name})));
 }
 
@@ -61,25 +61,25 @@ class Replacement {
         PGHERD_CHECK(check_dispensable(loaded.view, member_.name));
         if (!postgres::exists(member_.agent_file))
             return fail(
-                fmt::format("{} is missing; `pgherd down` and `pgherd up` write it again, and the member "
-                            "then clones the cluster",
+                fmt::format("{} is missing; run `pgherd down` and `pgherd up` to re-create it, and the "
+                            "member will then clone the cluster",
                             member_.agent_file));
         const bool supervised = !member_.supervisor_socket.empty() && supervisor_.get("/v1/services");
         if (!supervised && loaded.view.member(MemberName(member_.name)))
             return fail(
-                fmt::format("no supervisor can stop the agent of {} from here; stop it, for example with "
-                            "`systemctl stop pgherd`, and run this again",
+                fmt::format("cannot stop the agent of {}: no supervisor is reachable; stop it, for example "
+                            "with `systemctl stop pgherd`, and run this command again",
                             member_.name));
         if (!force)
             PGHERD_CHECK(confirm(
                 context_.terminal,
                 fmt::format(
-                    "Move the data of {} to {}.failed, in place of an older one, and clone the cluster?",
+                    "Move the data of {} to {}.failed, replacing any earlier copy, and re-clone the member?",
                     member_.name, member_.data_dir),
                 "the replacement"));
         if (!supervised) {
             PGHERD_CHECK(move_data_aside());
-            context_.say("Start the agent of {} now, and it clones the cluster", member_.name);
+            context_.say("Start the agent of {} now; it will clone the cluster", member_.name);
             return {};
         }
         // Ctrl-C must not leave the member stopped.
@@ -116,11 +116,10 @@ class Replacement {
         const local::ActingAs acting(owner);
         if (const auto postmaster = postgres::running_postmaster(data).value_or(std::nullopt))
             return fail(
-                fmt::format("PostgreSQL still runs in {} as process {}; stop it first", data, *postmaster));
+                fmt::format("PostgreSQL is still running in {} (PID {}); stop it first", data, *postmaster));
         const bool kept = postgres::exists(data) && postgres::interrupted_operation(data) != "clone";
         PGHERD_CHECK(postgres::move_aside(data));
-        if (kept)
-            context_.say("Its former data is in {}.failed; delete that when you no longer need it", data);
+        if (kept) context_.say("The old data is in {}.failed; delete it when you no longer need it", data);
         return loaded.view.revision;
     }
 
@@ -131,13 +130,13 @@ class Replacement {
         for (int idle = 0; idle < kIdleLooks; context_.remote.sleep(std::chrono::milliseconds(500))) {
             if (context_.remote.interrupts() > 0)
                 return fail(ErrorCode::cancelled,
-                            fmt::format("{} goes on cloning; `pgherd ctl list` shows it", member_.name));
+                            fmt::format("{} is still cloning; see `pgherd ctl list`", member_.name));
             PGHERD_TRY(const Loaded loaded, context_.remote.load());
             const Record* record = loaded.record("members/" + member_.name);
             const Member* member =
                 record && record->modified > former ? loaded.view.member(MemberName(member_.name)) : nullptr;
             if (member && member->running() && (member->streams() || member->tags.nostream)) {
-                context_.say("{} is replaced, and follows the leader", member_.name);
+                context_.say("{} was replaced and is following the leader", member_.name);
                 return {};
             }
             const bool works =
@@ -147,8 +146,8 @@ class Replacement {
                 context_.say("{} is {}", member_.name, told);
             if (!works) ++idle;
         }
-        return fail(fmt::format("{} does not follow the leader yet; `pgherd ctl logs {}` says why",
-                                member_.name, join_command({member_.name})));
+        return fail(fmt::format("{} is not following the leader yet; see `pgherd ctl logs {}`", member_.name,
+                                join_command({member_.name})));
     }
 
     Context& context_;
@@ -158,7 +157,7 @@ class Replacement {
 };
 
 Status replace_member(Location& location, Terminal& terminal, const ReplaceOptions& options) {
-    if (options.member.size() != 1) return invalid("name one member to replace");
+    if (options.member.size() != 1) return invalid("specify one member to replace");
     const std::vector<MemberHere> here = members_here(location);
     const auto member = std::ranges::find(here, options.member.front(), &MemberHere::name);
     if (member == here.end()) return not_here(location, here, options.member.front());

@@ -76,8 +76,7 @@ Status report(Context& context, const ReportOptions& options) {
     }
     PGHERD_CHECK(write_file_atomically(file, text));
     context.say(
-        "{} ({} kB). Values that are called password, secret or the like are left out. Look through it "
-        "before you send it to somebody.",
+        "{} ({} kB). Passwords, secrets and similar values are omitted. Review the file before you share it.",
         file, text.size() / 1024 + 1);
     return {};
 }
@@ -88,7 +87,7 @@ void add_report(CommandLine& line) {
     auto options = std::make_shared<ReportOptions>();
     VerbLine verb = line.verb(
         "report",
-        "Write settings, states, decisions and logs of all members into one file, for a bug report");
+        "Write the settings, states, decisions and logs of all members to one file, for a bug report");
     verb.text("-o,--output", options->file, "The file to write (default: pgherd-CLUSTER-TIME.txt)", "FILE");
     verb.texts("--log", options->logs,
                "Include the end of this file, such as PostgreSQL's log; may be repeated", "FILE");

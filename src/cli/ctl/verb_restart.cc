@@ -28,8 +28,9 @@ struct RestartOptions {
 Status ask_details(Context& context, RestartOptions& options) {
     if (options.members.force) return {};
     if (options.scheduled.empty()) {
-        PGHERD_TRY(options.scheduled,
-                   ask(context.terminal, "When should the restart take place (a time with its zone)", "now"));
+        PGHERD_TRY(
+            options.scheduled,
+            ask(context.terminal, "When should the restart take place (a time with time zone)", "now"));
     }
     if (options.version.empty()) {
         PGHERD_TRY(
@@ -44,7 +45,7 @@ Status ask_whether(Context& context, const RestartOptions& options, const std::v
     if (options.members.force) return {};
     if (at && options.pending)
         return confirm(context.terminal,
-                       "Which members need a restart is decided at the scheduled time. Is this fine?",
+                       "The members that need a restart are determined at the scheduled time. Continue?",
                        "restart");
     return confirm(context.terminal,
                    at ? fmt::format("Are you sure you want to schedule restart of members {} at {}?",
@@ -99,8 +100,8 @@ std::size_t keep_those_that_need_it(Context& context, const ClusterView& view,
             if (needed && *needed) return !**needed;
             if (!needed || waited >= kSettingsPatience) {
                 context.terminal.complain(
-                    fmt::format("It is not known whether member {} needs a restart: {}", member->name.text(),
-                                needed ? "its PostgreSQL has not read the newest configuration yet"
+                    fmt::format("Cannot determine whether member {} needs a restart: {}", member->name.text(),
+                                needed ? "PostgreSQL has not loaded the latest configuration yet"
                                        : needed.error().message));
                 ++unknown;
                 return true;
@@ -150,7 +151,7 @@ Status restart(Context& context, RestartOptions options) {
     if (!options.timeout.empty()) body["timeout"] = options.timeout;
     for (const Member* member : members)
         failures += restart_member(context, *member, body, options.members.force) ? 0 : 1;
-    if (failures > 0) return fail(fmt::format("{} of {} members did not do the restart", failures, all));
+    if (failures > 0) return fail(fmt::format("{} of {} members were not restarted", failures, all));
     return {};
 }
 
@@ -158,19 +159,21 @@ Status restart(Context& context, RestartOptions options) {
 
 void add_restart(CommandLine& line) {
     auto options = std::make_shared<RestartOptions>();
-    VerbLine verb = line.member_verb("restart", "Restart PostgreSQL of members, now or at a given time",
+    VerbLine verb = line.member_verb("restart", "Restart PostgreSQL on members, now or at a given time",
                                      options->members.names);
     verb.role(options->members.role);
-    verb.flag("--any", options->any, "Only one of them");
-    verb.text("--scheduled", options->scheduled, "When: a time with its time zone, or now", "TIME");
-    verb.text("--pg-version", options->version, "Only where PostgreSQL is older than this", "VERSION");
-    verb.flag("--pending", options->pending, "Only where a restart is pending");
+    verb.flag("--any", options->any, "Restart only one of the members");
+    verb.text("--scheduled", options->scheduled, "A time with time zone, or now", "TIME");
+    verb.text("--pg-version", options->version, "Only members whose PostgreSQL is older than this version",
+              "VERSION");
+    verb.flag("--pending", options->pending, "Only members with a pending restart");
     verb.flag("--rolling", options->rolling,
               "Apply all pending restarts, with a switchover instead of a restart of the leader");
-    verb.text("--timeout", options->timeout, "Fail over if the leader's restart takes longer", "TIME");
+    verb.text("--timeout", options->timeout, "Fail over if the leader's restart takes longer than this",
+              "TIME");
     verb.flag("--force", options->members.force, "Do not ask for confirmation");
     verb.examples(
-        "  pgherd ctl restart member-2                                            one member, at once\n"
+        "  pgherd ctl restart member-2                                            one member, immediately\n"
         "  pgherd ctl restart --pending --force                                   members with a pending "
         "restart, without confirmation\n"
         "  pgherd ctl restart --role replica --scheduled 2026-01-31T04:00+01:00   all standbys, at night\n");

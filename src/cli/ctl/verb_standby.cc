@@ -26,9 +26,9 @@ Status change(Context& context, const ClusterView& view, const std::string& patc
             continue;
         }
         if (answer->status == 200) return {};
-        return fail(fmt::format("{} refuses the change: {}", member->name.text(), answer->body));
+        return fail(fmt::format("{} rejected the change: {}", member->name.text(), answer->body));
     }
-    return fail("no member of the cluster answers");
+    return fail("no member of the cluster is reachable");
 }
 
 bool takes_writes(Context& context, const Member& leader) {
@@ -42,29 +42,28 @@ Status wait_for_leader(Context& context, Role role) {
         const Member* leader = loaded.view.leader_member();
         if (leader && leader->role == role && leader->running() &&
             (role != Role::primary || takes_writes(context, *leader))) {
-            context.say("Success: {} runs as the {} now", leader->name.text(),
+            context.say("Success: {} is now running as the {}", leader->name.text(),
                         role == Role::primary ? "primary" : "standby leader");
             return {};
         }
         context.remote.sleep(kLookForLeader);
     }
-    return fail(
-        fmt::format("the change is made, but the leader is not there after {}; `pgherd ctl list` shows it",
-                    to_text(kLeaderPatience)));
+    return fail(fmt::format(
+        "the configuration was changed, but the leader is not ready after {}; see `pgherd ctl list`",
+        to_text(kLeaderPatience)));
 }
 
 Status demote(Context& context, const RemotePrimary& remote) {
     if (remote.host.empty() && remote.port.empty() && remote.restore_command.empty())
-        return fail(ErrorCode::invalid, "say whom to follow: --host, --port or --restore-command");
+        return fail(ErrorCode::invalid, "specify the source: --host, --port or --restore-command");
     PGHERD_TRY(const auto loaded, context.remote.load());
     if (loaded.view.config && loaded.view.config->standby_cluster)
-        return fail("the cluster follows another one already");
+        return fail("the cluster is already a standby cluster");
     if (!remote.force)
-        PGHERD_CHECK(
-            confirm(context.terminal,
-                    fmt::format("Are you sure you want to demote {}? Nothing can be written to it then",
-                                context.scope),
-                    "demote-cluster"));
+        PGHERD_CHECK(confirm(
+            context.terminal,
+            fmt::format("Are you sure you want to demote {}? It will become read-only", context.scope),
+            "demote-cluster"));
     JsonObject source;
     for (const auto& [key, value] :
          {std::pair("host", remote.host), std::pair("port", remote.port),
@@ -78,13 +77,13 @@ Status demote(Context& context, const RemotePrimary& remote) {
 Status promote(Context& context, bool force) {
     PGHERD_TRY(const auto loaded, context.remote.load());
     if (loaded.view.config && !loaded.view.config->standby_cluster)
-        return fail("the cluster follows no other one");
+        return fail("the cluster is not a standby cluster");
     if (!force)
-        PGHERD_CHECK(confirm(
-            context.terminal,
-            fmt::format("Are you sure you want to promote {}? The cluster that it follows goes on by itself",
-                        context.scope),
-            "promote-cluster"));
+        PGHERD_CHECK(confirm(context.terminal,
+                             fmt::format("Are you sure you want to promote {}? It will stop replicating, and "
+                                         "its source cluster will keep running",
+                                         context.scope),
+                             "promote-cluster"));
     PGHERD_CHECK(change(context, loaded.view, R"({"standby_cluster":null})"));
     return wait_for_leader(context, Role::primary);
 }
@@ -96,8 +95,8 @@ void add_demote_cluster(CommandLine& line) {
     VerbLine verb = line.verb("demote-cluster", "Make the whole cluster a standby of another one");
     verb.text("--host", remote->host, "The remote primary, or several hosts separated by commas", "HOST");
     verb.text("--port", remote->port, "The primary's port", "PORT");
-    verb.text("--restore-command", remote->restore_command, "The command that fetches its archived WAL",
-              "COMMAND");
+    verb.text("--restore-command", remote->restore_command,
+              "The command that fetches the primary's archived WAL", "COMMAND");
     verb.text("--primary-slot-name", remote->slot, "The replication slot on that primary", "SLOT");
     verb.flag("--force", remote->force, "Do not ask for confirmation");
     verb.examples("  pgherd ctl demote-cluster --host 10.1.0.5 --port 5432\n");

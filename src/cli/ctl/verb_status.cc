@@ -76,7 +76,7 @@ void add_status(CommandLine& line) {
     verb.format("-f,--format", options->format);
     verb.examples(
         "  pgherd ctl status                 the whole cluster; members are named where they differ\n"
-        "  pgherd ctl status --format json   for programs\n");
+        "  pgherd ctl status --format json   for scripts\n");
     verb.runs([options](Context& context) { return status(context, options->names, options->format); });
 }
 

@@ -42,23 +42,23 @@ Status complete(Context& context, const ClusterView& view, SwitchoverOptions& op
                     view.config && view.config->standby_cluster ? "Standby Leader" : "Primary", leader));
         }
         if (options.leader != leader)
-            return fail(
-                fmt::format("\"{}\" is not the leader of the cluster, \"{}\" is", options.leader, leader));
+            return fail(fmt::format("\"{}\" is not the leader of the cluster; the leader is \"{}\"",
+                                    options.leader, leader));
     }
     if (eligible.empty())
-        return fail(
-            fmt::format("there is no member to {} to: every other one is missing or tagged nofailover",
-                        options.action()));
+        return fail(fmt::format("no candidate to {} to: all other members are missing or tagged nofailover",
+                                options.action()));
     if (options.candidate.empty() && !options.force) {
-        PGHERD_TRY(options.candidate, ask(context.terminal,
-                                          fmt::format("Candidate ({}{})", join(eligible, ", "),
-                                                      options.failover ? "" : "; nothing = the best one"),
-                                          ""));
+        PGHERD_TRY(options.candidate,
+                   ask(context.terminal,
+                       fmt::format("Candidate ({}{})", join(eligible, ", "),
+                                   options.failover ? "" : "; leave empty for the best one"),
+                       ""));
     }
     if (options.candidate.empty() && options.failover)
-        return fail(ErrorCode::invalid, "a failover needs a --candidate");
+        return fail(ErrorCode::invalid, "a failover requires --candidate");
     if (!options.candidate.empty() && options.candidate == leader)
-        return fail(fmt::format("\"{}\" is the leader already", leader));
+        return fail(fmt::format("\"{}\" is already the leader", leader));
     if (!options.candidate.empty() && std::ranges::find(eligible, options.candidate) == eligible.end())
         return fail(
             fmt::format("\"{}\" is not a member of the cluster, or is tagged nofailover; candidates: {}",
@@ -66,7 +66,7 @@ Status complete(Context& context, const ClusterView& view, SwitchoverOptions& op
     if (!options.failover && options.scheduled.empty() && !options.force) {
         PGHERD_TRY(
             options.scheduled,
-            ask(context.terminal, "When should the switchover take place (a time with its zone)", "now"));
+            ask(context.terminal, "When should the switchover take place (a time with time zone)", "now"));
     }
     return {};
 }
@@ -121,7 +121,7 @@ Status write_request(Context& context, const Loaded& loaded, const SwitchoverOpt
     if (!written)
         return std::unexpected(with_context(
             written.error(), fmt::format("cannot write the request for a {}", options.action())));
-    context.say("The request for a {} is in the store; the cluster acts on it when it can.",
+    context.say("The {} request was written to the store; the cluster will act on it as soon as possible.",
                 options.action());
     return {};
 }
@@ -135,7 +135,7 @@ Status wait_for_writes(Context& context) {
         const auto problem = health::why_no_writes(loaded.view);
         if (!problem) return {};
         if (look == kLooks)
-            return fail("the leader has changed, but takes no writes. " + problem->with_hint());
+            return fail("the leader has changed, but is not accepting writes. " + problem->with_hint());
         context.remote.sleep(kPause);
     }
 }
@@ -150,10 +150,10 @@ void wait_for_return(Context& context, const MemberName& old_leader) {
         auto loaded = context.remote.load();
         const Member* member = loaded ? loaded->view.member(old_leader) : nullptr;
         if (member && member->running() && member->role == Role::replica) return;
-        if (look == kQuietLooks) context.say("Waiting for {} to come back as a replica", old_leader.text());
+        if (look == kQuietLooks) context.say("Waiting for {} to rejoin as a replica", old_leader.text());
         context.remote.sleep(kPause);
     }
-    context.say("{} is not back yet; `pgherd ctl list` shows when it is", old_leader.text());
+    context.say("{} has not rejoined yet; see `pgherd ctl list`", old_leader.text());
 }
 
 Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& options,
@@ -162,12 +162,12 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
     const Member* member =
         view.unlocked() ? view.member(MemberName(options.candidate)) : view.leader_member();
     if (!member)
-        return fail(fmt::format("cannot {}: the leader \"{}\" has published nothing of itself",
+        return fail(fmt::format("cannot {}: the leader \"{}\" has no member record in the store",
                                 options.action(), view.leader->name.text()));
     api::Request call{"POST", std::string(options.action()), request_body(options, at), patience(view)};
     auto answer = context.remote.call(*member, call);
     if (!answer && answer.error().maybe_done())
-        return fail(fmt::format("the outcome of the {} is unknown: {}; look at `pgherd ctl list`",
+        return fail(fmt::format("the outcome of the {} is unknown: {}; check `pgherd ctl list`",
                                 options.action(), answer.error().message));
     if (!answer) {
         context.terminal.complain(answer.error().message);
@@ -201,7 +201,7 @@ Status change_leader(Context& context, SwitchoverOptions options) {
 }
 
 void add(VerbLine verb, const std::shared_ptr<SwitchoverOptions>& options) {
-    verb.text("--candidate", options->candidate, "The member that becomes the leader", "MEMBER");
+    verb.text("--candidate", options->candidate, "The member to promote", "MEMBER");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.runs([options](Context& context) { return change_leader(context, *options); });
 }
@@ -211,14 +211,14 @@ void add(VerbLine verb, const std::shared_ptr<SwitchoverOptions>& options) {
 void add_switchover(CommandLine& line) {
     auto options = std::make_shared<SwitchoverOptions>();
     VerbLine verb =
-        line.verb("switchover", "Make another member the leader, without loss, now or at a given time");
+        line.verb("switchover", "Make another member the leader without data loss, now or at a given time");
     verb.text("--leader,--primary", options->leader, "The current leader, as a safeguard", "MEMBER");
-    verb.text("--scheduled", options->scheduled, "When: a time with its time zone, or now", "TIME");
+    verb.text("--scheduled", options->scheduled, "A time with time zone, or now", "TIME");
     verb.examples(
         "  pgherd ctl switchover                                                           asks for the "
         "candidate and the time\n"
         "  pgherd ctl switchover --force                                                   to the best "
-        "standby, at once\n"
+        "standby, immediately\n"
         "  pgherd ctl switchover --candidate member-2 --scheduled 2026-01-31T04:00+01:00   at night\n");
     add(verb, options);
 }
@@ -226,7 +226,8 @@ void add_switchover(CommandLine& line) {
 void add_failover(CommandLine& line) {
     auto options = std::make_shared<SwitchoverOptions>();
     options->failover = true;
-    VerbLine verb = line.verb("failover", "Make another member the leader even if the current one is gone");
+    VerbLine verb =
+        line.verb("failover", "Make another member the leader, even if the current leader is down");
     verb.examples("  pgherd ctl failover --candidate member-2\n");
     add(verb, options);
 }

@@ -34,14 +34,14 @@ std::string newest_backup(Context& context, const ClusterView& view) {
 
 Status ask_for_consent(Context& context, const ClusterView& view, std::int64_t to) {
     const std::string backup = newest_backup(context, view);
-    context.say("Writes and reads stop while pg_upgrade runs, and clients of the pooler wait.");
-    context.say("Once PostgreSQL {} has started, the only way back is a backup.", to);
+    context.say("Reads and writes stop while pg_upgrade runs, and the pooler pauses its clients.");
+    context.say("Once PostgreSQL {} has started, the only way back is to restore a backup.", to);
     if (backup.empty())
-        context.say("pgherd knows of no backup of this cluster. `pgherd ctl backup` takes one.");
+        context.say("No backup of this cluster was found. Take one with `pgherd ctl backup`.");
     else
-        context.say("The newest backup is of {}.", backup);
-    return confirm(context.terminal,
-                   fmt::format("Upgrade the cluster {} to PostgreSQL {}?", context.scope, to), "upgrade");
+        context.say("The latest backup is from {}.", backup);
+    return confirm(context.terminal, fmt::format("Upgrade cluster {} to PostgreSQL {}?", context.scope, to),
+                   "upgrade");
 }
 
 Status upgrade_major(Context& context, const ClusterView& view, const UpgradeOptions& options) {
@@ -59,14 +59,15 @@ Status upgrade_major(Context& context, const ClusterView& view, const UpgradeOpt
                                 view.upgrade.transform([](const auto& former) { return former.began; })));
     if (!options.check)
         context.say(
-            "Statistics, extensions and a full backup follow. `pgherd ctl status` shows how far they are.");
+            "Statistics, extension updates and a full backup follow. `pgherd ctl status` shows their "
+            "progress.");
     return {};
 }
 
 Status upgrade(Context& context, const UpgradeOptions& options) {
     if (options.cancel && (options.check || !options.to.empty()))
-        return invalid("--cancel takes neither --to nor --check");
-    if (options.to.empty() && !options.postgres_bin.empty()) return invalid("--postgres-bin needs --to");
+        return invalid("--cancel cannot be used with --to or --check");
+    if (options.to.empty() && !options.postgres_bin.empty()) return invalid("--postgres-bin requires --to");
     if (options.to.empty() && !options.cancel)
         return restart_in_turn(context, rolling::RestartFor::minor_version, options.check, options.force);
     PGHERD_TRY(const Loaded loaded, context.remote.load());
@@ -80,17 +81,18 @@ void add_upgrade(CommandLine& line) {
     auto options = std::make_shared<UpgradeOptions>();
     VerbLine verb = line.verb(
         "upgrade", "Upgrade PostgreSQL to a newer major version, or to the installed minor version");
-    verb.text("--to", options->to, "The major version; without it, a minor upgrade", "MAJOR");
-    verb.text("--postgres-bin", options->postgres_bin,
-              "The programs of that version on every member; default: /usr/lib/postgresql/MAJOR/bin", "DIR");
-    verb.flag("--check", options->check, "Only rehearse; nothing is stopped or changed");
-    verb.flag("--cancel", options->cancel,
-              "Give up a major upgrade that has not started the new version yet");
+    verb.text("--to", options->to, "Target major version; omit it for a minor upgrade", "MAJOR");
+    verb.text(
+        "--postgres-bin", options->postgres_bin,
+        "Directory with that version's binaries on every member; default: /usr/lib/postgresql/MAJOR/bin",
+        "DIR");
+    verb.flag("--check", options->check, "Only run the rehearsal; nothing is stopped or changed");
+    verb.flag("--cancel", options->cancel, "Cancel a major upgrade that has not started the new version yet");
     verb.flag("--force", options->force, "Do not ask for confirmation");
     verb.examples(
-        "  pgherd ctl upgrade --to 18 --check   says what stands in the way\n"
+        "  pgherd ctl upgrade --to 18 --check   checks whether the upgrade is possible\n"
         "  pgherd ctl upgrade --to 18           rehearses, and then upgrades all members\n"
-        "  pgherd ctl upgrade                   restarts members whose programs were updated, the standbys "
+        "  pgherd ctl upgrade                   restarts members whose binaries were updated, standbys "
         "first\n");
     verb.runs([options](Context& context) { return upgrade(context, *options); });
 }

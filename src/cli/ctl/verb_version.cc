@@ -35,7 +35,7 @@ Status version(Context& context, const std::vector<std::string>& names) {
         failures += text ? 0 : 1;
     }
     if (failures > 0)
-        return fail(fmt::format("{} of {} members did not tell their version", failures, members.size()));
+        return fail(fmt::format("{} of {} members did not report their version", failures, members.size()));
     return {};
 }
 
@@ -44,7 +44,7 @@ Status version(Context& context, const std::vector<std::string>& names) {
 void add_version(CommandLine& line) {
     auto names = std::make_shared<std::vector<std::string>>();
     VerbLine verb =
-        line.member_verb("version", "Show the versions of members and of their PostgreSQL", *names);
+        line.member_verb("version", "Show each member's version and its PostgreSQL version", *names);
     verb.examples(
         "  pgherd ctl version            all members\n"
         "  pgherd ctl version member-2   one member\n"

@@ -46,11 +46,11 @@ Result<JsonObject> ask(Context& context, const std::string& since) {
     for (const Member* member : leader_first(loaded.view)) {
         const auto answer = context.remote.call(*member, {.method = "GET", .path = path, .body = ""});
         if (answer && answer->status == 200) return parse_json_object(answer->body);
-        why_not = answer ? fmt::format("{} keeps no notes (it is a member of Patroni, or an older pgherd)",
+        why_not = answer ? fmt::format("{} keeps no event history (it runs Patroni or an earlier pgherd)",
                                        member->name.text())
                          : answer.error().message;
     }
-    return fail(ErrorCode::unavailable, "cannot learn why the primary changed: " + why_not);
+    return fail(ErrorCode::unavailable, "cannot determine why the primary changed: " + why_not);
 }
 
 std::string heading(const JsonObject& change) {
@@ -59,7 +59,7 @@ std::string heading(const JsonObject& change) {
     const double without = change.at("seconds_without_primary").to_number<double>();
     std::string text = time ? to_iso_with_blank(std::chrono::floor<std::chrono::seconds>(*time)) : "";
     if (from.empty()) return text + fmt::format("  {} is the first primary", to);
-    if (from == to) return text + fmt::format("  {} came back, {:.1f} s without a primary", to, without);
+    if (from == to) return text + fmt::format("  {} recovered, {:.1f} s without a primary", to, without);
     return text + fmt::format("  {} took over from {}, {:.1f} s without a primary", to, from, without);
 }
 
@@ -93,8 +93,8 @@ Status why(Context& context, const WhyOptions& options) {
     std::vector<std::string> silent;
     for (const Json& member : list_in(story, "not_asked")) silent.emplace_back(member.as_string());
     if (!silent.empty())
-        context.terminal.complain("Without the notes of " + join(silent, ", ") +
-                                  ", which did not answer. They may tell more about the cause.");
+        context.terminal.complain("The event history of " + join(silent, ", ") +
+                                  " could not be read, so the explanation may be incomplete.");
     return {};
 }
 
@@ -110,7 +110,7 @@ void add_why(CommandLine& line) {
     verb.examples(
         "  pgherd ctl why                            the last ten changes\n"
         "  pgherd ctl why --since 12h                what happened last night\n"
-        "  pgherd ctl why --since 1h --format json   for programs\n");
+        "  pgherd ctl why --since 1h --format json   for scripts\n");
     verb.runs([options](Context& context) { return why(context, *options); });
 }
 

@@ -65,12 +65,13 @@ Result<std::string> Child::first_line() {
         const bool ended = !running();
         PGHERD_TRY(const std::string output, read_file(path_of(output_)));
         if (const std::size_t end = output.find('\n'); end != std::string::npos) return output.substr(0, end);
-        if (ended) return fail(ErrorCode::unavailable, "kubectl says: " + complaint());
+        if (ended) return fail(ErrorCode::unavailable, "kubectl: " + complaint());
         std::this_thread::sleep_for(kLookForLine);
     }
     const std::string said = complaint();
-    return fail(ErrorCode::timeout, fmt::format("kubectl has no answer within {}{}", to_text(kStartPatience),
-                                                said.empty() ? "" : ", and says: " + said));
+    return fail(ErrorCode::timeout,
+                fmt::format("kubectl did not respond within {}{}", to_text(kStartPatience),
+                            said.empty() ? "" : "; its output: " + said));
 }
 
 }  // namespace pgherd::kubectl

@@ -73,7 +73,7 @@ Result<Forwarding> forward_port(const KubectlOptions& options, const PodPort& ta
     if (!line) return std::unexpected(with_context(line.error(), "cannot forward a port of " + target.pod));
     const std::string rest = line->starts_with(kForwardingFrom) ? line->substr(kForwardingFrom.size()) : "";
     const auto port = parse_uint(rest.substr(0, rest.find(' ')));
-    if (!port) return fail("cannot understand kubectl port-forward: " + *line);
+    if (!port) return fail("cannot parse the output of kubectl port-forward: " + *line);
     return Forwarding{std::move(child), static_cast<std::uint16_t>(*port)};
 }
 
@@ -81,9 +81,10 @@ Status check_right_to_forward(const KubectlOptions& options, const std::string& 
     PGHERD_TRY(const auto child, Child::start(options, {"auth", "can-i", "create", "pods/" + pod,
                                                         "--subresource=portforward"}));
     if (!child->first_line().value_or("").starts_with("no")) return {};
-    return fail(ErrorCode::denied, fmt::format("cannot ask the members: you may not create pods/portforward "
-                                               "in the namespace {}; `kubectl pgherd list` works without",
-                                               options.name_space));
+    return fail(ErrorCode::denied,
+                fmt::format("cannot contact the members: permission denied to create pods/portforward in "
+                            "namespace {}; `kubectl pgherd list` does not need it",
+                            options.name_space));
 }
 
 Result<std::unique_ptr<Relay>> Relay::start(const KubectlOptions& options, const PodPort& target) {

@@ -39,15 +39,17 @@ Clusters clusters_in(const JsonObject& pods, const JsonObject& config_maps) {
 Result<Cluster> choose_cluster(const Clusters& clusters, const Words& words, const std::string& name_space) {
     if (const auto named = clusters.find(words.cluster); named != clusters.end()) return named->second;
     if (clusters.empty())
-        return fail(ErrorCode::not_found,
-                    fmt::format("there is no cluster in the namespace {}; -n names another one", name_space));
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("no cluster found in namespace {}; select another namespace with -n", name_space));
     std::vector<std::string> names;
     for (const auto& entry : clusters) names.push_back(entry.first);
     if (!words.cluster.empty() && !words.may_be_member)
-        return fail(ErrorCode::not_found, fmt::format("no cluster \"{}\" in the namespace {}; there is: {}",
-                                                      words.cluster, name_space, join(names, ", ")));
+        return fail(ErrorCode::not_found,
+                    fmt::format("cluster \"{}\" not found in namespace {}; available clusters: {}",
+                                words.cluster, name_space, join(names, ", ")));
     if (clusters.size() == 1) return clusters.begin()->second;
-    return invalid(fmt::format("the namespace {} has several clusters: {}; name one after the command",
+    return invalid(fmt::format("namespace {} has several clusters: {}; specify one after the command",
                                name_space, join(names, ", ")));
 }
 

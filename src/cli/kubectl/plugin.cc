@@ -13,7 +13,7 @@ Result<Cluster> find_cluster(Proxy& proxy, const Words& words) {
     const auto list = [&](std::string_view kind) -> Result<JsonObject> {
         auto found = proxy.object(fmt::format("{}?labelSelector={}", kind, kubernetes::kScopeLabel));
         if (found) return found;
-        return std::unexpected(with_context(found.error(), "cannot look for clusters"));
+        return std::unexpected(with_context(found.error(), "cannot list clusters"));
     };
     PGHERD_TRY(const JsonObject pods, list("pods"));
     PGHERD_TRY(const JsonObject config_maps, list("configmaps"));
@@ -27,7 +27,7 @@ void warn_of_operator(Proxy& proxy, const Cluster& cluster, ctl::Terminal& termi
     if (resource.empty()) return;
     terminal.complain(fmt::format(
         "The operator manages this cluster, and will revert changes to parameters, users, databases, the "
-        "pooler, TLS and backups. Make those with `kubectl edit postgrescluster {} -n {}`.",
+        "pooler, TLS and backups. Make those changes with `kubectl edit postgrescluster {} -n {}`.",
         resource, proxy.options().name_space));
 }
 
@@ -36,15 +36,15 @@ Status run(const ctl::CommandLine& line, const Words& words, ctl::Terminal& term
     if (!given.dir.empty() || !given.config.empty() || !given.store.empty() ||
         (!given.scope.empty() && given.scope != words.cluster))
         return invalid(
-            "name one cluster after the command; --dir, -c, --store and --scope are for `pgherd ctl`");
+            "specify one cluster after the command; --dir, -c, --store and --scope apply only to `pgherd "
+            "ctl`");
     PGHERD_TRY(const auto proxy, Proxy::open(words.kubectl));
     PGHERD_TRY(const Cluster cluster, find_cluster(*proxy, words));
     const std::string& verb = words.verb->name();
     if (!cluster.has_records && verb != "logs")
-        return fail(ErrorCode::unavailable,
-                    fmt::format("no member of \"{}\" has started yet; `kubectl describe pod {}` and `kubectl "
-                                "pgherd logs` may say why",
-                                cluster.name, cluster.pods.front()));
+        return fail(ErrorCode::unavailable, fmt::format("no member of \"{}\" has started yet; see `kubectl "
+                                                        "describe pod {}` and `kubectl pgherd logs`",
+                                                        cluster.name, cluster.pods.front()));
     // These would report every member as failed.
     if ((verb == "status" || verb == "report") && !cluster.pods.empty())
         PGHERD_CHECK(check_right_to_forward(proxy->options(), cluster.pods.front()));

@@ -97,14 +97,14 @@ Result<std::string> Proxy::text(const std::string& resource, std::string_view gr
         // A program that fetches credentials may be asking for a login.
         const std::string said = child_->complaint();
         return fail(answer.error().code,
-                    fmt::format("no answer from Kubernetes: {}{}", answer.error().message,
-                                said.empty() ? "" : "; kubectl says: " + said));
+                    fmt::format("no response from Kubernetes: {}{}", answer.error().message,
+                                said.empty() ? "" : "; kubectl: " + said));
     }
     if (answer->status == 200) return std::move(answer->body);
     // The proxy's own errors are plain text.
     std::string why = kube::failure_message(answer->body);
     if (why.empty()) why = trim(answer->body);
-    return fail(code_of_status(answer->status), why.empty() ? "kubectl says: " + child_->complaint() : why);
+    return fail(code_of_status(answer->status), why.empty() ? "kubectl: " + child_->complaint() : why);
 }
 
 Result<JsonObject> Proxy::object(const std::string& resource, std::string_view group) {

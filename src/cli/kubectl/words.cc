@@ -17,10 +17,9 @@ struct Refusal {
 };
 
 constexpr std::array kRefusals{
-    Refusal{"adopt", "it works only on the machine of the PostgreSQL that is adopted"},
-    Refusal{"replace",
-            "it works only on a member's machine; `kubectl pgherd reinit` gives a member a new clone"},
-    Refusal{"completion", "its scripts are for the command `pgherd`"}};
+    Refusal{"adopt", "it must run on the machine of the instance to adopt"},
+    Refusal{"replace", "it must run on a member's machine; use `kubectl pgherd reinit` to re-clone a member"},
+    Refusal{"completion", "its scripts complete only the `pgherd` command"}};
 
 constexpr std::string_view kOptionsHelp =
     R"(  -n, --namespace NAME        Namespace of the cluster (default: that of the context)
@@ -37,7 +36,7 @@ constexpr std::string_view kExamplesHelp = R"(Examples:
   kubectl pgherd switchover shop --force
   kubectl pgherd psql shop -d orders
 
-Exit codes: 0 done, 1 the operation failed, 2 usage, 3 the cluster was not found or cannot be reached.
+Exit codes: 0 success, 1 the operation failed, 2 usage error, 3 the cluster was not found or is unreachable.
 )";
 
 const ArgumentParser::Argument* option_named(const ArgumentParser* parser, std::string_view name) {
@@ -133,7 +132,7 @@ class Sorter {
             if (!value && !left_.empty()) value = next();
             // An empty one is a variable that is not set, and must not find another cluster.
             *into = value.value_or("");
-            return into->empty() ? invalid(name + " needs a value") : Status();
+            return into->empty() ? invalid(name + " requires a value") : Status();
         }
         words_.help = words_.help || word == "-h" || word == "--help";
         psqls_turn_ = psqls_turn_ || (is_psql() && !ctls(name));
@@ -145,7 +144,7 @@ class Sorter {
     void take_cluster() {
         if (plain_.empty() || words_.verb->words().empty()) return;
         const std::string& takes = words_.verb->words().front().value;
-        if (takes == "DOCUMENT" && plain_.size() == 1) return;
+        if (takes == "SPEC" && plain_.size() == 1) return;
         const auto first = words_.for_ctl.begin() + static_cast<std::ptrdiff_t>(plain_.front());
         words_.cluster = *first;
         words_.may_be_member = takes == "MEMBER";
@@ -174,7 +173,7 @@ Result<Words> sort_words(std::span<const std::string> args, const ArgumentParser
 Status check_offered(const ArgumentParser& verb) {
     const auto* const refusal = std::ranges::find(kRefusals, verb.name(), &Refusal::verb);
     if (refusal == kRefusals.end()) return {};
-    return invalid(fmt::format("there is no `kubectl pgherd {}`: {}", verb.name(), refusal->why));
+    return invalid(fmt::format("`kubectl pgherd {}` is not available: {}", verb.name(), refusal->why));
 }
 
 std::string plugin_help(const ArgumentParser& ctl) {
@@ -182,11 +181,15 @@ std::string plugin_help(const ArgumentParser& ctl) {
     for (const auto& verb : ctl.subcommands())
         if (check_offered(*verb)) commands += fmt::format("  {:<28}{}\n", verb->name(), verb->about());
     return fmt::format(
-        "Inspects and manages a cluster of pgherd on Kubernetes.\n\n"
+        "Inspects and manages a pgherd cluster on Kubernetes.\n\n"
         "usage: kubectl pgherd COMMAND [CLUSTER] [OPTIONS]\n\n"
         "  {:<28}{}\n\n"
-        "Options:\n  -h, --help                  Print this help, or a command's\n{}\n"
-        "Commands:\n{}\n{}",
+        "Options:\n"
+        "  -h, --help                  Print this help, or a command's\n"
+        "{}\n"
+        "Commands:\n"
+        "{}\n"
+        "{}",
         "CLUSTER", kClusterHelp, kOptionsHelp, commands, kExamplesHelp);
 }
 

@@ -36,14 +36,15 @@ namespace pgherd::app {
 namespace {
 
 constexpr std::string_view kAbout =
-    "pgherd runs PostgreSQL as a herd: one primary, standbys that follow it, and a new primary when it dies.";
+    "pgherd runs highly available PostgreSQL clusters: one primary, streaming standbys and automatic "
+    "failover.";
 constexpr std::string_view kExamples =
     "examples:\n"
     "  pgherd up                          three members on this machine\n"
     "  pgherd ctl list                    the members, their roles and their lag\n"
     "  pgherd ctl switchover --force      switch over to a standby\n"
     "  pgherd agent /etc/pgherd/a.yml     one member, as Patroni would run it\n\n"
-    "`pgherd COMMAND --help` tells more.";
+    "Run `pgherd COMMAND --help` for details.";
 
 struct Command {
     std::string_view name;
@@ -85,9 +86,9 @@ int pebble(std::string program, std::vector<std::string> words) {
 }
 
 constexpr std::array kCommands{
-    Command{"up", "start a cluster on this machine and show it",
+    Command{"up", "start a cluster on this machine and show its status",
             [](const std::vector<std::string>& args) { return local::up_main(args, refused_parameters); }},
-    Command{"down", "stop a cluster that `up` has started",
+    Command{"down", "stop a cluster started by `up`",
             [](const std::vector<std::string>& args) { return local::down_main(args); }},
     Command{"check", "validate a cluster spec", check_main},
     Command{"render", "print Kubernetes manifests or systemd units for a cluster spec", render_main},
@@ -102,13 +103,14 @@ constexpr std::array kCommands{
             [](const std::vector<std::string>& args) {
                 return container::container_main(args, program_version());
             }},
-    Command{"operator", "manage the PostgresCluster resources of a Kubernetes", kube_operator::operator_main},
+    Command{"operator", "manage the PostgresCluster resources in a Kubernetes cluster",
+            kube_operator::operator_main},
     Command{"writes", "write continuously and report what was acknowledged and what was lost",
             [](const std::vector<std::string>& args) { return writes_main(args); }},
     Command{"exporter", "serve PgBouncer's or PostgreSQL's statistics to Prometheus",
             exporter::exporter_main},
     Command{"version", "print the version and the commit of this build", print_version},
-    Command{"help", "print this text, or a command's", print_help},
+    Command{"help", "print this help, or the help of a command", print_help},
     Command{"brain", "", brain_main},
     Command{"apply-rendered", "", kube_operator::apply_rendered_main},
     Command{"first-data", "", steward::first_data_main},
@@ -125,7 +127,7 @@ const Command* find(std::string_view name) {
 }
 
 int no_such_command(std::string_view name) {
-    fmt::print(stderr, "pgherd: there is no command \"{}\"; `pgherd help` lists them\n", name);
+    fmt::print(stderr, "pgherd: unknown command \"{}\"; see `pgherd help`\n", name);
     return 2;
 }
 

@@ -15,8 +15,8 @@ namespace {
 constexpr const char* kCheckExamples =
     "examples:\n"
     "  pgherd check shop.yml                         reports each error with its line and key\n"
-    "  pgherd check --schema >cluster.schema.json    for editors that complete and check YAML\n"
-    "\nexit codes: 0 the spec is valid, 2 it is invalid or unreadable, or wrong usage.";
+    "  pgherd check --schema >cluster.schema.json    for editors that complete and check YAML\n\n"
+    "exit codes: 0 the spec is valid, 2 it is invalid or unreadable, or usage error.";
 
 std::string programs_of(const ClusterDocument& document) {
     return document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
@@ -32,7 +32,7 @@ Status check(const std::string& path) {
     print_warnings(document, path);
     if (const Status usable = steward::check_backup_spec(document); !usable)
         return std::unexpected(with_context(usable.error(), path + ": backup"));
-    fmt::print("{}: good\n", path);
+    fmt::print("{}: valid\n", path);
     return {};
 }
 
@@ -42,7 +42,7 @@ int check_main(const std::vector<std::string>& args) {
     std::string path;
     bool schema = false;
     ArgumentParser parser("pgherd check", "Validates a cluster spec. It changes nothing.", kCheckExamples);
-    parser.word("DOCUMENT", path, "the cluster spec");
+    parser.word("SPEC", path, "the cluster spec");
     parser.flag("--schema", schema, "print the JSON schema of cluster specs");
     if (const auto code = parser.read(args)) return *code;
     if (schema) {
@@ -50,7 +50,7 @@ int check_main(const std::vector<std::string>& args) {
         return 0;
     }
     const Status good =
-        path.empty() ? invalid("no document is given; see `pgherd check --help`") : check(path);
+        path.empty() ? invalid("no cluster spec specified; see `pgherd check --help`") : check(path);
     if (good) return 0;
     fmt::print(stderr, "{}\n", path.empty() ? "pgherd check: " + good.error().message : good.error().message);
     return 2;

@@ -41,8 +41,9 @@ void doubt_extensions(ClusterDocument& document, const postgres::Binaries& progr
             const std::string_view near = nearest_word(extension, names);
             document.doubts.emplace(
                 fmt::format("databases.{}.extensions", name),
-                fmt::format("PostgreSQL {} on this machine has no extension \"{}\"{}", programs.major(),
-                            extension, near.empty() ? "" : fmt::format("; did you mean \"{}\"?", near)));
+                fmt::format("PostgreSQL {} on this machine does not have extension \"{}\"{}",
+                            programs.major(), extension,
+                            near.empty() ? "" : fmt::format("; did you mean \"{}\"?", near)));
         }
 }
 
@@ -55,7 +56,9 @@ void doubt_time_zone(ClusterDocument& document, const AgentConfig& agent) {
     if (const auto refused = postgres::refused_parameters(loop, agent, dynamic); refused && !refused->empty())
         document.doubts.emplace(
             "backup.time_zone",
-            fmt::format("PostgreSQL has no time zone \"{}\"; expected a name such as Europe/Berlin", zone));
+            fmt::format(
+                "time zone \"{}\" is not recognized by PostgreSQL; expected a name such as Europe/Berlin",
+                zone));
 }
 
 }  // namespace
@@ -82,14 +85,15 @@ std::map<std::string, std::string> refused_parameters(const ClusterDocument& doc
     EventLoop loop;
     auto refused = postgres::refused_parameters(loop, agent, dynamic);
     if (!refused) {
-        fmt::print(stderr, "the parameters of PostgreSQL were not checked: {}\n", refused.error().message);
+        fmt::print(stderr, "the PostgreSQL parameters were not checked: {}\n", refused.error().message);
         refused = std::map<std::string, std::string>();
     }
     std::map<std::string, std::string> mistakes;
     for (const auto& [name, value] : document.parameters) {
         if (const auto found = refused->find(to_lower(name)); found != refused->end())
             mistakes[name] = found->second;
-        if (postgres::belongs_to_pgherd(to_lower(name))) mistakes[name] = "pgherd sets this parameter itself";
+        if (postgres::belongs_to_pgherd(to_lower(name)))
+            mistakes[name] = "this parameter is managed by pgherd";
     }
     return mistakes;
 }

@@ -41,7 +41,7 @@ Status write_installed_files(const std::filesystem::path& prefix, const CommandO
 int installed_files_main(const std::vector<std::string>& args, const CommandOutline& program) {
     std::string prefix;
     ArgumentParser parser("pgherd installed-files", "Writes the man pages, completion scripts and the unit.");
-    parser.word("DIR", prefix, "where they go").required = true;
+    parser.word("DIR", prefix, "output directory").required = true;
     if (const auto code = parser.read(args)) return *code;
     const Status written = write_installed_files(prefix, program);
     if (!written) fmt::print(stderr, "pgherd installed-files: {}\n", written.error().message);

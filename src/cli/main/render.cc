@@ -22,15 +22,14 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kRenderExamples =
-    "Kubernetes gets one YAML stream. Each machine gets a systemd unit, the agent's configuration "
-    "and the\n"
-    "supervisor's layer; without --into they are printed one after the other.\n"
-    "\nexamples:\n"
+    "Kubernetes gets one YAML stream. Each machine gets a systemd unit, the agent's configuration and the\n"
+    "supervisor's layer; without --into they are printed one after the other.\n\n"
+    "examples:\n"
     "  pgherd render shop.yml --for kubernetes | kubectl apply -f -\n"
     "  pgherd render shop.yml --for systemd --etcd 10.0.0.1:2379 --into machines \\\n"
     "      --machine db1=10.0.0.11 --machine db2=10.0.0.12 --machine db3=10.0.0.13\n"
-    "  rsync -r machines/db1/ root@db1:/      machines/db1 mirrors that machine's root directory\n"
-    "\nexit codes: 0 done, 1 a file cannot be written, 2 wrong usage or an invalid spec.";
+    "  rsync -r machines/db1/ root@db1:/      machines/db1 mirrors that machine's root directory\n\n"
+    "exit codes: 0 success, 1 a file cannot be written, 2 usage error or an invalid spec.";
 
 enum class Habitat { none, kubernetes, systemd };
 const std::map<std::string, Habitat> kHabitats{{"kubernetes", Habitat::kubernetes},
@@ -51,11 +50,11 @@ Status read_machine(const std::string& text, std::vector<Machine>& machines) {
         text.find('/') != std::string::npos)
         return invalid(fmt::format("\"{}\" is not NAME=ADDRESS", text));
     const std::string name = text.substr(0, equals), address = text.substr(equals + 1);
-    if (!is_host(address)) return invalid(fmt::format("\"{}\" is no host name or address", address));
+    if (!is_host(address)) return invalid(fmt::format("\"{}\" is not a host name or address", address));
     // The name is also that of a folder below --into.
     if (name == "." || name == ".." || name == "passwords" || name == "authority" ||
         std::ranges::count(machines, MemberName(name), &Machine::name) > 0)
-        return invalid(fmt::format("the name \"{}\" is taken", name));
+        return invalid(fmt::format("duplicate name \"{}\"", name));
     machines.push_back({MemberName(name), address});
     return {};
 }
@@ -83,7 +82,8 @@ Result<ClusterDocument> load_document(const RenderOptions& options) {
         settle_passwords(document.care.users, {}, {.document = fs::path(path).parent_path(), .made = made}));
     for (const auto& [name, user] : document.care.users)
         if (!user.absent && user.password.empty() && options.habitat == Habitat::systemd)
-            fmt::print(stderr, "user \"{}\" gets no password, because {} names no password_file for it\n",
+            fmt::print(stderr,
+                       "user \"{}\" will have no password because {} specifies no password_file for it\n",
                        name, path);
     return document;
 }
@@ -91,7 +91,7 @@ Result<ClusterDocument> load_document(const RenderOptions& options) {
 Status check_machines(const ClusterDocument& document, const RenderOptions& options) {
     const auto machines = static_cast<int>(options.machines.size());
     if (machines == document.members) return {};
-    return invalid(fmt::format("the document has {} members, and --machine names {} machines",
+    return invalid(fmt::format("the spec has {} members, but --machine specifies {} machines",
                                document.members, machines));
 }
 
@@ -135,7 +135,7 @@ Status write_certificates(const ClusterDocument& document, const RenderOptions& 
             tend_member(files, authority, {machine.name.text(), machine.address}, {lifetime, lifetime}, now);
         if (!tended)
             return std::unexpected(
-                with_context(tended.error(), "cannot make the certificate of " + machine.name.text()));
+                with_context(tended.error(), "cannot create the certificate of " + machine.name.text()));
     }
     return {};
 }
@@ -156,7 +156,7 @@ Status print_machines(const ClusterDocument& document, const RenderOptions& opti
     for (const Machine& machine : options.machines)
         for (const MemberFile& file : render_machine(document, machine, etcd.store))
             output.print(fmt::format("# {}, {}{}\n{}\n", machine.name.text(), file.path,
-                                     file.secret ? ", readable by postgres alone" : "", file.text));
+                                     file.secret ? ", readable only by postgres" : "", file.text));
     for (const EtcdFile& file : etcd.files)
         fmt::print(stderr, "pgherd render: copy {} to {} on each machine\n", file.source, file.path);
     return output.status();
@@ -186,10 +186,10 @@ Status render(const RenderOptions& options) {
     StandardOutput output;
     output.print(manifests);
     for (const FileOutsideOfPods& file : files_outside_of_pods(document))
-        fmt::print(stderr,
-                   "pgherd render: the pods have no {}. Put it into the Secret {}, and write {} into the "
-                   "document.\n",
-                   file.name, file.secret, file.in_pods);
+        fmt::print(
+            stderr,
+            "pgherd render: the pods cannot read {}. Add it to the Secret {}, and set {} in the spec.\n",
+            file.name, file.secret, file.in_pods);
     return output.status();
 }
 
@@ -200,8 +200,8 @@ int render_main(const std::vector<std::string>& args) {
     ArgumentParser parser("pgherd render",
                           "Prints the Kubernetes manifests or the systemd units for a cluster spec.",
                           kRenderExamples);
-    parser.word("DOCUMENT", options.document, "the cluster spec").otherwise = "a spec with all defaults";
-    parser.option("--for", "WHERE", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
+    parser.word("SPEC", options.document, "the cluster spec").otherwise = "a spec with all defaults";
+    parser.option("--for", "PLATFORM", one_of(kHabitats, options.habitat), "kubernetes or systemd").required =
         true;
     parser.option("--image", "IMAGE", options.kubernetes.image, "kubernetes: the members' image").otherwise =
         fmt::format("{0}, or {0}-MAJOR", kubernetes::kUsualImage);
@@ -212,13 +212,13 @@ int render_main(const std::vector<std::string>& args) {
     parser.flag("--assigned-user-ids", options.kubernetes.assigned_user_ids,
                 "kubernetes: leave the pods' user and group to the platform, as OpenShift requires");
     const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
-    parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat it for each");
+    parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat for each member");
     const auto etcd = [&](const std::string& text) {
         options.etcd.servers.push_back(text);
         return Status{};
     };
     parser.option("--etcd", "HOST:PORT", etcd,
-                  "systemd: etcd's servers or their URLs, with commas between; may be repeated");
+                  "systemd: etcd servers or URLs, separated by commas; may be repeated");
     parser.option("--etcd-cacert", "FILE", options.etcd.ca_file,
                   "systemd: the CA certificate that verifies etcd");
     parser.option("--etcd-cert", "FILE", options.etcd.cert_file,
@@ -226,9 +226,9 @@ int render_main(const std::vector<std::string>& args) {
     parser.option("--etcd-key", "FILE", options.etcd.key_file, "systemd: its private key");
     parser.option("--etcd-user", "NAME", options.etcd.user, "systemd: the members' user in etcd");
     parser.option("--etcd-password-file", "FILE", options.etcd.password_file,
-                  "systemd: has its password in the first line");
+                  "systemd: file with that user's password on the first line");
     parser.option("--into", "DIR", options.into,
-                  "systemd: write a folder for each machine, with new passwords and certificates");
+                  "systemd: write a directory for each machine, with new passwords and certificates");
     if (const auto code = parser.read(args)) return *code;
     const Status done = render(options);
     if (done) return 0;

@@ -9,7 +9,7 @@ constexpr Duration kAskAgain = std::chrono::milliseconds(5);
 
 // Without the address that libpq's text begins with. The label repeats it.
 std::string reason(const Error& error, Duration bound) {
-    if (error.code == ErrorCode::timeout) return fmt::format("no answer within {}", to_text(bound));
+    if (error.code == ErrorCode::timeout) return fmt::format("no response within {}", to_text(bound));
     const auto address = error.message.find(" failed: ");
     return address == std::string::npos ? error.message : error.message.substr(address + 9);
 }
@@ -19,7 +19,7 @@ std::string reason(const Error& error, Duration bound) {
 HostRace::HostRace(EventLoop& loop, const std::vector<HostSettings>& hosts, ConnectPace pace)
     : tasks_(loop.context()) {
     for (std::size_t i = 0; i < hosts.size(); ++i) {
-        state_->troubles.push_back(hosts[i].label + ": not tried yet");
+        state_->troubles.push_back(hosts[i].label + ": not attempted yet");
         tasks_.spawn(try_host(state_, i, hosts[i], pace));
     }
 }

@@ -37,12 +37,11 @@ Result<std::vector<HostSettings>> split_hosts(const std::string& dsn) {
     std::size_t count = std::max({hosts.size(), addresses.size(), std::size_t(1)});
     if (!hosts.empty() && !addresses.empty() && hosts.size() != addresses.size())
         return fail(ErrorCode::invalid,
-                    fmt::format("cannot read the connection string: {} hosts, but {} in hostaddr",
-                                hosts.size(), addresses.size()));
+                    fmt::format("invalid connection string: {} hosts, but {} hostaddr values", hosts.size(),
+                                addresses.size()));
     if (ports.size() > 1 && ports.size() != count)
-        return fail(
-            ErrorCode::invalid,
-            fmt::format("cannot read the connection string: {} hosts, but {} ports", count, ports.size()));
+        return fail(ErrorCode::invalid,
+                    fmt::format("invalid connection string: {} hosts, but {} ports", count, ports.size()));
     for (auto key : {"host", "hostaddr", "port"}) shared.erase(key);
 
     std::vector<HostSettings> result;

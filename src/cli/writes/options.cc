@@ -11,9 +11,9 @@ namespace {
 constexpr int kUsage = 2;
 
 constexpr const char* kAbout =
-    "Writes an increasing number per transaction, reconnects when the connection breaks, and reports at the "
-    "end what was\n"
-    "lost, what is there twice, and for how long nothing was acknowledged.";
+    "Writes an increasing number per transaction and reconnects when the connection breaks. At the end, it "
+    "reports lost\n"
+    "and duplicated values, and the gaps during which no write was acknowledged.";
 
 constexpr const char* kExamples = R"(Examples:
   pgherd writes --dsn "host=10.0.0.1,10.0.0.2,10.0.0.3 user=app dbname=app password=secret" --duration 60s
@@ -21,13 +21,13 @@ constexpr const char* kExamples = R"(Examples:
   pgherd writes --dsn "postgresql://app@127.0.0.1:5432,127.0.0.1:5433/app" --report run.json --progress
       Until Ctrl-C, with a line every second; the report goes to a file.
   pgherd writes --dsn "host=10.0.0.2 user=app dbname=app" --verify run.json
-      Only checks that the table still holds what that run got acknowledged.
+      Only checks that the table still holds every acknowledged write of that run.
 
-Each host of the connection string is tried by itself, all at once, for --connect-timeout and again 20 ms later; the first
-that takes writes wins. A value whose outcome is unknown (the connection broke before the answer) is never written again,
+All hosts in the connection string are tried in parallel, each for --connect-timeout and again 20 ms later; the first
+that accepts writes is used. A value whose outcome is unknown (the connection broke before the response) is never written again,
 and counts neither as lost nor as duplicated. A second Ctrl-C skips the check at the end.
 
-Exit codes: 0 nothing lost or duplicated, 1 something is, 2 usage, 3 no connection, or the check was impossible.)";
+Exit codes: 0 nothing lost or duplicated, 1 values lost or duplicated, 2 usage error, 3 no connection, or the check was impossible.)";
 
 std::expected<Options, int> checked(Options options, const std::string& dsn) {
     auto complain = [](const std::string& text) {
@@ -38,8 +38,7 @@ std::expected<Options, int> checked(Options options, const std::string& dsn) {
     if (!hosts) return complain("--dsn: " + hosts.error().message);
     options.hosts = std::move(*hosts);
     if (options.append && options.run.empty())
-        return complain(
-            "--append: needs --run, the name of the run to go on with (the \"run\" of its report)");
+        return complain("--append requires --run, the name of the run to continue (\"run\" in its report)");
     return options;
 }
 
@@ -56,18 +55,23 @@ std::expected<Options, int> read_options(std::span<const std::string> args) {
     };
     parser.option("--dsn", "DSN", dsn, "libpq connection string or URI; may name several hosts").required =
         true;
-    option("--interval", "TIME", options.interval, "10ms", "From the start of one transaction to the next");
-    option("--duration", "TIME", duration, "until Ctrl-C", "How long to write, from the first connection on");
+    option("--interval", "TIME", options.interval, "10ms",
+           "Time from the start of one transaction to the start of the next");
+    option("--duration", "TIME", duration, "until Ctrl-C",
+           "How long to write, counted from the first connection");
     option("--statement-timeout", "TIME", options.statement_timeout, "2s",
-           "The socket is shut when an answer takes longer");
-    option("--connect-timeout", "TIME", options.pace.bound, "300ms", "For one attempt on one host");
-    option("--wait", "TIME", options.wait, "30s", "For a primary, at the start and for the check at the end");
+           "Close the connection if a response takes longer");
+    option("--connect-timeout", "TIME", options.pace.bound, "300ms",
+           "Timeout for one connection attempt to one host");
+    option("--wait", "TIME", options.wait, "30s",
+           "How long to wait for a primary, at the start and for the final check");
     option("--table", "NAME", options.table, "pgherd_writes",
-           "Created if it does not exist; may have a schema");
-    option("--run", "NAME", options.run, "a fresh one", "Name of this run in the table");
-    parser.flag("--append", options.append, "Go on with --run after its highest value");
-    option("--report", "FILE", options.report, "standard output", "Where the JSON report goes");
-    parser.flag("--progress", options.progress, "A line every second on standard error (as on a terminal)");
+           "Table to write to, created if it does not exist; may be schema-qualified");
+    option("--run", "NAME", options.run, "generated", "Name of this run in the table");
+    parser.flag("--append", options.append, "Continue --run after its highest value");
+    option("--report", "FILE", options.report, "standard output", "File for the JSON report");
+    parser.flag("--progress", options.progress,
+                "Print a line every second to standard error (the default on a terminal)");
     parser.option("--verify", "REPORT", options.verify, "Write nothing; check the table against this report");
     if (const auto code = parser.read(args)) return std::unexpected(*code);
     if (duration > Duration::zero()) options.duration = duration;

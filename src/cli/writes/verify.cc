@@ -44,7 +44,7 @@ asio::awaitable<Check> check_table(EventLoop& loop, const Options& options, cons
         auto connected = co_await race.first(deadline);
         if (!connected)
             co_return fail(ErrorCode::unavailable,
-                           fmt::format("cannot check the table: no host takes writes: {}",
+                           fmt::format("cannot check the table: no host accepts writes: {}",
                                        trouble.empty() ? race.troubles() : trouble));
         sql::Connection& connection = *connected->connection;
         auto answer = co_await connection.query(sql, {expected.run}, deadline);

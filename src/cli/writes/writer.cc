@@ -65,9 +65,9 @@ Async<void> Writer::begin() {
     while (true) {
         if (!co_await connect(deadline)) {
             const std::string why = log_.last_error.empty() ? race_->troubles() : log_.last_error;
-            co_return fail(
-                ErrorCode::unavailable,
-                fmt::format("cannot begin: {}: {}", stopped_ ? "interrupted" : "no host takes writes", why));
+            co_return fail(ErrorCode::unavailable,
+                           fmt::format("cannot start: {}: {}",
+                                       stopped_ ? "interrupted" : "no host accepts writes", why));
         }
         auto prepared = co_await prepare_table();
         if (prepared) prepared = co_await choose_first_value();
@@ -114,8 +114,7 @@ Async<void> Writer::prepare_table() {
     // Class 42 is a missing permission or schema, which waiting does not mend.
     const auto code =
         sqlstate_.starts_with("42") || sqlstate_ == "3F000" ? ErrorCode::denied : ErrorCode::unavailable;
-    co_return fail(code,
-                   fmt::format("cannot create the table {}: {}", options_.table, answer.error().message));
+    co_return fail(code, fmt::format("cannot create table {}: {}", options_.table, answer.error().message));
 }
 
 Async<void> Writer::choose_first_value() {
@@ -127,12 +126,9 @@ Async<void> Writer::choose_first_value() {
     if (!answer) co_return fail(ErrorCode::unavailable, "cannot read the table: " + answer.error().message);
     PGHERD_CO_TRY(const auto highest, parse_int(answer->at(0, "highest")));
     if (highest > 0 && !options_.append)
-        co_return fail(
-            ErrorCode::conflict,
-            fmt::format(
-                "cannot begin: the table {} already has rows of the run \"{}\"; add --append to go on "
-                "with it, or leave --run out",
-                options_.table, log_.run));
+        co_return fail(ErrorCode::conflict, fmt::format("cannot start: table {} already has rows from run "
+                                                        "\"{}\"; add --append to continue it, or omit --run",
+                                                        options_.table, log_.run));
     next_value_ = highest + 1;
     co_return Status{};
 }

@@ -41,10 +41,9 @@ int verdict(const Options& options, const std::string& report, const Check& chec
         return complain(delivered.error(), kImpossible);
     if (!check) return complain(check.error(), kImpossible);
     if (check->clean()) return kClean;
-    return complain(
-        {.message = fmt::format("{} acknowledged values are lost, {} are in the table more than once",
-                                check->lost.count(), check->duplicated.count())},
-        kFaulty);
+    return complain({.message = fmt::format("{} acknowledged values were lost, {} are duplicated",
+                                            check->lost.count(), check->duplicated.count())},
+                    kFaulty);
 }
 
 // The loop of a run. A signal ends what is under way: first the writing, then the check.

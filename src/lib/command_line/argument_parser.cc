@@ -34,7 +34,7 @@ std::string label(const ArgumentParser::Argument& argument) {
 }
 
 Status give(ArgumentParser::Argument& argument, const std::string& text) {
-    if (text.empty() && !argument.may_be_empty) return invalid(label(argument) + " needs a value");
+    if (text.empty() && !argument.may_be_empty) return invalid(label(argument) + " requires a value");
     argument.given = true;
     if (auto taken = argument.take(text); !taken)
         return std::unexpected(with_context(std::move(taken).error(), label(argument)));
@@ -55,7 +55,7 @@ Status read_value(const std::string& text, std::vector<std::string>& into) {
 
 Status read_value(const std::string& text, Duration& into) {
     PGHERD_TRY(const Duration duration, parse_duration(text));
-    if (duration <= Duration::zero()) return invalid("must be more than 0");
+    if (duration <= Duration::zero()) return invalid("must be greater than 0");
     into = duration;
     return {};
 }
@@ -63,7 +63,7 @@ Status read_value(const std::string& text, Duration& into) {
 Result<std::int64_t> read_number(const std::string& text, std::int64_t least, std::uint64_t most) {
     const auto number = parse_int(text);
     if (!number || *number < least || (*number > 0 && std::uint64_t(*number) > most))
-        return invalid(fmt::format("\"{}\" is no whole number from {} to {}", text, least, most));
+        return invalid(fmt::format("\"{}\" is not an integer between {} and {}", text, least, most));
     return *number;
 }
 
@@ -109,13 +109,13 @@ Status ArgumentParser::take_option(const std::string& word, std::deque<std::stri
     const std::string name = word.substr(0, end);
     const bool attached = word.size() > end;
     Argument* option = find(name);
-    if (!option) return invalid(fmt::format("there is no option \"{}\"", name));
+    if (!option) return invalid(fmt::format("unknown option \"{}\"", name));
     if (option->value.empty()) {
-        if (is_long && attached) return invalid(name + " takes no value");
+        if (is_long && attached) return invalid(name + " does not take a value");
         if (attached) left.push_front("-" + word.substr(end));  // the next flag of "-ab"
         return give(*option, "");
     }
-    if (!attached && left.empty()) return invalid(name + " needs a value");
+    if (!attached && left.empty()) return invalid(name + " requires a value");
     std::string value;
     if (attached) {
         value = word.substr(is_long ? end + 1 : end);
@@ -132,13 +132,13 @@ Result<ArgumentParser*> ArgumentParser::take_word(const std::string& word) {
             chosen_ = each.get();
             return each.get();
         }
-    if (!subcommands_.empty()) return invalid(fmt::format("there is no command \"{}\"", word));
+    if (!subcommands_.empty()) return invalid(fmt::format("unknown command \"{}\"", word));
     for (Argument& each : words_)
         if (!each.given || each.repeated) {
             PGHERD_CHECK(give(each, word));
             return this;
         }
-    return invalid(fmt::format("\"{}\" is one word too many", word));
+    return invalid(fmt::format("unexpected argument \"{}\"", word));
 }
 
 Status ArgumentParser::check_complete() const {
@@ -146,7 +146,7 @@ Status ArgumentParser::check_complete() const {
         for (const Argument& each : *arguments)
             if (each.required && !each.given) return invalid(label(each) + " is missing");
     if (chosen_) return chosen_->check_complete();
-    if (!subcommands_.empty() && subcommand_required) return invalid("no command is given");
+    if (!subcommands_.empty() && subcommand_required) return invalid("no command specified");
     return {};
 }
 

@@ -131,7 +131,7 @@ auto one_of(const std::map<std::string, Value>& words, Into& into) {
         }
         std::string all;
         for (const auto& [word, value] : words) all += (all.empty() ? "" : ", ") + word;
-        return invalid("\"" + text + "\" is none of " + all);
+        return invalid("\"" + text + "\" is not one of " + all);
     };
 }
 

@@ -85,7 +85,7 @@ void add_places(const CommandOutline& command, const std::string& path, std::str
 
 std::string offer_for(const ArgumentOutline& argument) {
     if (argument.value == "DIR") return kDirectories;
-    for (const char* name : {"FILE", "DOCUMENT", "CONFIG", "REPORT"})
+    for (const char* name : {"FILE", "SPEC", "CONFIG", "REPORT"})
         if (argument.value == name) return kFiles;
     return join(argument.choices, " ");
 }

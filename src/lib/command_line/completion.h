@@ -1,7 +1,7 @@
 // Completion scripts for shells, made from the outline of a program.
 //
 // They complete commands, options and choices. A value that is called DIR gets directories, and a FILE,
-// DOCUMENT, CONFIG or REPORT gets files.
+// SPEC, CONFIG or REPORT gets files.
 #pragma once
 
 #include <cstdint>

@@ -22,7 +22,7 @@ struct CommandOutline {
     std::string name;     // its own word
     std::string summary;  // a line, for the list of commands above it
     std::string about;
-    std::string usage;  // what follows its name: "[OPTIONS] [DOCUMENT]"
+    std::string usage;  // what follows its name: "[OPTIONS] [SPEC]"
     std::vector<ArgumentOutline> words = {};
     std::vector<ArgumentOutline> options = {};  // they also hold for its commands
     std::vector<CommandOutline> commands = {};

@@ -123,8 +123,8 @@ TEST_F(Verbs, StatusFailsWhileAMemberIsDownUnlessOnlyOthersAreAskedFor) {
     make_whole([](const Member&) { return answer(404, "not found"); });
     standby_says = R"("state":"stopped","role":"replica")";
     EXPECT_EQ(run({"status"}), 1);
-    EXPECT_TRUE(printed("cluster  FAILED   b does not run")) << terminal.printed;
-    EXPECT_TRUE(printed("cluster  FAILED   Nobody could take over from a")) << terminal.printed;
+    EXPECT_TRUE(printed("cluster  FAILED   b is not running")) << terminal.printed;
+    EXPECT_TRUE(printed("cluster  FAILED   No member can take over from a")) << terminal.printed;
     EXPECT_EQ(run({"status", "b"}), 1);
     EXPECT_EQ(run({"status", "a"}), 0) << terminal.printed;
 }
@@ -166,7 +166,7 @@ TEST_F(Verbs, SwitchoverSaysSuccessfullyOnlyWhenTheNewLeaderIsPromoted) {
     };
     EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 1);
     EXPECT_FALSE(printed("Successfully"));
-    EXPECT_TRUE(terminal.complaints.contains("not promoted")) << terminal.complaints;
+    EXPECT_TRUE(terminal.complaints.contains("not been promoted")) << terminal.complaints;
     remote.put("leader", "a");
     remote.slept = [&] { promote_b(); };
     EXPECT_EQ(run({"switchover", "--force", "--candidate", "b"}), 0);
@@ -246,7 +246,7 @@ TEST_F(Verbs, SwitchoverGoesThroughTheStoreWhenTheLeaderDoesNotAnswer) {
 
 TEST_F(Verbs, SwitchoverIsNotRepeatedWhenTheLeaderMayHaveHeardOfIt) {
     remote.answer = [](const Member&, const api::Request&) -> Result<api::Reply> {
-        return fail(ErrorCode::failed, "no answer within 30 s", Certainty::maybe_done);
+        return fail(ErrorCode::failed, "no response within 30 s", Certainty::maybe_done);
     };
     EXPECT_EQ(run({"switchover", "--force"}), 1);
     EXPECT_EQ(record("failover"), "(absent)");
@@ -318,7 +318,7 @@ TEST_F(Verbs, RestartPendingFailsWhenAMemberCannotBeAsked) {
         return answer(200, call.path == "config" ? R"({"ttl":30,"loop_wait":10})" : "{}");
     };
     EXPECT_EQ(run({"restart", "--pending", "--force"}), 1);
-    EXPECT_NE(terminal.complaints.find("It is not known whether member b needs a restart"),
+    EXPECT_NE(terminal.complaints.find("Cannot determine whether member b needs a restart"),
               std::string::npos);
 }
 
@@ -355,7 +355,7 @@ TEST_F(Verbs, ReinitFailsWhenTheMemberKeepsItsData) {
         return answer(200, R"({"state":"running","postmaster_start_time":"1"})");
     };
     EXPECT_EQ(run({"reinit", "c", "--force", "--wait"}), 1);
-    EXPECT_NE(terminal.complaints.find("member c still runs with its former data"), std::string::npos);
+    EXPECT_NE(terminal.complaints.find("member c is still running with its old data"), std::string::npos);
 }
 
 TEST_F(Verbs, PauseAsksTheNextMemberWhenTheLeaderDoesNotAnswer) {
@@ -371,7 +371,7 @@ TEST_F(Verbs, PauseAsksTheNextMemberWhenTheLeaderDoesNotAnswer) {
 
 TEST_F(Verbs, PauseWithWaitFailsWhenAMemberDoesNotFollow) {
     EXPECT_EQ(run({"pause", "--wait"}), 1);
-    EXPECT_NE(terminal.complaints.find("a, b, c, d did not follow"), std::string::npos)
+    EXPECT_NE(terminal.complaints.find("a, b, c, d did not acknowledge the change"), std::string::npos)
         << terminal.complaints;
 }
 
@@ -421,7 +421,7 @@ TEST_F(Verbs, EditConfigLosesAgainstAConcurrentChange) {
     Context context{remote, meddler, "demo"};
     auto done = line.chosen()(context);
     ASSERT_FALSE(done);
-    EXPECT_NE(done.error().message.find("somebody else"), std::string::npos) << done.error().message;
+    EXPECT_NE(done.error().message.find("modified concurrently"), std::string::npos) << done.error().message;
     EXPECT_EQ(record("config"), R"({"ttl":99})");
 }
 
@@ -451,7 +451,7 @@ TEST_F(Verbs, ApplyShowsWhatTheDocumentChangesAndKeepsTheRest) {
 TEST_F(Verbs, ApplyTellsWhatTheConfigurationCannotChange) {
     const DocumentFile file("members: 5\nusers: {shop: }");
     EXPECT_EQ(run({"apply", file.path(), "--force"}), 0) << terminal.complaints;
-    EXPECT_TRUE(printed("The cluster has 4 members, and the document 5")) << terminal.printed;
+    EXPECT_TRUE(printed("The cluster has 4 members, but the spec has 5")) << terminal.printed;
     EXPECT_TRUE(printed(R"(User "shop" has no password yet)")) << terminal.printed;
 }
 
@@ -473,7 +473,7 @@ TEST_F(Verbs, ApplyRefusesAMistakeAndAnotherClustersDocument) {
     EXPECT_NE(terminal.complaints.find("shop.yml:1: key \"memebrs\""), std::string::npos)
         << terminal.complaints;
     EXPECT_EQ(run({"apply", DocumentFile("name: shop").path(), "--force"}), 2);
-    EXPECT_NE(terminal.complaints.find(R"(describes the cluster "shop", and this one is "demo")"),
+    EXPECT_NE(terminal.complaints.find(R"(describes cluster "shop", but this is cluster "demo")"),
               std::string::npos);
     EXPECT_EQ(run({"apply", "/nonexistent/shop.yml"}), 2);
     EXPECT_EQ(record("config"), before);

@@ -50,15 +50,15 @@ TEST_F(Parser, TakesOptionsOfTheCommandBehindTheSubcommand) {
 
 TEST_F(Parser, NamesMistakes) {
     const std::pair<std::vector<std::string>, std::string> mistakes[] = {
-        {{}, "no command is given"},
-        {{"go"}, "there is no command \"go\""},
-        {{"stop", "now"}, "\"now\" is one word too many"},
-        {{"stop", "--force=1"}, "there is no option \"--force\""},
+        {{}, "no command specified"},
+        {{"go"}, "unknown command \"go\""},
+        {{"stop", "now"}, "unexpected argument \"now\""},
+        {{"stop", "--force=1"}, "unknown option \"--force\""},
         {{"copy"}, "FILE is missing"},
-        {{"copy", "a", "--force=1"}, "--force takes no value"},
-        {{"copy", "a", "-c"}, "-c needs a value"},
-        {{"copy", "a", "-c", "256"}, "--count: \"256\" is no whole number from 0 to 255"},
-        {{"--dir", ""}, "--dir needs a value"},
+        {{"copy", "a", "--force=1"}, "--force does not take a value"},
+        {{"copy", "a", "-c"}, "-c requires a value"},
+        {{"copy", "a", "-c", "256"}, "--count: \"256\" is not an integer between 0 and 255"},
+        {{"--dir", ""}, "--dir requires a value"},
     };
     for (const auto& [words, message] : mistakes) EXPECT_EQ(mistake(words), message);
 }
