@@ -93,10 +93,9 @@ TEST_F(QuestionsTest, ACandidateHearsOnlyTheMemberThatItAsked) {
     EXPECT_TRUE(reachable(asked_));
     EXPECT_TRUE(log_.lines.empty());
     EXPECT_FALSE(reachable(other_member_));
-    EXPECT_EQ(
-        log_.lines.at(0),
-        "peer-silent: c2 does not answer: its address belongs to \"c3\" of the cluster \"demo\" (system "
-        "id 7) now");
+    EXPECT_EQ(log_.lines.at(0),
+              "peer-silent: c2 is unreachable: its address belongs to \"c3\" of cluster \"demo\" (system "
+              "id 7) now");
     EXPECT_FALSE(reachable(other_cluster_));
     EXPECT_FALSE(reachable(namesake_)) << "a cluster of the same name, in another namespace, say";
 }

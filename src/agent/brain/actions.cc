@@ -278,10 +278,10 @@ void Agent::reload_postgres(std::string_view rule) {
             reload_.succeeded();
             ports_.postgres.callback("on_reload", state_.published.role);
         } else if (reload_.failed(result.error().message, ports_.clock.now())) {
-            ports_.log.warning("reload-failed",
-                               fmt::format("{} (the new settings are not in force; PostgreSQL is told again "
-                                           "until they are)",
-                                           result.error().message));
+            ports_.log.warning(
+                "reload-failed",
+                fmt::format("{} (the new settings are not applied yet; the reload will be retried)",
+                            result.error().message));
         }
     };
     instance_.run(Operation::reload, rule, start, instance_.state().primary(), tell);
@@ -357,7 +357,7 @@ void Agent::promote(Timeline timeline, std::string_view rule) {
             scope_.bind([this, timeline, &postgres, done = std::move(done)](Status allowed) mutable {
                 if (!allowed) return done(std::unexpected(allowed.error()));
                 if (lease_.valid_until() <= ports_.clock.now() && !state_.paused())
-                    return done(fail(ErrorCode::cancelled, "the lock was lost before the promotion"));
+                    return done(fail(ErrorCode::cancelled, "the leader lock was lost before the promotion"));
                 postgres.promote(timeline, std::move(done));
             }));
     };

@@ -66,7 +66,7 @@ void Instance::observation(Result<PostgresState> result) {
         observed_ = true;
     } else {
         log_.warning("postgres-not-observed",
-                     with_context(result.error(), "cannot observe PostgreSQL").message);
+                     with_context(result.error(), "cannot check the state of PostgreSQL").message);
     }
     if (observe_again_) return observe();
     if (ended_) {
@@ -82,10 +82,10 @@ void Instance::observation(Result<PostgresState> result) {
 void Instance::on_event(PostgresEvent event) {
     switch (event) {
         case PostgresEvent::postmaster_died:
-            log_.warning("postgres-died", "PostgreSQL has ended without being told to");
+            log_.warning("postgres-died", "PostgreSQL exited unexpectedly");
             break;
         case PostgresEvent::guard_fenced:
-            log_.error("guard-fenced", "the guard has ended the primary, because its lease had run out");
+            log_.error("guard-fenced", "the guard terminated the primary because its lease expired");
             break;
         case PostgresEvent::process_crashed:
         case PostgresEvent::writes_ended:
@@ -132,7 +132,7 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
 void Instance::fence(std::string_view rule) {
     // Killed processes stay for as long as their disk hangs. To ask again would not end them sooner.
     if (std::exchange(fenced_, true) && state_.postmaster == Postmaster::stopping) return;
-    log_.warning("fence", fmt::format("the guard is told to end PostgreSQL at once ({})", rule));
+    log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
     postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
 }
 
@@ -147,7 +147,7 @@ void Instance::set_sync_names(std::string names) {
         setting_sync_names_ = false;
         if (noted) {
             log_.info("synchronous-standbys",
-                      names.empty() ? "replication is asynchronous now" : "synchronous standbys: " + names);
+                      names.empty() ? "replication is now asynchronous" : "synchronous standbys: " + names);
             sync_noted_ = *noted;
             state_.synchronous_standby_names = names;
         } else {
@@ -163,7 +163,8 @@ void Instance::hurry_replay() {
     if (std::exchange(hurrying_, true)) return;
     postgres_.hurry_replay(scope_.bind([this](const Status& result) {
         hurrying_ = false;
-        if (!result) log_.warning("replay", with_context(result.error(), "cannot hurry the replay").message);
+        if (!result)
+            log_.warning("replay", with_context(result.error(), "cannot speed up WAL replay").message);
     }));
 }
 

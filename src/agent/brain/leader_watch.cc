@@ -85,8 +85,8 @@ void LeaderWatch::look() {
 
 void LeaderWatch::set(ha::Pulse pulse) {
     if (std::exchange(pulse_, pulse) == pulse) return;
-    if (pulse == ha::Pulse::silent) log_.warning("leader-silent", "the leader's agent is silent");
-    if (pulse == ha::Pulse::heard) log_.info("leader-heard", "the leader's agent gives signs of life");
+    if (pulse == ha::Pulse::silent) log_.warning("leader-silent", "no heartbeat from the leader's agent");
+    if (pulse == ha::Pulse::heard) log_.info("leader-heard", "receiving heartbeats from the leader's agent");
     changed_();
 }
 

@@ -150,9 +150,9 @@ void Lease::heard(const Error* error, bool about_the_lease) {
 }
 
 void Lease::not_granted(const Error& error, Duration ttl) {
-    std::string what = "cannot get a lease";
+    std::string what = "cannot acquire a lease";
     if (id_.value() != 0) {
-        what = fmt::format("cannot get a lease with the new ttl of {}, so that {} stays in force",
+        what = fmt::format("cannot acquire a lease with the new ttl of {}, so {} remains in effect",
                            to_text(ttl), to_text(granted_ttl_));
         if (ttl == ttl_ && answered(error)) grant_due_ = clock_.now() + kGrantAgain;
     }
@@ -189,7 +189,7 @@ void Lease::keep() {
 
 void Lease::ended(LeaseId lease) {
     if (lease != id_) return;
-    log_.warning("lease-lost", "the store has ended the lease of this member");
+    log_.warning("lease-lost", "this member's lease has expired in the store");
     id_ = LeaseId();
     grant_due_ = Instant{};  // ask for a new one at once
 }
@@ -210,9 +210,8 @@ void Lease::arm(Instant until) {
         if (confirmed)
             armed_until_ = until;
         else
-            log_.error(
-                "guard-silent",
-                with_context(confirmed.error(), "the guard does not accept the lease's deadline").message);
+            log_.error("guard-silent",
+                       with_context(confirmed.error(), "the guard rejected the lease deadline").message);
         changed_();
     }));
 }
@@ -242,12 +241,12 @@ void Lease::take(Expectation expect) {
     mirror_.write(
         {key, std::move(expect), self_.text(), id_}, call_limit(), [this, id = id_](Result<Revision> result) {
             if (result) {
-                log_.info("lock-acquired", "this member holds the leader lock now");
+                log_.info("lock-acquired", "acquired the leader lock");
                 gained(*result);
                 renewed(valid_until_ - granted_ttl_, granted_ttl_);
                 last_sent_ = Instant{};  // the lease may end soon, so it is renewed at once
             } else if (result.error().code == ErrorCode::conflict) {
-                log_.info("lock-race-lost", "another member was faster");
+                log_.info("lock-race-lost", "another member acquired it first");
             } else if (result.error().code == ErrorCode::not_found) {
                 ended(id);
             } else {
@@ -303,7 +302,7 @@ void Lease::release() {
     released_ = view->leader->modified;
     mirror_.write({key, IfRevision{released_}, std::nullopt, {}}, call_limit(),
                   [this](Result<Revision> result) {
-                      if (result) log_.info("lock-released", "this member has released the leader lock");
+                      if (result) log_.info("lock-released", "released the leader lock");
                   });
 }
 

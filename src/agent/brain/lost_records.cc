@@ -57,12 +57,13 @@ void Agent::note_store_trouble() {
     // A member with data says by its decision whom it waits for.
     if (seen.doubt && seen.now >= seen.doubt->since + seen.config.ttl && !state_.decision.needs_operator)
         trouble = fmt::format(
-            "The store has lost records, and no member with data has written them again. Start those "
-            "members. To create a new cluster instead, stop all agents, delete {}.voters on each member and "
-            "run pgherd ctl remove.",
+            "The store has lost records, and no member with data has rewritten them. Start those members. To "
+            "create a new cluster instead, stop all agents, delete {}.voters on each member and run pgherd "
+            "ctl remove.",
             state_.config.postgres.data_dir);
     if (!mirror_.refusal().empty())
-        trouble = fmt::format("The store refuses writes, so no member can take over: {}.", mirror_.refusal());
+        trouble =
+            fmt::format("The store is rejecting writes, so failover is not possible: {}.", mirror_.refusal());
     if (trouble.empty())
         state_.troubles.erase("store");
     else

@@ -101,7 +101,7 @@ void Questions::answered(std::uint64_t round, std::int64_t era, const PeerIdenti
         }
     } else {
         log_.info("peer-silent",
-                  fmt::format("{} does not answer: {}", asked.name.text(), result.error().message));
+                  fmt::format("{} is unreachable: {}", asked.name.text(), result.error().message));
     }
     round_.complete = --outstanding_ == 0;
     changed_();
@@ -191,8 +191,8 @@ void Questions::ask_upstream(const MemberName& member, const Upstream& upstream,
             } else {
                 answer.silent = silent(result.error());
                 answer.error = result.error().message;
-                log_.info("upstream-silent",
-                          fmt::format("cannot ask {} for its history: {}", member.text(), answer.error));
+                log_.info("upstream-silent", fmt::format("cannot fetch the timeline history of {}: {}",
+                                                         member.text(), answer.error));
             }
             upstream_ = std::move(answer);
             changed_();

@@ -64,12 +64,12 @@ void Requests::put_config(JsonObject document, Answer answer) {
 // forbid other changes.
 void Requests::check_config(JsonObject document, Answer answer) {
     auto understood = parse_dynamic_config(document);
-    if (!understood) return answer({400, "cannot accept the configuration: " + understood.error().message});
+    if (!understood) return answer({400, "invalid configuration: " + understood.error().message});
     const Json* wanted = document.if_contains("pgherd");
     const Json* present = state_.seen.config.document.if_contains("pgherd");
     const bool as_before = wanted && present && *wanted == *present;
     if (const Status care = check_new_care(document, state_.seen.config.document); !care && !as_before)
-        return answer({400, "cannot accept the configuration: " + care.error().message});
+        return answer({400, "invalid configuration: " + care.error().message});
     auto changed = std::move(understood->parameters);
     for (const auto& [name, value] : state_.seen.config.parameters)
         if (auto found = changed.find(name); found != changed.end() && found->second == value)
@@ -83,7 +83,7 @@ void Requests::check_config(JsonObject document, Answer answer) {
             for (const auto& [name, why] : *refused)
                 reasons.push_back(fmt::format("key \"postgresql.parameters.{}\": {}", name, why));
             if (reasons.empty()) return answer({200, ""});
-            answer({400, "cannot accept the configuration: " + join(reasons, "; ")});
+            answer({400, "invalid configuration: " + join(reasons, "; ")});
         }));
 }
 
@@ -102,13 +102,13 @@ void Requests::write_config(JsonObject document, Expectation expect, Answer answ
 
 void Requests::write_checked_config(std::string text, Expectation expect, Answer answer) {
     std::string key(kConfig);
-    if (mirror_.writing(key)) return answer({409, "another change of the configuration is under way"});
+    if (mirror_.writing(key)) return answer({409, "another configuration change is in progress"});
     mirror_.write({key, std::move(expect), text, {}}, kWriteLimit,
                   [text, answer = std::move(answer)](Result<Revision> result) mutable {
                       if (result)
                           answer({200, text});
                       else if (result.error().code == ErrorCode::conflict)
-                          answer({409, "the configuration was changed by somebody else meanwhile"});
+                          answer({409, "the configuration was modified concurrently"});
                       else
                           answer({502, "cannot write the configuration: " + result.error().message});
                   });
@@ -118,7 +118,7 @@ void Requests::write_checked_config(std::string text, Expectation expect, Answer
 
 void Requests::pooler_holds(const MemberName& member, Answer answer) {
     if (!state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
-    if (!mirror_.view()->member(member)) return answer({404, "there is no member " + member.text()});
+    if (!mirror_.view()->member(member)) return answer({404, "no such member: " + member.text()});
     poolers_that_hold_[member] = clock_.now();
     answer({200, "noted"});
     changed_();
@@ -172,10 +172,10 @@ std::optional<CommandAnswer> Requests::refuse_restored(const RestartRequest& req
     auto view = mirror_.view();
     if (!view || !state_.leads() || !instance_.state().primary())
         return CommandAnswer{409,
-                             "only the leader can take over restored data, and this member does not lead",
+                             "only the leader can switch to restored data, and this member does not lead",
                              Reason::not_leader};
     if (view->claim.member != state_.config.name || view->claim.timeline != request.restored_timeline)
-        return CommandAnswer{409, "another timeline was claimed since the restore began"};
+        return CommandAnswer{409, "another timeline was claimed after the restore started"};
     return std::nullopt;
 }
 
@@ -218,7 +218,7 @@ void Requests::ask_restart(const RestartRequest& request, Answer answer) {
 }
 
 Requests::Restart Requests::take_restart() {
-    PGHERD_ASSERT(restart_, "a restart that nobody has asked for");
+    PGHERD_ASSERT(restart_, "an unrequested restart");
     asked_.to_restart = false;
     Restart granted = std::move(*restart_);
     restart_.reset();
@@ -238,8 +238,8 @@ void Requests::look_at_restored() {
     Restored done = std::move(*std::exchange(restored_, std::nullopt));
     if (recorded) return done.answer({200, "restarted successfully"});
     done.answer({503,
-                 "PostgreSQL runs with the restored data, but the store does not say so yet: a failover may "
-                 "still bring back the data from before the restore"});
+                 "PostgreSQL is running with the restored data, but the store has not recorded that yet: a "
+                 "failover may still bring back the data from before the restore"});
 }
 
 void Requests::refuse_restart(const std::string& why) {
@@ -276,9 +276,11 @@ void Requests::reinitialize(bool force, bool from_leader, Answer answer) {
     if (view->led_by(state_.config.name)) return answer({503, "I am the leader, can not reinitialize"});
     if (instance_.state().data == DataDirectory::foreign)
         return answer(
-            {503, "The data directory holds something that is no PostgreSQL instance, can not reinitialize"});
+            {503,
+             "The data directory is not empty and is not a PostgreSQL data directory, can not reinitialize"});
     if (state_.decision.memory.rewind == ha::Memory::Rewind::refused && !force)
-        return answer({503, "This member has commits that the leader lacks. Use force to discard them."});
+        return answer(
+            {503, "This member has commits that are missing on the leader. Use force to discard them."});
     if (const auto& running = instance_.running(); (running && !force) || asked_.to_reinitialize)
         return answer({503,
                        fmt::format("{} already in progress",
@@ -307,7 +309,7 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
     auto view = mirror_.view();
     if (view && mirror_.ok() && !view->unlocked() && !view->led_by(message.name) &&
         view->leader->modified > message.leadership)
-        return fail(ErrorCode::conflict, view->leader->name.text() + " leads");
+        return fail(ErrorCode::conflict, view->leader->name.text() + " is the leader");
     Instant now = clock_.now();
     // An earlier confirmation holds until its end.
     failsafe_leader_ = message.name;
@@ -328,10 +330,10 @@ void Requests::take_steward_report(api::StewardUpdate update) {
 
 void Requests::order(JsonObject order, Answer answer) {
     if (state_.steward.report.duties.empty() || !on_order)
-        return answer({503, "no steward has reported to this agent, so there is nobody who could do this",
+        return answer({503, "no steward has reported to this agent, so the request cannot be carried out",
                        Reason::no_steward});
     on_order(std::move(order));
-    answer({202, "the steward is told"});
+    answer({202, "request forwarded to the steward"});
 }
 
 // The last look at PostgreSQL may be from before the last commits that it has confirmed.

@@ -124,7 +124,7 @@ HttpResponse read(const AgentState& state, const HttpRequest& request) {
     auto endpoint = std::ranges::find(kReads, request.path, &ReadEndpoint::path);
     if (endpoint != kReads.end()) return endpoint->answer(state, request);
     if (auto status = health_status(state, request)) return json_answer(*status, member_status(state));
-    return text_answer(404, "there is no " + request.path);
+    return text_answer(404, "not found: " + request.path);
 }
 
 }  // namespace
@@ -166,8 +166,8 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     if (auto refusal = refuse_access(state_, request, endpoint->caller)) return answer(std::move(*refusal));
     if (state_.upgrade_holds() && request.method == "POST" &&
         std::ranges::count(kNeedServers, request.path) > 0)
-        return answer(
-            text_answer(503, "Not during a major upgrade. `pgherd ctl status` says where it stands."));
+        return answer(text_answer(
+            503, "Not allowed during a major upgrade. See `pgherd ctl status` for its progress."));
     endpoint->call({request, state_, commands_, upgrades_, std::move(answer)});
 }
 

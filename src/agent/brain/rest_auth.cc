@@ -142,12 +142,12 @@ bool in_network(std::string_view address, std::string_view network) {
 
 std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpRequest& request,
                                           Caller caller) {
-    if (comes_from_another_site(request)) return refusal(403, "a page of another site may change nothing");
+    if (comes_from_another_site(request)) return refusal(403, "cross-site requests cannot make changes");
     const RestApiConfig& config = state.config.restapi;
     const bool everybody_has_tls = state.published.api_url.starts_with("https:");
     if (!request.encrypted && !request.from_this_machine && everybody_has_tls &&
         encryption(state.seen.config.document).required)
-        return refusal(403, "only callers with TLS may change something (pgherd.tls.required)");
+        return refusal(403, "changes require a TLS connection (pgherd.tls.required)");
     bool has_allowlist = !config.allowlist.empty() || config.allowlist_include_members;
     bool wants_certificate = !config.tls.cert_file.empty() && config.verify_client != "none";
     if (caller == Caller::anyone && has_allowlist && !on_allowlist(state, request.peer_address))
@@ -158,14 +158,13 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
         return why.empty() ? std::nullopt : std::optional(refusal(401, why));
     }
     if (may_be_a_rebound_page(state.config, request))
-        return refusal(
-            403, fmt::format("restapi.authentication is not configured, so call this member by an address "
-                             "or as {}, and not as {}",
-                             to_string(config.connect_address), header_of(request, "host")));
+        return refusal(403, fmt::format("restapi.authentication is not configured, so this member must be "
+                                        "addressed by IP address or as {}, not as {}",
+                                        to_string(config.connect_address), header_of(request, "host")));
     bool guarded = has_allowlist || wants_certificate || caller == Caller::member;
     if (!guarded && (!request.from_this_machine || is_passed_on(request)))
-        return refusal(403, fmt::format("restapi.authentication is not configured, so only this machine may "
-                                        "change something; the request came from {}{}",
+        return refusal(403, fmt::format("restapi.authentication is not configured, so changes are accepted "
+                                        "only from this machine; the request came from {}{}",
                                         is_passed_on(request) ? "a proxy at " : "", request.peer_address));
     return std::nullopt;
 }

@@ -130,8 +130,8 @@ api::StewardReport steward_report(const AgentState& state) {
     if (state.steward_reported && state.seen.now - *state.steward_reported > kLongestSilence)
         report.duties.push_back({.name = std::string(api::kSilentSteward),
                                  .state = api::DutyState::failing,
-                                 .text = "the steward has stopped reporting, so no backups are made and "
-                                         "the other duties may be out of date"});
+                                 .text = "the steward has stopped reporting, so no backups are being taken "
+                                         "and its other checks may be out of date"});
     return report;
 }
 

@@ -22,7 +22,7 @@ std::expected<JsonObject, CommandAnswer> read_body(const HttpRequest& request, b
         request.headers.contains("content-length") || request.headers.contains("transfer-encoding");
     if (request.body.empty()) {
         if (optional) return JsonObject{};
-        return has_length ? refuse(400, "the request needs a JSON object as its body")
+        return has_length ? refuse(400, "the request body must be a JSON object")
                           : refuse(411, "Length Required");
     }
     auto body = parse_json_object(request.body);
@@ -59,7 +59,7 @@ std::expected<std::string, CommandAnswer> read_text(const JsonObject& body, std:
     const Json* value = body.if_contains(key);
     if (!value || value->is_null()) return std::string();
     auto text = scalar_text(*value);
-    if (!text) return refuse(400, fmt::format("\"{}\" must be a text", key));
+    if (!text) return refuse(400, fmt::format("\"{}\" must be a string", key));
     return std::move(*text);
 }
 
@@ -167,7 +167,7 @@ std::expected<RestartRequest, CommandAnswer> read_restart(const JsonObject& body
         } else if (key == "restored_timeline") {
             const auto number = scalar_int(value);
             if (!number || *number < 2 || *number > 0x7fffffff)
-                return refuse(400, "\"restored_timeline\" must be the number of a timeline");
+                return refuse(400, "\"restored_timeline\" must be a timeline number");
             request.restored_timeline = {static_cast<std::uint32_t>(*number)};
         } else {
             return refuse(400, fmt::format("Unknown filter for the scheduled restart: {}", key));

@@ -37,7 +37,7 @@ Result<UpgradeRequest> read_upgrade(std::string_view text) {
             if (!request.bin_dir.starts_with('/') || request.bin_dir.contains('\n'))
                 return invalid("\"bin_dir\" must be an absolute path");
         } else {
-            return invalid(fmt::format(R"(there is no key "{}"; there are "to", "check" and "bin_dir")",
+            return invalid(fmt::format(R"(unknown key "{}"; valid keys are "to", "check" and "bin_dir")",
                                        std::string_view(key)));
         }
     }
@@ -50,7 +50,7 @@ Result<UpgradeRequest> read_upgrade(std::string_view text) {
 HttpResponse get_upgrade(const AgentState& state, const HttpRequest& /*request*/) {
     if (!state.seen.cluster) return text_answer(503, "the store has not been read yet");
     const auto& upgrade = state.seen.cluster->upgrade;
-    if (!upgrade) return text_answer(404, "this cluster has had no upgrade");
+    if (!upgrade) return text_answer(404, "this cluster has never been upgraded");
     api::UpgradeStatus status = api::UpgradeStatus::of(*upgrade);
     if (upgrade->holds()) status.progress = state.progress;
     return {200, write_json(status), "application/json", {}};

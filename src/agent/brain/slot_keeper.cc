@@ -90,7 +90,7 @@ void SlotKeeper::keep_physical_slots(const std::map<MemberName, Lsn>& reached) {
         syncing_slots_ = false;
         if (result) return;
         stirred_at_ = clock_.now();
-        log_.warning("slots", with_context(result.error(), "cannot keep the replication slots").message);
+        log_.warning("slots", with_context(result.error(), "cannot maintain the replication slots").message);
     }));
 }
 
@@ -215,16 +215,18 @@ void SlotKeeper::plan_copies() {
     state_.restarts_for_slots = next == ha::CopyTurn::now || next == ha::CopyTurn::when_not_synchronous;
     std::string why;
     if (next == ha::CopyTurn::by_hand)
-        why = "commits wait for this standby alone, so restart it when they may wait for a moment";
+        why =
+            "this is the only synchronous standby, so restart it manually when commits can afford a short "
+            "wait";
     else if (!uncopied_.empty() && clock_.now() - uncopied_since_ >= kUncopiedPatience)
-        why = copy_failure_.empty() ? "it is copied when this standby streams and can be restarted"
+        why = copy_failure_.empty() ? "it will be copied once this standby is streaming and can be restarted"
                                     : copy_failure_;
     if (why.empty())
         state_.troubles.erase("slots");
     else
         state_.troubles["slots"] = fmt::format(
-            "This standby has no usable copy of the logical slot {}, which a failover to it would "
-            "lose: {}.",
+            "This standby has no usable copy of logical slot {}, so a failover to it would lose the slot: "
+            "{}.",
             join(uncopied_, ", "), why);
 }
 
@@ -233,10 +235,10 @@ void SlotKeeper::copy(const Upstream& from, std::string_view rule) {
         auto tell = [this, done = std::move(done)](Result<bool> copied) mutable {
             copy_pause_ = std::clamp(2 * copy_pause_, kFirstCopyPause, kLongestCopyPause);
             copy_not_before_ = clock_.now() + copy_pause_;
-            copy_failure_ = !copied ? copied.error().message
-                            : *copied
-                                ? "see the log for why the copy has failed"
-                                : "it needs too much WAL that is not here, so let its consumer catch up";
+            copy_failure_ = !copied   ? copied.error().message
+                            : *copied ? "copying it failed, see the log"
+                                      : "it requires too much WAL that this standby does not have, so let "
+                                        "its consumer catch up";
             done(copied ? Status{} : std::unexpected(copied.error()));
         };
         postgres.copy_slots(from, names, state_.config.postgres.pg_ctl_timeout, scope_.bind(std::move(tell)));

@@ -29,7 +29,7 @@ const Record* StoreMirror::record(const std::string& key) const {
 void StoreMirror::contact(bool answered) {
     if (answered) {
         last_seen_ = clock_.wall();
-        if (!ok_) log_.info("store-answers", "the store answers: " + store_.describe());
+        if (!ok_) log_.info("store-answers", "the store is reachable: " + store_.describe());
     } else if (ok_) {
         silent_since_ = clock_.now();
     }
@@ -101,7 +101,7 @@ void StoreMirror::write(Swap swap, Duration limit, Done<Revision> done) {
                              done = std::move(done)](Result<Revision> result) mutable {
                     writing_.erase(swap.key);
                     if (history != history_)
-                        result = fail(ErrorCode::cancelled, "the store has gone back meanwhile",
+                        result = fail(ErrorCode::cancelled, "the store was rolled back in the meantime",
                                       Certainty::maybe_done);
                     if (result) remember(swap, *result);
                     if (!result) note_refusal(result.error());

@@ -105,7 +105,7 @@ StoreTrust::View StoreTrust::vet(View stored, bool new_history) {
     const bool ends = doubted && !doubts && stored_->era.number == era_before + 1;
     if (new_history || (doubts && !doubted) || (stored_->era.number != era_before && !ends)) on_break_();
     if (!doubts) {
-        if (doubted) log_.info("store-trusted", "the records of the store can be trusted again");
+        if (doubted) log_.info("store-trusted", "the store's records are trusted again");
         doubted_since_.reset();
         heard_ = {};
         return stored_;

@@ -42,7 +42,7 @@ void Switchovers::step() {
 std::optional<CommandAnswer> Switchovers::refuse(const FailoverRequest& request) const {
     auto view = mirror_.view();
     if (!view || !mirror_.ok())
-        return CommandAnswer{503, "the store cannot be reached, so nothing can be handed over"};
+        return CommandAnswer{503, "the store is unreachable, so the leader cannot be changed"};
     bool paused = view->config && view->config->pause;
     if (paused && request.scheduled_at)
         return CommandAnswer{400, fmt::format("Can't schedule {} in the paused state", kind_of(request))};
@@ -55,7 +55,7 @@ std::optional<CommandAnswer> Switchovers::refuse(const FailoverRequest& request)
         return CommandAnswer{412, fmt::format("{} is not possible: {}", kind_of(request), why)};
     };
     if (!request.candidate.empty()) {
-        if (view->led_by(request.candidate)) return CommandAnswer{400, "the candidate is the leader already"};
+        if (view->led_by(request.candidate)) return CommandAnswer{400, "the candidate is already the leader"};
         if (!view->member(request.candidate)) return CommandAnswer{412, "candidate does not exists"};
     }
     const auto is_candidate = [&](const auto& entry) {
@@ -149,9 +149,10 @@ std::optional<CommandAnswer> Switchovers::outcome_of_new_leader(const Waiting& w
     const bool as_asked = wanted.empty() || view->led_by(wanted);
     if (!as_asked) done += fmt::format(" instead of \"{}\"", wanted.text());
     if (const auto problem = health::why_no_writes(*view))
-        return CommandAnswer{over ? 200 : 503,
-                             fmt::format("{}, but it takes no writes. {}", done, problem->with_hint()),
-                             over ? Reason::not_as_asked : Reason::attempt_failed};
+        return CommandAnswer{
+            over ? 200 : 503,
+            fmt::format("{}, but it is not accepting writes. {}", done, problem->with_hint()),
+            over ? Reason::not_as_asked : Reason::attempt_failed};
     if (!as_asked) return CommandAnswer{200, std::move(done), Reason::not_as_asked};
     return CommandAnswer{
         200, fmt::format("Successfully {} over to \"{}\"", planned ? "switched" : "failed", leader)};
@@ -170,7 +171,7 @@ std::optional<CommandAnswer> Switchovers::outcome(const Waiting& waiting) const 
                              Reason::attempt_failed};
     if (clock_.now() >= waiting.until)
         return CommandAnswer{503,
-                             fmt::format("{} status unknown after {}; see the list of members",
+                             fmt::format("{} status unknown after {}; check the member list",
                                          kind_in_capitals(waiting.request),
                                          to_text(2 * std::max<Duration>(10s, state_.seen.config.loop_wait))),
                              Reason::attempt_failed};

@@ -37,18 +37,21 @@ std::string upgrade_refusal(const ClusterView& view) {
     if (view.upgrade && view.upgrade->under_way()) return describe(*view.upgrade);
     if (view.config && view.config->pause) return "The cluster is paused. Run `pgherd ctl resume` first.";
     if (view.config && view.config->standby_cluster)
-        return "A standby cluster cannot be upgraded. Upgrade its source, and then create it anew.";
+        return "A standby cluster cannot be upgraded. Upgrade its source, and then re-create the standby "
+               "cluster.";
     const Member* leader = view.leader_member();
     if (leader == nullptr || !leader->takes_writes()) return "The cluster has no running primary.";
     for (const auto& [name, member] : view.members) {
         if (!member.build)
-            return fmt::format("{} runs Patroni or pgherd 0.1. Replace that first.", name.text());
+            return fmt::format("{} runs Patroni or pgherd 0.1. Upgrade it to this pgherd release first.",
+                               name.text());
         if (name != leader->name && !member.streams())
-            return fmt::format("{} does not stream. Repair it, or stop its agent.", name.text());
+            return fmt::format("{} is not streaming. Repair it, or stop its agent.", name.text());
     }
     for (const MemberName& name : view.sync.standbys)
         if (view.member(name) == nullptr)
-            return fmt::format("The synchronous standby {} is gone. Bring it back first.", name.text());
+            return fmt::format("The synchronous standby {} is missing. Bring it back online first.",
+                               name.text());
     return {};
 }
 
@@ -66,13 +69,14 @@ Upgrades::Upgrades(const AgentState& state, StoreMirror& mirror, Instance& insta
 
 void Upgrades::begin(UpgradeRequest request, Commands::Answer answer) {
     const auto view = mirror_.view();
-    if (!view || !mirror_.ok() || state_.seen.doubt) return answer({503, "The store cannot be used now."});
+    if (!view || !mirror_.ok() || state_.seen.doubt)
+        return answer({503, "The store is currently unavailable."});
     if (std::string why = upgrade_refusal(*view); !why.empty()) return answer({409, std::move(why)});
     const int from = instance_.state().server_version / 10000;
-    if (from == 0) return answer({503, "PostgreSQL does not answer on this member."});
+    if (from == 0) return answer({503, "PostgreSQL is not responding on this member."});
     if (request.to <= from)
         return answer(
-            {400, fmt::format("The cluster runs PostgreSQL {}, so {} is no upgrade.", from, request.to)});
+            {400, fmt::format("The cluster runs PostgreSQL {}, so {} is not an upgrade.", from, request.to)});
     UpgradeRecord record{.began = clock_.wall(),
                          .from = from,
                          .to = request.to,
@@ -89,7 +93,7 @@ void Upgrades::begin(UpgradeRequest request, Commands::Answer answer) {
 void Upgrades::cancel(Commands::Answer answer) {
     const auto view = mirror_.view();
     const std::optional<UpgradeRecord> found = view ? view->upgrade : std::nullopt;
-    if (!found || !found->under_way()) return answer({404, "No upgrade is under way."});
+    if (!found || !found->under_way()) return answer({404, "No upgrade is in progress."});
     if (found->phase >= UpgradePhase::switch_over)
         return answer({409, "It is too late to cancel. " + describe(*found)});
     UpgradeRecord record = *found;
@@ -99,7 +103,7 @@ void Upgrades::cancel(Commands::Answer answer) {
 }
 
 void Upgrades::write(const UpgradeRecord& record, int status, Commands::Answer answer) {
-    if (mirror_.writing(kUpgradeKey)) return answer({409, "The upgrade is being changed. Try again."});
+    if (mirror_.writing(kUpgradeKey)) return answer({409, "The upgrade is being updated. Try again."});
     const Record* stored = mirror_.record(kUpgradeKey);
     const Expectation as_seen =
         stored != nullptr ? Expectation(IfRevision{stored->modified}) : Expectation(IfAbsent{});
@@ -108,18 +112,18 @@ void Upgrades::write(const UpgradeRecord& record, int status, Commands::Answer a
         [status, text = describe(record), answer = std::move(answer)](Result<Revision> result) mutable {
             if (result) return answer({status, text});
             if (result.error().code == ErrorCode::conflict)
-                return answer({409, "The upgrade has changed meanwhile. Try again."});
-            answer({502, "The store has not taken it: " + result.error().message});
+                return answer({409, "The upgrade was updated concurrently. Try again."});
+            answer({502, "Could not write to the store: " + result.error().message});
         });
 }
 
 void Upgrades::piece(const std::string& secret, std::size_t number, Commands::Answer answer) {
     const UpgradeRecord* upgrade = upgrade_in(state_);
     if (upgrade == nullptr || !equal_in_constant_time(secret, upgrade->secret))
-        return answer({403, "this is not the secret of the upgrade"});
+        return answer({403, "invalid upgrade secret"});
     // A standby may hear of the phase `copy` before this member does.
     if (!upgrade->holds() || upgrade->phase > UpgradePhase::copy)
-        return answer({409, "the upgrade does not offer its catalogs now"});
+        return answer({409, "the upgraded catalogs are not available at this step"});
     instance_.port().upgrade_piece(
         number, scope_.bind([answer = std::move(answer)](Result<std::string> bytes) mutable {
             answer(bytes ? CommandAnswer{200, std::move(*bytes)} : CommandAnswer{503, bytes.error().message});
@@ -169,7 +173,7 @@ void Upgrades::rehearse() {
         UpgradeStep::rehearse, plan(), {}, scope_.bind([this, began = upgrade->began](const Status& passed) {
             if (!rehearsal_ || rehearsal_->began != began) return;
             rehearsal_ = {.began = began, .over = true, .refusal = passed ? "" : passed.error().message};
-            if (!passed) log_.warning("upgrade", "the rehearsal has failed: " + passed.error().message);
+            if (!passed) log_.warning("upgrade", "the rehearsal failed: " + passed.error().message);
             instance_.observe();
         }));
 }
@@ -178,7 +182,7 @@ void Upgrades::restore_statistics() {
     if (std::exchange(restores_statistics_, true)) return;
     instance_.port().upgrade(UpgradeStep::statistics, {}, {}, scope_.bind([this](const Status& restored) {
         if (restored)
-            log_.info("upgrade", "the planner statistics are restored");
+            log_.info("upgrade", "restored the planner statistics");
         else
             log_.warning("upgrade", restored.error().message);
         instance_.observe_anew([this] { restores_statistics_ = false; });

@@ -36,8 +36,7 @@ void Agent::apply_config() {
         if (std::exchange(applied_config_, view->config_error) != view->config_error)
             ports_.log.error(
                 "config-refused",
-                "cannot understand the configuration in the store, so the last one stays in force: " +
-                    view->config_error);
+                "invalid configuration in the store, keeping the previous one: " + view->config_error);
         return;
     }
     std::string text = to_text(Json(view->config->document));
@@ -52,16 +51,15 @@ void Agent::apply_config() {
     configure_postgres();
     reload_.ask();
     ports_.log.info("config-applied",
-                    fmt::format("configuration of revision {} is in force", view->config_revision->value()));
+                    fmt::format("applied configuration revision {}", view->config_revision->value()));
 }
 
 // What only the dynamic configuration says of this member's PostgreSQL counts as if its own file said it.
 void Agent::complete_config() {
     auto completed = complete_postgres(state_.config, own_postgres_, state_.seen.config);
     if (!completed)
-        ports_.log.error(
-            "config-refused",
-            "the section postgresql of the dynamic configuration is left out: " + completed.error().message);
+        ports_.log.error("config-refused", "ignoring the postgresql section of the dynamic configuration: " +
+                                               completed.error().message);
     state_.config.postgres = completed ? std::move(*completed) : own_postgres_;
     yield_to_users_certificate(state_.config, state_.seen.config);
 }

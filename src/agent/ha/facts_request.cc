@@ -34,15 +34,15 @@ void judge_sense(Facts& f) {
         if (!request.clear) request.clear_why = std::move(why);
         request.clear = true;
     };
-    if (!wanted.leader.empty() && wanted.leader != f.self()) clear("it was meant for another leader");
-    if (wanted.candidate == f.self()) clear("the wanted member leads already");
-    if (f.paused && wanted.candidate.empty()) clear("a paused cluster needs a candidate");
-    if (request.too_late) clear("its time has passed");
+    if (!wanted.leader.empty() && wanted.leader != f.self()) clear("it was intended for another leader");
+    if (wanted.candidate == f.self()) clear("the candidate is already the leader");
+    if (f.paused && wanted.candidate.empty()) clear("a paused cluster requires a candidate");
+    if (request.too_late) clear("its scheduled time has passed");
     if (wanted.candidate.empty() || !request.due) return;
     if (!candidate)
-        clear("the candidate is no member");
+        clear("the candidate is not a member");
     else if (!candidate->tags.may_lead())
-        clear("the candidate must not lead");
+        clear("the candidate is not allowed to be the leader");
     bool needs_synchronous = f.synchronous && !wanted.leader.empty();
     if (needs_synchronous && !f.view.sync.contains(wanted.candidate))
         clear("the candidate is not synchronous");
@@ -50,8 +50,8 @@ void judge_sense(Facts& f) {
 
 // What would hold up the promotion of a standby that has all WAL, or be lost by it. Empty: nothing.
 std::string_view obstacle_at(const PeerAnswer& answer) {
-    if (answer.replay_held) return "its replay stands still";
-    if (has_backlog(answer.replayed, answer.position.lsn)) return "it has much WAL left to replay";
+    if (answer.replay_held) return "its WAL replay is stalled";
+    if (has_backlog(answer.replayed, answer.position.lsn)) return "it has too much WAL left to replay";
     if (answer.lacks_slots) return "it has no copy of a permanent logical slot yet";
     return {};
 }
@@ -77,7 +77,7 @@ void judge_candidates(Facts& f) {
         if ((close && obstacle.empty() && !replays) || (forced && lives && answer.position.lsn.valid()))
             request.possible = true;
         else if (close && !obstacle.empty())
-            request.obstacle = fmt::format("{} is not fit to take over, as {}", name.text(), obstacle);
+            request.obstacle = fmt::format("{} cannot take over because {}", name.text(), obstacle);
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);

@@ -35,13 +35,13 @@ std::string standby_obstacle(const Facts& f, const MemberName& name) {
     const UpgradePhase phase = f.upgrade.record->phase;
     const Member* member = f.view.member(name);
     const UpgradeReport* report = report_of(f, name);
-    if (member == nullptr) return fmt::format("{} is gone.", name.text());
+    if (member == nullptr) return fmt::format("{} is missing.", name.text());
     if (report != nullptr && report->state == UpgradeReport::State::failed)
         return fmt::format("On {}: {}", name.text(), report->why);
     if (report == nullptr && has_lasted(f, kFirstReport))
-        return fmt::format("{} does not take part. Upgrade pgherd there first.", name.text());
+        return fmt::format("{} is not participating. Upgrade pgherd on that member first.", name.text());
     if (phase <= UpgradePhase::stop && !member->running())
-        return fmt::format("PostgreSQL does not run on {}.", name.text());
+        return fmt::format("PostgreSQL is not running on {}.", name.text());
     const bool ready = report != nullptr && report->state == UpgradeReport::State::ready;
     if (phase == UpgradePhase::copy && !ready && has_lasted(f, kStandbysCopy))
         return fmt::format("{} was not ready within {}.", name.text(), to_text(kStandbysCopy));
@@ -54,11 +54,11 @@ std::string early_obstacle(const Facts& f) {
     if (f.paused) return "The cluster was paused.";
     if (f.standby_cluster) return "The cluster has become a standby cluster.";
     if (upgrade.phase == UpgradePhase::rehearse ? f.down : f.down && f.seen.pg.control && !f.clean)
-        return fmt::format("PostgreSQL has ended on {}.", f.self().text());
-    if (f.standby) return fmt::format("{} is no primary any more.", f.self().text());
+        return fmt::format("PostgreSQL exited on {}.", f.self().text());
+    if (f.standby) return fmt::format("{} is no longer the primary.", f.self().text());
     for (const auto& [name, member] : f.view.members)
         if (name != f.self() && std::ranges::count(upgrade.standbys, name) == 0)
-            return fmt::format("{} has joined the cluster meanwhile.", name.text());
+            return fmt::format("{} joined the cluster in the meantime.", name.text());
     return {};
 }
 
@@ -87,7 +87,7 @@ std::string obstacle(const Facts& f) {
         return fmt::format("On {}: {}", f.self().text(), f.memory.upgrade.failure);
     }
     if (upgrade.phase > UpgradePhase::switch_over) return {};
-    if (f.upgrade.leaderless) return fmt::format("{} has lost the leader lock.", upgrade.leader.text());
+    if (f.upgrade.leaderless) return fmt::format("{} lost the leader lock.", upgrade.leader.text());
     return f.upgrade.leads ? leaders_obstacle(f) : "";
 }
 

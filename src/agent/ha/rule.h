@@ -87,8 +87,8 @@ void say(Decision& d, fmt::format_string<Args...> format, Args&&... args) {
 // The configuration says to keep the data, so an operator has to decide.
 inline void hold(Decision& d, std::string_view what, std::string_view setting) {
     say(d,
-        "{}, and postgresql.{} is false: the data directory is kept. To replace it by a copy of the "
-        "leader's, reinitialize this member (pgherd ctl reinit); after a repair by hand, restart its agent.",
+        "{}, and postgresql.{} is false: the data directory is kept. To re-clone it from the leader, "
+        "reinitialize this member (pgherd ctl reinit); after a manual repair, restart its agent.",
         what, setting);
     d.needs_operator = true;
 }

@@ -23,40 +23,40 @@ bool somebody_else_may_lead(const Facts& f) {
 }
 
 constexpr Rule kEnding[] = {
-    {"end-while-paused", "The agent is told to end while the cluster is paused. PostgreSQL runs on.",
+    {"end-while-paused", "The agent is shutting down while the cluster is paused. PostgreSQL keeps running.",
      "Patroni: shutdown", false,
      [](const Facts& f) { return f.paused && (!f.busy || fills_the_directory(f)); },
      [](const Facts&, Decision& d) { act(d, EndAgent{}); }},
 
     {"end-waits-for-postgres",
-     "The agent is told to end, and PostgreSQL is stopping or has another operation under way. The agent "
-     "keeps the lock and waits, but not for the copy of a data directory.",
+     "The agent is shutting down, and PostgreSQL is stopping or has another operation in progress. The agent "
+     "keeps the lock and waits, unless the operation is a clone.",
      "Patroni: shutdown", false,
      [](const Facts& f) { return f.stopping || (f.busy && !(f.down && fills_the_directory(f))); }, keep_lock},
 
     {"checkpoint-before-the-end",
-     "The agent is told to end while it leads, and another member may lead next. PostgreSQL writes a "
-     "checkpoint while clients still go on, so that it stops quickly afterwards.",
+     "The leader's agent is shutting down, and another member can take over. PostgreSQL runs a checkpoint "
+     "while still serving clients, so that it shuts down quickly afterwards.",
      "A planned switchover", false,
      [](const Facts& f) { return f.wait_for_poolers && f.checkpoint_first && somebody_else_may_lead(f); },
      make_checkpoint},
 
     {"end-waits-for-poolers",
-     "The agent is told to end while it leads, and another member may lead next. First the poolers get a "
-     "moment to let transactions end and to hold their clients.",
+     "The leader's agent is shutting down, and another member can take over. The poolers first get a moment "
+     "to finish transactions and pause their clients.",
      "A planned switchover", false,
      [](const Facts& f) { return f.wait_for_poolers && somebody_else_may_lead(f); }, wait_for_poolers},
 
-    {"end-stops-postgres", "The agent is told to end. It stops PostgreSQL first.", "Patroni: shutdown", true,
-     [](const Facts& f) { return !f.down; },
+    {"end-stops-postgres", "The agent is shutting down. It stops PostgreSQL first.", "Patroni: shutdown",
+     true, [](const Facts& f) { return !f.down; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          act(d, Stop{f.primary ? StopKind::graceful : StopKind::standby});
      }},
 
     {"end-gives-up-the-lease",
-     "The agent is told to end, and PostgreSQL is stopped. The agent gives up its lease, so that another "
-     "member can lead at once.",
+     "The agent is shutting down, and PostgreSQL is stopped. The agent releases its lease, so that another "
+     "member can take over immediately.",
      "Patroni: shutdown", false, [](const Facts& f) { return !f.seen.lease_given_up; },
      [](const Facts& f, Decision& d) {
          d.memory.led_until_the_end = d.memory.led_until_the_end || f.lock_recorded;
@@ -64,9 +64,9 @@ constexpr Rule kEnding[] = {
      }},
 
     {"end-waits-for-the-next-leader",
-     "This member led until its agent was told to end. Candidates ask the last leader before they take "
-     "over, and lose time if it does not answer. So the agent stays until another member leads, but two "
-     "seconds at most.",
+     "This member was the leader until its agent began to shut down. Candidates query the last leader before "
+     "they take over, and lose time if it does not respond. The agent therefore keeps running until there is "
+     "a new leader, for at most two seconds.",
      "Patroni: shutdown", false,
      [](const Facts& f) {
          return f.memory.led_until_the_end && !f.another_leads && somebody_else_may_lead(f) &&
@@ -74,7 +74,7 @@ constexpr Rule kEnding[] = {
      },
      [](const Facts& f, Decision& d) { wake_at(d, *f.seen.lease_given_up + kSuccession); }},
 
-    {"end", "The agent is told to end, and nothing is left to do.", "Patroni: shutdown", false,
+    {"end", "The agent is shutting down and has nothing left to do.", "Patroni: shutdown", false,
      [](const Facts&) { return true; }, [](const Facts&, Decision& d) { act(d, EndAgent{}); }},
 };
 
@@ -101,8 +101,8 @@ void refuse(const Facts& f, Decision& d, std::string_view why) {
 
 constexpr Rule kUser[] = {
     {"reinitialize-would-discard-commits",
-     "A new copy of the data is wanted here, but this member has commits that the leader lacks. That takes "
-     "force.",
+     "A reinitialization was requested, but this member has commits that are missing on the leader. That "
+     "requires force.",
      "A disk that has lost WAL", false,
      [](const Facts& f) {
          const bool undecided = f.rejoin.has_own_commits && f.memory.rewind == Memory::Rewind::check;
@@ -111,13 +111,13 @@ constexpr Rule kUser[] = {
      },
      [](const Facts& f, Decision& d) {
          refuse<RefuseReinitialize>(f, d,
-                                    "This member is not reinitialized: it has commits that the leader lacks "
-                                    "(force discards them).");
+                                    "Cannot reinitialize this member: it has commits that are missing on the "
+                                    "leader (use force to discard them).");
      }},
 
     {"reinitialize",
-     "A user or the steward wants a new copy of the data here. Another member leads, and no commit depends "
-     "on this one. PostgreSQL is stopped and the data moved aside.",
+     "A user or the steward requested a reinitialization. Another member is the leader, and no commit "
+     "depends on this one. PostgreSQL is stopped and the data is moved aside.",
      "Patroni: reinitialize", false,
      [](const Facts& f) {
          bool untouchable = f.seen.pg.data == DataDirectory::foreign || unreadable(f);
@@ -130,7 +130,8 @@ constexpr Rule kUser[] = {
      }},
 
     {"reinitialize-refused",
-     "A user wants a new copy of the data here, but this member leads, or it could not be spared in time.",
+     "A user requested a reinitialization, but this member is the leader, or could not be taken out of "
+     "service in time.",
      "Patroni: reinitialize", false,
      [](const Facts& f) {
          return f.seen.asked.to_reinitialize && (f.lock_recorded || f.now >= f.seen.asked.reinitialize_until);
@@ -138,29 +139,30 @@ constexpr Rule kUser[] = {
      [](const Facts& f, Decision& d) {
          refuse<RefuseReinitialize>(
              f, d,
-             f.lock_recorded ? "This member is not reinitialized: it has become the leader."
-             : counted_on(f) ? "This member is not reinitialized: it still counts as synchronous, and the "
-                               "leader does not replace it (force does it anyway)."
-             : unreadable(f) ? "This member is not reinitialized: its data directory cannot be read now."
-                             : "This member is not reinitialized: no other member leads.");
+             f.lock_recorded ? "Cannot reinitialize this member: it has become the leader."
+             : counted_on(f) ? "Cannot reinitialize this member: it is still a synchronous standby, and the "
+                               "leader has not replaced it (use force to override)."
+             : unreadable(f) ? "Cannot reinitialize this member: its data directory is currently unreadable."
+                             : "Cannot reinitialize this member: no other member is the leader.");
      }},
 
-    {"restart-refused-while-starting", "A user wants a restart, but PostgreSQL is still starting.",
+    {"restart-refused-while-starting", "A restart was requested, but PostgreSQL is still starting.",
      "Patroni: restart", false, [](const Facts& f) { return f.seen.asked.to_restart && f.starting; },
      [](const Facts& f, Decision& d) {
-         refuse<RefuseRestart>(f, d, "PostgreSQL is not restarted: it is still starting.");
+         refuse<RefuseRestart>(f, d, "Cannot restart PostgreSQL: it is still starting.");
      }},
 
     {"restart-refused-without-data",
-     "A user wants a restart, but PostgreSQL is down and the data directory cannot be read.",
+     "A restart was requested, but PostgreSQL is down and the data directory is unreadable.",
      "Patroni: restart", false,
      [](const Facts& f) { return f.seen.asked.to_restart && f.down && unreadable(f); },
      [](const Facts& f, Decision& d) {
-         refuse<RefuseRestart>(f, d, "PostgreSQL is not restarted: the data directory cannot be read now.");
+         refuse<RefuseRestart>(f, d,
+                               "Cannot restart PostgreSQL: the data directory is currently unreadable.");
      }},
 
     {"restart-refused-without-the-lock",
-     "A user wants a restart that would make PostgreSQL a primary, but this member does not lead.",
+     "A restart was requested that would start PostgreSQL as a primary, but this member is not the leader.",
      "Patroni: restart", true,
      [](const Facts& f) {
          bool leads = f.lock_held || (f.failsafe_holds && f.primary);
@@ -168,13 +170,12 @@ constexpr Rule kUser[] = {
      },
      [](const Facts& f, Decision& d) {
          refuse<RefuseRestart>(f, d,
-                               "The primary is not restarted: this member does not hold the leader lock.");
+                               "Cannot restart the primary: this member does not hold the leader lock.");
      }},
 
     {"restart-refused-while-recovering",
-     "A user wants a restart, but PostgreSQL is down, and is the primary or lacks WAL. The agent starts it "
-     "by "
-     "itself when its WAL allows that.",
+     "A restart was requested, but PostgreSQL is down, and is the primary or is missing WAL. The agent "
+     "starts it automatically once its WAL allows that.",
      "A disk that has lost WAL", false,
      [](const Facts& f) {
          const bool unchecked = (restarts_as_primary(f) && f.lock_held) || f.wal.incomplete;
@@ -182,23 +183,23 @@ constexpr Rule kUser[] = {
      },
      [](const Facts& f, Decision& d) {
          refuse<RefuseRestart>(f, d,
-                               "PostgreSQL is not restarted: it is down, and the agent is recovering it.");
+                               "Cannot restart PostgreSQL: it is down, and the agent is recovering it.");
      }},
 
     {"checkpoint-before-restart",
-     "A user wants a restart of the primary. PostgreSQL writes a checkpoint while clients still go on, so "
-     "that it stops quickly afterwards.",
+     "A restart of the primary was requested. PostgreSQL runs a checkpoint while still serving clients, so "
+     "that it shuts down quickly afterwards.",
      "A planned switchover", false,
      [](const Facts& f) { return f.seen.asked.to_restart && f.wait_for_poolers && f.checkpoint_first; },
      make_checkpoint},
 
     {"restart-waits-for-poolers",
-     "A user wants a restart of the primary. First the poolers get a moment to let transactions end and to "
-     "hold their clients.",
+     "A restart of the primary was requested. The poolers first get a moment to finish transactions and "
+     "pause their clients.",
      "A planned switchover", false,
      [](const Facts& f) { return f.seen.asked.to_restart && f.wait_for_poolers; }, wait_for_poolers},
 
-    {"restart-requested", "A user wants a restart, now or at a time that has come.", "Patroni: restart",
+    {"restart-requested", "A restart was requested, or a scheduled restart is due.", "Patroni: restart",
      false, [](const Facts& f) { return f.seen.asked.to_restart; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -208,8 +209,8 @@ constexpr Rule kUser[] = {
 
 constexpr Rule kUpkeep[] = {
     {"checkpoint-after-promotion",
-     "The leader was promoted. It writes a checkpoint, on which others wait before they rewind. A large one "
-     "is left to PostgreSQL's own pace while all members follow.",
+     "The leader was promoted. It runs a checkpoint, which other members need before they can rewind. A "
+     "large one runs at PostgreSQL's own pace as long as all members are following.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.lock_held && f.primary && f.seen.store_ok && f.memory.checkpoint_due && !f.backed_off &&
@@ -218,9 +219,8 @@ constexpr Rule kUpkeep[] = {
      [](const Facts&, Decision& d) { act(d, Checkpoint{}); }},
 
     {"copy-logical-slots",
-     "The leader has permanent logical slots of which this standby has no copy. PostgreSQL restarts with "
-     "copies, "
-     "so that they survive a failover.",
+     "The leader has permanent logical slots that this standby has no copy of. PostgreSQL is restarted with "
+     "copies, so that the slots survive a failover.",
      "Patroni: copy_logical_slots", false,
      [](const Facts& f) {
          return f.seen.lacks_slots && f.another_leads && f.standby && f.seen.pg.streaming() && !f.paused &&

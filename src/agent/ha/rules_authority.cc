@@ -26,17 +26,17 @@ bool recovers_too_long(const Facts& f) {
 
 constexpr Rule kAuthority[] = {
     {"another-leads",
-     "PostgreSQL runs here as a primary, but another member has the lock. It is stopped at once.",
+     "PostgreSQL is running as a primary, but another member holds the lock. It is stopped immediately.",
      "The lease and the guard", true,
      [](const Facts& f) { return writes_or_comes_back(f) && f.another_leads; },
      [](const Facts& f, Decision& d) {
-         say(d, "{} has the lock, so the primary here is stopped at once.", f.leader.text());
+         say(d, "{} holds the lock, so the local primary is stopped immediately.", f.leader.text());
          act(d, Stop{StopKind::immediate});
      }},
 
     {"lock-lost",
-     "This member has lost the lock, and PostgreSQL is a primary or is about to become one. It is stopped at "
-     "once.",
+     "This member has lost the lock, and PostgreSQL is a primary or is about to become one. It is stopped "
+     "immediately.",
      "The lease and the guard", true,
      [](const Facts& f) {
          return writes_or_comes_back(f) && !f.entitled && (f.memory.led || f.makes_a_primary);
@@ -44,8 +44,8 @@ constexpr Rule kAuthority[] = {
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
     {"demote-before-the-lease-ends",
-     "The lease was not renewed and ends soon. The primary is stopped now, so that the guard does not have "
-     "to kill it.",
+     "The lease was not renewed and is about to expire. The primary is stopped now, so that the guard does "
+     "not have to kill it.",
      "The lease and the guard", true,
      [](const Facts& f) { return writes_unasked(f) && f.entitled && f.memory.led && f.now >= f.stop_at; },
      [](const Facts& f, Decision& d) {
@@ -54,8 +54,8 @@ constexpr Rule kAuthority[] = {
      }},
 
     {"start-took-too-long",
-     "The primary did not come up within primary_start_timeout, and another member can take over. The start "
-     "is given up.",
+     "The primary did not start within primary_start_timeout, and another member can take over. The start is "
+     "aborted.",
      "Patroni: handle_starting_instance", false,
      [](const Facts& f) { return recovers_too_long(f) && f.failover_known && f.failover_possible; },
      [](const Facts& f, Decision& d) {
@@ -64,7 +64,7 @@ constexpr Rule kAuthority[] = {
      }},
 
     {"start-takes-too-long",
-     "The primary did not come up within primary_start_timeout. The other members are asked whether one of "
+     "The primary did not start within primary_start_timeout. The other members are asked whether one of "
      "them can take over.",
      "Patroni: handle_starting_instance", false, recovers_too_long,
      [](const Facts& f, Decision& d) {

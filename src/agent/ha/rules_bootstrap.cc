@@ -30,8 +30,8 @@ constexpr int kBootstrapAttempts = 3;
 
 constexpr Rule kBootstrap[] = {
     {"bootstrap-failed-for-now",
-     "The new cluster could not be initialized. Other members may try now; this one tries again after a "
-     "pause, three times in all.",
+     "The new cluster could not be initialized. Other members may try now; this one retries after a delay, "
+     "for three attempts in total.",
      "The first start", false,
      [](const Facts& f) {
          // The failure of the last attempt is still seen when the next one begins.
@@ -44,7 +44,7 @@ constexpr Rule kBootstrap[] = {
      }},
 
     {"bootstrap-failed",
-     "The new cluster could not be initialized for the third time. Other members may try; this agent ends.",
+     "Initializing the new cluster failed for the third time. Other members may try; this agent exits.",
      "Patroni: post_bootstrap", false,
      [](const Facts& f) {
          return f.down && !f.standby_cluster && failed_bootstrap(f) &&
@@ -56,8 +56,8 @@ constexpr Rule kBootstrap[] = {
      }},
 
     {"another-member-initialized-the-cluster",
-     "This member made a new cluster, but another one was registered first. The data directory is moved "
-     "aside.",
+     "This member initialized a new cluster, but another cluster was registered first. The data directory is "
+     "moved aside.",
      "The first start", false,
      [](const Facts& f) {
          return (f.memory.bootstrapping || f.seen.pg.unregistered) && f.wrong_system && !f.paused &&
@@ -71,8 +71,8 @@ constexpr Rule kBootstrap[] = {
      }},
 
     {"new-cluster-takes-the-lock",
-     "The primary of the new cluster runs. Its system identifier is recorded, and this member takes the "
-     "lock.",
+     "The primary of the new cluster is running. Its system identifier is recorded, and this member acquires "
+     "the lock.",
      "Patroni: post_bootstrap", false,
      [](const Facts& f) { return f.primary && f.unlocked && f.system_id && !f.wrong_system; },
      [](const Facts& f, Decision& d) {
@@ -83,7 +83,7 @@ constexpr Rule kBootstrap[] = {
      }},
 
     {"standby-cluster-is-cloned",
-     "The data of the new standby cluster is there. Its system identifier is recorded.",
+     "The data of the new standby cluster is in place. Its system identifier is recorded.",
      "Patroni: bootstrap_standby_leader", false,
      [](const Facts& f) {
          return f.standby_cluster && f.data_valid && f.system_id && f.seen.initialize_mine;
@@ -101,12 +101,12 @@ constexpr Rule kBootstrap[] = {
 
 constexpr Rule kData[] = {
     {"data-directory-is-not-ours",
-     "The data directory holds something that is no PostgreSQL instance, or PostgreSQL is down and the "
-     "directory cannot be read. Nothing is touched, and the lock is given back.",
+     "The data directory is not empty and is not a PostgreSQL data directory, or PostgreSQL is down and the "
+     "directory is unreadable. Nothing is touched, and the lock is released.",
      "Coming back as a standby", true, never_touched,
      [](const Facts& f, Decision& d) {
-         say(d, "The data directory {}. Nothing is done before that is repaired.",
-             f.seen.pg.data == DataDirectory::foreign ? "is not empty and holds no instance"
+         say(d, "The data directory {}. No action is taken until that is fixed.",
+             f.seen.pg.data == DataDirectory::foreign ? "is not empty and is not a PostgreSQL data directory"
                                                       : "cannot be read");
          d.needs_operator = f.seen.pg.data == DataDirectory::foreign;
          if (f.down)
@@ -116,31 +116,31 @@ constexpr Rule kData[] = {
      }},
 
     {"paused-without-data",
-     "The cluster is paused, and there is no data directory. The agent waits for the end of the pause.",
+     "The cluster is paused, and there is no data directory. The agent waits until the cluster is resumed.",
      "Patroni: _run_cycle", false,
      [](const Facts& f) { return f.paused && (absent(f) || incomplete(f)) && !f.memory.returns_in_pause; },
      release_lock},
 
-    {"lock-without-data", "This member has the lock but no data. It gives the lock back.",
+    {"lock-without-data", "This member holds the lock but has no data. It releases the lock.",
      "Patroni: _run_cycle", false,
      [](const Facts& f) { return f.lock_recorded && (absent(f) || incomplete(f)); }, release_lock},
 
     {"half-rewound-hold",
-     "A rewind was interrupted, and the configuration says to keep the data directory. An operator must "
-     "reinitialize this member.",
+     "A rewind was interrupted, and the configuration requires keeping the data directory. An administrator "
+     "must reinitialize this member.",
      "Coming back as a standby", false, kept_half_rewound,
      [](const Facts&, Decision& d) {
-         hold(d, "A rewind was interrupted, so that the data directory cannot be started",
+         hold(d, "A rewind was interrupted, so PostgreSQL cannot start from the data directory",
               "remove_data_directory_on_rewind_failure");
      }},
 
     {"data-back-off",
-     "The last attempt to fill the data directory failed a moment ago. The agent waits before the next one.",
+     "The last attempt to populate the data directory has just failed. The agent waits before retrying.",
      "Trying again", false, [](const Facts& f) { return f.backed_off && (absent(f) || incomplete(f)); },
      [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
 
     {"clear-an-incomplete-directory",
-     "A clone, a rewind or an initialization was interrupted. What it left is moved aside.",
+     "A clone, a rewind or an initialization was interrupted. The partial data is moved aside.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return incomplete(f) &&
@@ -152,7 +152,7 @@ constexpr Rule kData[] = {
      }},
 
     {"stop-a-half-made-server",
-     "PostgreSQL runs in a directory whose initialization was interrupted. It is stopped, so that the "
+     "PostgreSQL is running in a directory whose initialization was interrupted. It is stopped, so that the "
      "directory can be cleared.",
      "Coming back as a standby", false,
      [](const Facts& f) {
@@ -161,16 +161,17 @@ constexpr Rule kData[] = {
      },
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
-    {"clone", "Another member leads, and there is no data here. The data is copied.", "Patroni: bootstrap",
-     false, [](const Facts& f) { return absent(f) && f.another_leads && f.rejoin.source_ready; },
+    {"clone", "Another member is the leader, and this member has no data. The data is cloned.",
+     "Patroni: bootstrap", false,
+     [](const Facts& f) { return absent(f) && f.another_leads && f.rejoin.source_ready; },
      [](const Facts& f, Decision& d) {
-         say(d, "The data is copied from {}.", f.rejoin.clone_source.text());
+         say(d, "Cloning the data from {}.", f.rejoin.clone_source.text());
          // A copy of this leader shares its history.
          d.memory.rewind = Memory::Rewind::not_needed;
          act(d, Clone{f.rejoin.clone_source});
      }},
 
-    {"bootstrap", "This member has won the race for the new cluster. It initializes the data directory.",
+    {"bootstrap", "This member won the race to bootstrap the cluster. It initializes the data directory.",
      "The first start", false,
      [](const Facts& f) { return absent(f) && f.unlocked && f.seen.initialize_mine; },
      [](const Facts& f, Decision& d) {
@@ -189,7 +190,7 @@ constexpr Rule kData[] = {
      [](const Facts& f) { return absent(f) && f.unlocked && !f.view.initialize_exists && has_been_led(f); },
      nothing},
 
-    {"race-to-initialize", "There is no cluster yet. This member tries to be the one that makes it.",
+    {"race-to-initialize", "There is no cluster yet. This member tries to claim the bootstrap.",
      "The first start", false,
      [](const Facts& f) {
          return absent(f) && f.unlocked && !f.view.initialize_exists && f.seen.self.may_bootstrap &&
@@ -198,7 +199,8 @@ constexpr Rule kData[] = {
      [](const Facts&, Decision& d) { act(d, TakeInitialize{}); }},
 
     {"clone-without-a-leader",
-     "Nobody leads, but the configuration has a method that copies the data without a leader. It is used.",
+     "There is no leader, but a replica creation method is configured that does not need one. That method is "
+     "used.",
      "Patroni: bootstrap", false,
      [](const Facts& f) {
          return absent(f) && f.unlocked && f.view.initialize && f.seen.self.bootstrap_without_leader;
@@ -206,15 +208,15 @@ constexpr Rule kData[] = {
      [](const Facts&, Decision& d) { act(d, Clone{}); }},
 
     {"waiting-for-a-leader",
-     "There is no data here and nobody to copy it from. The agent waits for a leader.", "Patroni: bootstrap",
-     false, [](const Facts& f) { return absent(f) || incomplete(f); }, nothing},
+     "This member has no data, and there is no member to clone from. The agent waits for a leader.",
+     "Patroni: bootstrap", false, [](const Facts& f) { return absent(f) || incomplete(f); }, nothing},
 
     {"system-id-mismatch",
-     "The data directory belongs to another cluster. The agent does nothing for this one.",
+     "The data directory belongs to another cluster. The agent does not join this cluster.",
      "Patroni: _run_cycle", true, [](const Facts& f) { return f.wrong_system; },
      [](const Facts& f, Decision& d) {
-         say(d, "The data directory has the system identifier {}, and the cluster has {}.",
-             f.system_id->value(), f.view.initialize->value());
+         say(d, "The data directory has system identifier {}, but the cluster has {}.", f.system_id->value(),
+             f.view.initialize->value());
          if (f.primary && f.lock_recorded && !f.paused) return act(d, Stop{StopKind::immediate});
          if (!f.primary) release_lock(f, d);
          if (!f.paused) act(d, Exit{"cannot join the cluster: " + d.text});
@@ -226,7 +228,7 @@ constexpr Rule kData[] = {
      [](const Facts& f) { return f.down && f.data_valid && !f.seen.pg.control; }, keep_lock},
 
     {"adopt-the-data-directory",
-     "There is an instance here and no cluster in the store. This instance becomes the cluster.",
+     "This member has an instance, and the store has no cluster. The instance is registered as the cluster.",
      "Patroni: _run_cycle", false,
      [](const Facts& f) {
          bool free = !f.view.initialize_exists || f.seen.initialize_mine;
@@ -247,8 +249,8 @@ constexpr Rule kData[] = {
      }},
 
     {"not-initialized",
-     "There is an instance here and no cluster in the store. The member that has the primary must register "
-     "it first.",
+     "This member has an instance, and the store has no cluster. The member that runs the primary must "
+     "register the cluster first.",
      "Patroni: _run_cycle", false, not_initialized, nothing},
 };
 

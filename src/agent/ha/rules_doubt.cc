@@ -48,14 +48,15 @@ void ask_witnesses(const Facts& f, Decision& d) {
 void wait_for_witnesses(const Facts& f, Decision& d) {
     if (f.doubt.primary)
         say(d,
-            "The store has lost records, and {} still runs as a primary. It puts the store right, unless it "
-            "uses another one: compare the scope, the namespace and the store in the files of both members.",
+            "The store has lost records, and {} is still running as a primary. It will restore them, unless "
+            "it uses another store: compare the scope, namespace and store in the configuration of both "
+            "members.",
             f.doubt.primary->text());
     else if (!f.doubt.missing.empty())
         say(d,
             "The store has lost records, and {0} may know of a later leader or have commits that are missing "
-            "here. Start {0} with its data and the same store. If it is gone for good, ask for a failover to "
-            "the member with the most data (pgherd ctl failover --candidate NAME).",
+            "here. Start {0} with its data and the same store. If it is permanently lost, fail over to the "
+            "member with the most data (pgherd ctl failover --candidate NAME).",
             f.doubt.missing.front().text());
     d.needs_operator = f.doubt.leases_ended;
     keep_lock(f, d);
@@ -65,43 +66,45 @@ void wait_for_witnesses(const Facts& f, Decision& d) {
 
 constexpr Rule kDoubt[] = {
     {"replaced-before-the-loss",
-     "The store has lost records, and a member recalls that the lock was taken from this primary before "
-     "that. It is stopped at once.",
+     "The store has lost records, and a member reports that this primary had lost the lock before that. It "
+     "is stopped immediately.",
      "When the store has lost its records", false, [](const Facts& f) { return f.doubt.replaced; },
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
     {"lock-of-a-doubtful-store",
-     "The store has lost records, so only a primary that still runs may have the lock. It is given back.",
+     "The store has lost records, so only a running primary may hold the lock. The lock is released.",
      "When the store has lost its records", false,
      [](const Facts& f) { return f.lock_recorded && (f.down || f.standby); }, release_lock},
 
     {"old-records-are-deleted",
-     "The store has lost records. The agent notes that there, and deletes what may name a former leader.",
+     "The store has lost records. The agent marks that in the store, and deletes records that may name a "
+     "former leader.",
      "When the store has lost its records", false, [](const Facts& f) { return !f.seen.doubt->swept; },
      [](const Facts& f, Decision& d) {
          if (f.entitled) wake_at(d, f.stop_at);
      }},
 
     {"nothing-is-left-of-the-cluster",
-     "The store is empty, and none of the recalled members has data any more. A new cluster may be created.",
+     "The store is empty, and none of the previously known members still has data. A new cluster may be "
+     "created.",
      "When the store has lost its records", false, [](const Facts& f) { return f.doubt.nobody_has_data; },
      [](const Facts&, Decision& d) { act(d, ForgetCluster{}); }},
 
     {"start-to-be-asked",
-     "The store has lost records, and PostgreSQL is down. Unless the cluster is paused it starts as a "
-     "standby, so that the others can ask this member.",
+     "The store has lost records, and PostgreSQL is down. Unless the cluster is paused, it starts as a "
+     "standby, so that the others can query this member.",
      "When the store has lost its records", false, [](const Facts& f) { return takes_part(f) && f.down; },
      start_as_before},
 
     {"wait-for-the-recalled-members",
-     "The store has lost records. Nobody takes over until the earlier leases have ended and all who may "
-     "know of a later leader have answered, or an administrator asks for a failover.",
+     "The store has lost records. No member takes over until the earlier leases have expired and every "
+     "member that may know of a later leader has responded, or an administrator requests a failover.",
      "When the store has lost its records", true,
      [](const Facts& f) { return takes_part(f) && !f.doubt.settled; }, wait_for_witnesses},
 
     {"another-puts-the-store-right",
-     "The store has lost records. Another member has the lock or recalls a newer configuration, so that one "
-     "writes them again.",
+     "The store has lost records. Another member holds the lock or has a newer configuration, so that member "
+     "restores them.",
      "When the store has lost its records", false,
      [](const Facts& f) {
          const bool role_unknown = !f.primary && !f.standby;
@@ -110,7 +113,8 @@ constexpr Rule kDoubt[] = {
      wait_for_witnesses},
 
     {"primary-takes-the-lock-again",
-     "The store has lost records, and nobody has replaced the primary here. It takes the lock again.",
+     "The store has lost records, and the local primary has not been replaced. This member reacquires the "
+     "lock.",
      "When the store has lost its records", false,
      [](const Facts& f) { return takes_part(f) && f.primary && !f.lock_held; },
      [](const Facts& f, Decision& d) {
@@ -120,7 +124,7 @@ constexpr Rule kDoubt[] = {
      }},
 
     {"put-the-store-right",
-     "The store has lost records, and this member knows the newest ones. It writes them again.",
+     "The store has lost records, and this member has the latest copy of them. It restores them.",
      "When the store has lost its records", false, takes_part,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -132,20 +136,20 @@ void stay_with_upstream(const Facts& f, Decision& d) {
     const std::string& address = f.seen.former_upstream->address;
     if (f.doubt.upstream_leads && f.memory.leader_may_be_paused)
         say(d,
-            "The pause has ended, but {} still runs without the lock. This standby goes on following it. "
-            "Start the agent there and let it reach the store, or stop that server.",
+            "The cluster was resumed, but {} is still running without the lock. This standby keeps following "
+            "it. Start the agent there and make sure that it can reach the store, or stop that server.",
             address);
     else if (f.doubt.upstream_leads || (f.doubt.upstream_asked && f.seen.pg.streaming()))
         say(d,
-            "This standby follows {}, which runs but does not lead in this store. It goes on following. "
-            "Start the agent of the primary, or correct the scope, the namespace or the store in the file of "
-            "this member.",
+            "This standby follows {}, which is running but is not the leader in this store. It keeps "
+            "following. Start the primary's agent, or correct the scope, namespace or store in this member's "
+            "configuration.",
             address);
     else if (f.doubt.upstream_asked)
         say(d,
-            "This is a standby of {}, and the store does not know its cluster. Start the agent of the "
-            "primary, or correct the scope, the namespace or the store in the file of this member. If no "
-            "primary is left, ask for a failover (pgherd ctl failover --candidate {}).",
+            "This is a standby of {}, but its cluster is not registered in the store. Start the primary's "
+            "agent, or correct the scope, namespace or store in this member's configuration. If no primary "
+            "is left, request a failover (pgherd ctl failover --candidate {}).",
             address, join_command({f.self().text()}));
     d.needs_operator = f.doubt.upstream_asked;
     if (!f.doubt.upstream_asked || f.now - f.seen.upstream->at >= kAskFormerUpstreamAgain)
@@ -154,13 +158,13 @@ void stay_with_upstream(const Facts& f, Decision& d) {
 
 constexpr Rule kUpstream[] = {
     {"start-with-the-former-upstream",
-     "Nobody leads, and this standby is new to the store or a pause has just ended. PostgreSQL starts and "
-     "follows the server that it has followed before.",
+     "There is no leader, and this standby is new to the store or the cluster was just resumed. PostgreSQL "
+     "starts and follows its previous upstream server.",
      "A primary without the lock", true, [](const Facts& f) { return f.down; }, start_as_before},
 
     {"upstream-leads-elsewhere",
-     "This standby is new to the store, or a pause has just ended. It asks the server that it follows, and "
-     "does not take over beside a primary, or in a store that does not know the cluster.",
+     "This standby is new to the store, or the cluster was just resumed. It queries its upstream server, and "
+     "does not take over while a primary is running, or if the cluster is not registered in the store.",
      "A primary without the lock", true,
      [](const Facts& f) {
          const bool may_register = f.forced && !f.seen.pg.streaming();

@@ -11,14 +11,14 @@ const FailoverRequest* request(const Facts& f) {
 }
 
 void clear_request(const Facts& f, Decision& d, std::string_view why) {
-    say(d, "The request for another leader is deleted: {}.", why);
+    say(d, "The switchover or failover request is discarded: {}.", why);
     keep_lock(f, d);
     act(d, ClearRequest{f.request.wanted->modified});
 }
 
 // An empty name: to any member.
 void hand_over_to(const MemberName& candidate, const Facts& f, Decision& d) {
-    say(d, "PostgreSQL is stopped in order, to hand over to {}.",
+    say(d, "Shutting down PostgreSQL cleanly to switch over to {}.",
         candidate.empty() ? "any member" : candidate.text());
     stand_back_for(candidate, d);
     d.memory.returns_in_pause = f.paused;
@@ -37,9 +37,8 @@ bool full(const Facts& f) {
 
 constexpr Rule kLeader[] = {
     {"primary-lacks-acknowledged-commits",
-     "PostgreSQL was restarted here without the agent, and has less WAL than was acknowledged. It is stopped "
-     "at "
-     "once.",
+     "PostgreSQL was restarted outside the agent, and has less WAL than was acknowledged. It is stopped "
+     "immediately.",
      "A disk that has lost WAL", false, [](const Facts& f) { return f.primary && f.wal.behind_store; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -51,9 +50,9 @@ constexpr Rule kLeader[] = {
      }},
 
     {"leader-cannot-serve",
-     "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL "
-     "(its disk is full or hangs, for example). Another member can take over, so PostgreSQL is killed and "
-     "the lock released.",
+     "PostgreSQL is running as the primary, but has not responded or written WAL for a long time (for "
+     "example, its disk is full or hung). Another member can take over, so PostgreSQL is killed and the lock "
+     "is released.",
      "A primary that cannot serve", false,
      [](const Facts& f) { return f.unanswered && f.failover_known && f.failover_possible; },
      [](const Facts& f, Decision& d) {
@@ -63,8 +62,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"restart-a-hung-primary",
-     "For a long time the postmaster of this primary has let no client in, and nobody can take over. "
-     "PostgreSQL is killed, and then started again.",
+     "The postmaster of this primary has accepted no connections for a long time, and no member can take "
+     "over. PostgreSQL is killed and restarted.",
      "A primary that cannot serve", true,
      [](const Facts& f) {
          return f.unanswered && f.failover_known && f.seen.pg.logins == Logins::unanswered;
@@ -75,8 +74,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"ask-who-could-serve",
-     "PostgreSQL runs here as the primary, but for a long time it has not answered or has written no WAL. "
-     "The other members are asked whether one of them can take over.",
+     "PostgreSQL is running as the primary, but has not responded or written WAL for a long time. The other "
+     "members are asked whether one of them can take over.",
      "A primary that cannot serve", false, [](const Facts& f) { return f.unanswered && f.race.ask_again; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -84,13 +83,14 @@ constexpr Rule kLeader[] = {
      }},
 
     {"leader-does-not-answer",
-     "PostgreSQL runs, but it has not said whether it is a primary. The agent waits and keeps the lock.",
+     "PostgreSQL is running, but has not reported whether it is a primary. The agent waits and keeps the "
+     "lock.",
      "A primary that cannot serve", false, [](const Facts& f) { return !f.primary && !f.standby; },
      keep_lock},
 
     {"standby-cluster-stops-its-primary",
      "The cluster has become a standby cluster. Its primary is stopped, so that it can follow the remote "
-     "one.",
+     "primary.",
      "Patroni: process_healthy_cluster", false,
      [](const Facts& f) { return f.standby_cluster && f.primary && !f.paused; },
      [](const Facts& f, Decision& d) {
@@ -99,12 +99,12 @@ constexpr Rule kLeader[] = {
      }},
 
     {"request-makes-no-sense",
-     "This leader cannot do what an operator has asked for. The request is deleted.",
+     "The leader cannot carry out an administrator's request. The request is discarded.",
      "Patroni: process_manual_failover_from_leader", false,
      [](const Facts& f) { return request(f) && f.request.clear; },
      [](const Facts& f, Decision& d) { clear_request(f, d, f.request.clear_why); }},
 
-    {"request-waits-for-its-time", "A switchover is scheduled. This member leads until then.",
+    {"request-waits-for-its-time", "A switchover is scheduled. This member remains the leader until then.",
      "Patroni: process_manual_failover_from_leader", false,
      [](const Facts& f) { return request(f) && !f.request.due; },
      [](const Facts& f, Decision& d) {
@@ -114,8 +114,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"checkpoint-before-switchover",
-     "A switchover is due, and another member can take over. PostgreSQL writes a checkpoint while clients "
-     "still go on, so that it stops quickly afterwards.",
+     "A switchover is due, and another member can take over. PostgreSQL runs a checkpoint while still "
+     "serving clients, so that it shuts down quickly afterwards.",
      "A planned switchover", false,
      [](const Facts& f) {
          return f.primary && request(f) && f.checkpoint_first && f.request.answered && f.request.possible;
@@ -123,8 +123,8 @@ constexpr Rule kLeader[] = {
      make_checkpoint},
 
     {"switchover-waits-for-poolers",
-     "A switchover is due, and another member can take over. First the poolers get a moment to let "
-     "transactions end and to hold their clients.",
+     "A switchover is due, and another member can take over. The poolers first get a moment to finish "
+     "transactions and pause their clients.",
      "A planned switchover", false,
      [](const Facts& f) {
          const bool begun = f.memory.poolers_asked.has_value();
@@ -143,8 +143,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"candidate-catches-up",
-     "A switchover is due, and the candidate has not answered yet, or has not received and replayed the "
-     "primary's WAL. It is asked again.",
+     "A switchover is due, and the candidate has not responded yet, or has not received and replayed the "
+     "primary's WAL. It is queried again.",
      "A planned switchover", false,
      [](const Facts& f) { return request(f) && !f.request.possible && f.request.may_become_possible; },
      [](const Facts& f, Decision& d) {
@@ -152,36 +152,36 @@ constexpr Rule kLeader[] = {
          ask_peers_again(f, d);
      }},
 
-    {"no-candidate", "A switchover is due, but nobody can take over. The request is deleted.",
+    {"no-candidate", "A switchover is due, but no member can take over. The request is discarded.",
      "Patroni: process_manual_failover_from_leader", false,
      [](const Facts& f) { return request(f) && !f.request.possible; },
      [](const Facts& f, Decision& d) {
-         clear_request(f, d, f.request.obstacle.empty() ? "nobody is fit to take over" : f.request.obstacle);
+         clear_request(
+             f, d, f.request.obstacle.empty() ? "no member is eligible to take over" : f.request.obstacle);
      }},
 
     {"switchover-in-a-standby-cluster",
-     "A switchover is due in a standby cluster, and another member can take over. Nothing is written here, "
-     "so "
-     "PostgreSQL runs on, and the lock is released.",
+     "A switchover is due in a standby cluster, and another member can take over. This server is read-only, "
+     "so PostgreSQL keeps running, and the lock is released.",
      "A planned switchover", false, [](const Facts& f) { return request(f) && f.standby_cluster; },
      [](const Facts& f, Decision& d) {
          stand_back_for(f.request.wanted->candidate, d);
          release_lock(f, d);
      }},
 
-    {"switchover", "A switchover is due, and another member can take over. PostgreSQL is stopped in order.",
+    {"switchover", "A switchover is due, and another member can take over. PostgreSQL is shut down cleanly.",
      "A planned switchover", false, [](const Facts& f) { return request(f) != nullptr; }, hand_over},
 
     {"full-disk-hands-over",
-     "Hardly any room is left on the disk of this primary, and a member that has room can take over. "
-     "PostgreSQL is stopped in order while it still can.",
+     "The disk of this primary is almost full, and a member with free space can take over. PostgreSQL is "
+     "shut down cleanly while that is still possible.",
      "A primary that cannot serve", false,
      [](const Facts& f) { return full(f) && !f.paused && f.failover_known && f.room_elsewhere; },
      [](const Facts& f, Decision& d) { hand_over_to({}, f, d); }},
 
     {"full-disk-stays",
-     "Hardly any room is left on the disk of this primary. It goes on until a member that has room can take "
-     "over. An operator must make room here, or on the disk of a standby.",
+     "The disk of this primary is almost full. It keeps running until a member with free space can take "
+     "over. An administrator must free up space here or on a standby.",
      "A primary that cannot serve", false, full,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -191,27 +191,28 @@ constexpr Rule kLeader[] = {
      }},
 
     {"leading-beside-a-stranger",
-     "This member leads. A receiver that is no member uses the name of a standby, which cannot be "
-     "synchronous until an administrator has renamed that receiver.",
+     "This member is the leader. A WAL receiver that is not a member uses the name of a standby, which "
+     "cannot be synchronous until an administrator renames that receiver.",
      "Who counts as a member", false, [](const Facts& f) { return !f.impersonated.empty(); },
      [](const Facts& f, Decision& d) {
          say(d,
-             "A WAL receiver that is no member is connected under the name of {0}, so {0} cannot be "
-             "synchronous. Find it in pg_stat_replication, and give it another application_name.",
+             "A WAL receiver that is not a member is connected under the name of {0}, so {0} cannot be "
+             "synchronous. Find it in pg_stat_replication, and give it a different application_name.",
              f.impersonated.front().text());
          keep_lock(f, d);
          wake_at(d, f.stop_at);
          d.needs_operator = true;
      }},
 
-    {"leading", "This member leads. It keeps the lock.", "The lease and the guard", false,
+    {"leading", "This member is the leader. It keeps the lock.", "The lease and the guard", false,
      [](const Facts& f) { return f.primary; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          wake_at(d, f.stop_at);
      }},
 
-    {"follow-the-remote-primary", "This member leads a standby cluster. It is pointed to the remote primary.",
+    {"follow-the-remote-primary",
+     "This member is the standby leader. It is configured to follow the remote primary.",
      "Patroni: enforce_follow_remote_member", false,
      [](const Facts& f) { return f.standby_cluster && !f.rejoin.follows && !f.backed_off; },
      [](const Facts& f, Decision& d) {
@@ -220,8 +221,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"diverged-from-the-remote-primary",
-     "This member leads a standby cluster and has WAL that the remote primary lacks. It is stopped for a "
-     "rewind.",
+     "This member is the standby leader and has WAL that the remote primary does not have. It is stopped for "
+     "a rewind.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
@@ -233,8 +234,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"compare-with-the-remote-primary",
-     "This member leads a standby cluster, and nothing streams. The remote primary is asked where the "
-     "histories have parted.",
+     "This member is the standby leader, but is not streaming. The remote primary is asked where the "
+     "timelines diverged.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.rejoin.remote && f.memory.rewind == Memory::Rewind::check && !f.seen.pg.streaming() &&
@@ -245,7 +246,7 @@ constexpr Rule kLeader[] = {
          act(d, AskUpstream{});
      }},
 
-    {"leading-a-standby-cluster", "This member leads a standby cluster. It keeps the lock.",
+    {"leading-a-standby-cluster", "This member is the standby leader. It keeps the lock.",
      "Patroni: enforce_follow_remote_member", false, [](const Facts& f) { return f.standby_cluster; },
      keep_lock},
 };
@@ -279,8 +280,8 @@ bool waits_for_wal_in_vain(const Facts& f) {
 
 constexpr Rule kDuties[] = {
     {"ask-who-hears-the-leader",
-     "This member does not hear the leader. It asks the others whether they do, and the leader's PostgreSQL "
-     "whether it runs.",
+     "This member is receiving no heartbeats from the leader. It checks whether the other members are, and "
+     "whether the leader's PostgreSQL is running.",
      "Before the lease ends", false,
      [](const Facts& f) { return f.takeover.misses_leader && !f.takeover.leader_is_gone; },
      [](const Facts& f, Decision& d) {
@@ -294,23 +295,25 @@ constexpr Rule kDuties[] = {
      }},
 
     {"ask-who-would-serve-sooner",
-     "The primary has crashed, and a failover would lose no commit. The standbys are asked how far they are.",
+     "The primary has crashed, and a failover would lose no commits. The standbys are asked for their WAL "
+     "positions.",
      "A crash of the primary", false, [](const Facts& f) { return f.succession.ask_due; },
      [](const Facts& f, Decision& d) { act(d, AskPeers{f.view.sync.standbys, true}); }},
 
     {"nobody-has-enough-wal",
-     "Nobody has led for half a minute, and this member lacks WAL or may do so. It calls for an "
-     "administrator.",
+     "There has been no leader for 30 seconds, and this member is or may be missing WAL. It requests manual "
+     "intervention.",
      "A disk that has lost WAL", false, waits_for_wal_in_vain,
      [](const Facts&, Decision& d) {
          if (std::exchange(d.needs_operator, true)) return;
          d.text +=
-             " Start the missing members. If they are lost for good, run pgherd ctl failover --candidate "
+             " Start the missing members. If they are permanently lost, run pgherd ctl failover --candidate "
              "for the member with the most WAL, which may lose commits.";
      }},
 
     {"hurry-the-replay",
-     "This standby may be promoted soon, and its replay stands still. What holds it up is ended.",
+     "This standby may be promoted soon, and its WAL replay is stalled. Whatever blocks replay is "
+     "terminated.",
      "A standby that cannot serve", false, is_wanted_and_held,
      [](const Facts& f, Decision& d) {
          act(d, HurryReplay{});
@@ -318,8 +321,8 @@ constexpr Rule kDuties[] = {
      }},
 
     {"ask-whether-it-could-stream",
-     "For a while this standby has neither streamed nor replayed. The leader is asked whether it would let "
-     "it stream.",
+     "This standby has neither streamed nor replayed WAL for a while. It checks whether the leader would "
+     "accept its replication connection.",
      "A standby that cannot serve", false,
      [](const Facts& f) {
          return f.stuck.ask_leader && (!f.seen.upstream || f.now - f.seen.upstream->at >= kCompareAgain);
@@ -327,8 +330,8 @@ constexpr Rule kDuties[] = {
      [](const Facts& f, Decision& d) { act(d, AskUpstream{f.leader}); }},
 
     {"end-the-synchronous-set",
-     "This member leads a standby cluster, which acknowledges no commits. It empties the record of the "
-     "synchronous set, which would otherwise be outdated when the cluster is promoted.",
+     "This member is the leader of a standby cluster, which acknowledges no commits. It clears the record of "
+     "the synchronous set, which would otherwise be stale when the cluster is promoted.",
      "Synchronous standbys", false,
      [](const Facts& f) {
          return f.lock_held && f.seen.store_ok && !f.seen.doubt && f.standby_cluster && f.standby &&
@@ -337,8 +340,8 @@ constexpr Rule kDuties[] = {
      [](const Facts& f, Decision& d) { act(d, WriteSync{{.modified = f.view.sync.modified}}); }},
 
     {"failsafe-round",
-     "The store has not answered for a third of the lease. The leader asks the other members whether it "
-     "may go on without the store.",
+     "The store has been unreachable for a third of the lease. The leader asks the other members whether it "
+     "may continue without the store.",
      "When the store is silent", false,
      [](const Facts& f) {
          bool due = !f.memory.failsafe_asked || f.now - *f.memory.failsafe_asked >= kAskAgain;
@@ -356,8 +359,7 @@ constexpr Rule kDuties[] = {
          wake_at(d, f.now + kAskAgain);
      }},
 
-    {"write-initialize",
-     "The store has lost the system identifier of the cluster. The leader writes it again.",
+    {"write-initialize", "The store has lost the cluster's system identifier. The leader writes it again.",
      "Patroni: _run_cycle", false,
      [](const Facts& f) {
          return f.lock_held && f.seen.store_ok && !f.view.initialize && f.data_valid && f.system_id;
@@ -377,8 +379,8 @@ constexpr Rule kDuties[] = {
      [](const Facts&, Decision& d) { act(d, WriteConfig{}); }},
 
     {"record-timeline",
-     "The leader is on a timeline that was not claimed (PostgreSQL was promoted by hand, for example). It "
-     "records the number.",
+     "The leader is on a timeline that was not claimed (PostgreSQL was promoted manually, for example). It "
+     "records the timeline.",
      "Timelines", false,
      [](const Facts& f) {
          return leads(f) && f.position.timeline.value > 1 && f.position.timeline > f.view.claim.timeline;
@@ -386,8 +388,8 @@ constexpr Rule kDuties[] = {
      [](const Facts& f, Decision& d) { act(d, ClaimTimeline{f.position.timeline, f.restored}); }},
 
     {"record-restore",
-     "The leader runs with restored data, or an operator has put the data from before a restore back. The "
-     "leader records it, so that nobody takes over with other data.",
+     "The leader is running with restored data, or an administrator has put back the data from before a "
+     "restore. The leader records that, so that no member takes over with different data.",
      "A restore", false,
      [](const Facts& f) {
          return leads(f) && !f.busy && f.position.timeline <= f.view.claim.timeline &&
@@ -395,7 +397,7 @@ constexpr Rule kDuties[] = {
      },
      [](const Facts& f, Decision& d) { act(d, ClaimTimeline{f.view.claim.timeline, f.restored}); }},
 
-    {"synchronous-step", "The leader takes the synchronous set one safe step further.",
+    {"synchronous-step", "The leader makes the next safe change to the synchronous set.",
      "Synchronous standbys", false,
      [](const Facts& f) {
          // While the leader depends on confirmations in failsafe mode, the record that they are about must

@@ -13,33 +13,34 @@ bool held_by_its_disk(const Facts& f) {
 
 std::string_view what_goes_on(Operation operation) {
     switch (operation) {
-        case Operation::bootstrap: return "A new cluster is being made here.";
-        case Operation::clone: return "The data is being copied from another member.";
+        case Operation::bootstrap: return "A new cluster is being initialized.";
+        case Operation::clone: return "The data is being cloned from another member.";
         case Operation::start: return "PostgreSQL is being started.";
         case Operation::stop: return "PostgreSQL is being stopped.";
         case Operation::promote: return "PostgreSQL is being promoted.";
-        case Operation::follow: return "PostgreSQL is being told whom to follow.";
-        case Operation::rewind: return "pg_rewind takes back what the leader does not have.";
+        case Operation::follow: return "PostgreSQL is being reconfigured to follow another server.";
+        case Operation::rewind: return "pg_rewind is undoing changes that the leader does not have.";
         case Operation::quarantine: return "The data directory is being moved aside.";
         case Operation::restart: return "PostgreSQL is being restarted.";
-        case Operation::reload: return "PostgreSQL reads its new settings.";
+        case Operation::reload: return "PostgreSQL is reloading its configuration.";
         case Operation::archive: return "The last WAL files of the former primary are being archived.";
         case Operation::upgrade: return "The data directory is being upgraded.";
-        case Operation::checkpoint: return "PostgreSQL writes a checkpoint.";
+        case Operation::checkpoint: return "PostgreSQL is running a checkpoint.";
     }
-    return "An operation of PostgreSQL is under way.";
+    return "A PostgreSQL operation is in progress.";
 }
 
 constexpr Rule kInFlight[] = {
     {"stop-does-not-end",
-     "The primary could not serve and was killed, but its processes are still there because their disk "
-     "hangs. The lock is not renewed any more, so that another member can lead.",
+     "The primary could not serve clients and was killed, but its processes have not exited because the disk "
+     "is hung. The lock is no longer renewed, so that another member can take over.",
      "A primary that cannot serve", false,
      [](const Facts& f) { return held_by_its_disk(f) && f.now >= f.seen.running->since + kUnfitStop; },
      nothing},
 
     {"operation-in-progress",
-     "An operation of PostgreSQL is under way. The agent waits for its end and keeps the lock if it has it.",
+     "A PostgreSQL operation is in progress. The agent waits for it to finish, and keeps the lock if it "
+     "holds it.",
      "Patroni: handle_long_action_in_progress", false, [](const Facts&) { return true; },
      [](const Facts& f, Decision& d) {
          d.text = what_goes_on(f.seen.running->operation);
@@ -55,12 +56,12 @@ constexpr Rule kUnread[] = {
 };
 
 constexpr Rule kSilence[] = {
-    {"store-silent-while-paused", "The store does not answer, and the cluster is paused. Nothing changes.",
+    {"store-silent-while-paused", "The store is unreachable, and the cluster is paused. No action is taken.",
      "Patroni: _handle_dcs_error", false, [](const Facts& f) { return f.paused; }, keep_lock},
 
     {"store-silent-leader",
-     "The store does not answer, but this member still has the right to lead. It stays the primary and keeps "
-     "trying to renew its lease.",
+     "The store is unreachable, but this member is still entitled to be the leader. It remains the primary "
+     "and keeps trying to renew its lease.",
      "When the store is silent", false, [](const Facts& f) { return f.primary && f.entitled; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -68,8 +69,8 @@ constexpr Rule kSilence[] = {
      }},
 
     {"store-silent-former-leader",
-     "The store does not answer, and the former primary is stopped. It starts as a standby that follows "
-     "nobody, so that clients can read.",
+     "The store is unreachable, and the former primary is stopped. It starts as a standby without an "
+     "upstream server, so that clients can read.",
      "Patroni: _handle_dcs_error", false,
      [](const Facts& f) {
          return f.down && f.data_valid && f.seen.pg.control && f.memory.was_primary && !f.backed_off &&
@@ -78,8 +79,8 @@ constexpr Rule kSilence[] = {
      [](const Facts&, Decision& d) { act(d, StartStandby{}); }},
 
     {"store-silent-crashed-standby",
-     "The store does not answer, and the standby here has crashed. It starts again with the upstream that it "
-     "had.",
+     "The store is unreachable, and this standby has crashed. It is restarted with its previous upstream "
+     "server.",
      "When the store is silent", false,
      [](const Facts& f) {
          const bool follows =
@@ -89,15 +90,14 @@ constexpr Rule kSilence[] = {
      },
      [](const Facts&, Decision& d) { act(d, StartStandby{former_upstream()}); }},
 
-    {"store-silent", "The store does not answer, so nothing can be decided. Everything stays as it is.",
+    {"store-silent", "The store is unreachable, so no decision can be made. No action is taken.",
      "When the store is silent", false, [](const Facts&) { return true; }, keep_lock},
 };
 
 constexpr Rule kTransition[] = {
     {"point-a-starting-standby-to-the-leader",
-     "The start of this standby has timed out, and it may be waiting for WAL that it lacks. It is pointed to "
-     "the "
-     "leader.",
+     "This standby timed out while starting, and may be waiting for missing WAL. It is configured to follow "
+     "the leader.",
      "A disk that has lost WAL", false,
      [](const Facts& f) {
          return f.starting && f.seen.pg.standby_configured && f.memory.failed_starts > 0 && !f.paused &&
@@ -109,14 +109,14 @@ constexpr Rule kTransition[] = {
          act(d, Follow{f.rejoin.upstream});
      }},
 
-    {"starting", "PostgreSQL is starting. The agent waits and keeps the lock if it has it.",
+    {"starting", "PostgreSQL is starting. The agent waits, and keeps the lock if it holds it.",
      "Patroni: handle_starting_instance", false, [](const Facts& f) { return f.starting; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (f.start_deadline && !f.start_expired) wake_at(d, *f.start_deadline);
      }},
 
-    {"stopping", "PostgreSQL is stopping. The lock is kept until nothing can be written any more.",
+    {"stopping", "PostgreSQL is stopping. The lock is kept until writes are no longer possible.",
      "Patroni: demote", false, [](const Facts&) { return true; }, keep_lock},
 };
 

@@ -20,11 +20,12 @@ void claim_unused_timeline(const Facts& f, Decision& d) {
 }
 
 constexpr Rule kPromotion[] = {
-    {"must-not-promote", "This member has the lock, but its tags forbid it to lead. It gives the lock back.",
+    {"must-not-promote",
+     "This member holds the lock, but its tags prevent its promotion. It releases the lock.",
      "Who may take the lock", false, [](const Facts& f) { return !f.seen.self.may_lead; }, release_lock},
 
     {"promotion-failed",
-     "The promotion failed. This member gives the lock back and leaves it to others for a while.",
+     "The promotion failed. This member releases the lock and leaves it to other members for a while.",
      "Patroni: is_healthiest_node", false,
      [](const Facts& f) {
          return f.memory.pre_promote_failed && f.now < *f.memory.pre_promote_failed + f.seen.config.ttl;
@@ -32,14 +33,14 @@ constexpr Rule kPromotion[] = {
      release_lock},
 
     {"won-on-an-old-picture",
-     "Another member has led between this member's last news and its winning of the lock. It gives the lock "
-     "back and looks again.",
+     "Another member was the leader between this member's last read of the store and its acquiring the lock. "
+     "It releases the lock and re-evaluates.",
      "Who may take the lock", true, [](const Facts& f) { return f.won_on_old_news; }, release_lock,
      "no-promotion-with-less-wal"},
 
     {"check-the-store-before-promotion",
-     "This member has found the lock in the store without asking anybody, or another member recalls newer "
-     "records than it sees. It makes sure that the store was not restored from a snapshot.",
+     "This member found that it holds the lock without having queried any member, or another member knows of "
+     "newer records than it sees. It verifies that the store was not restored from a snapshot.",
      "When the store has lost its records", true,
      [](const Facts& f) { return f.memory.lock_unchecked || f.seen.peer_knows_more; },
      [](const Facts& f, Decision& d) {
@@ -49,12 +50,13 @@ constexpr Rule kPromotion[] = {
      "compare-before-promotion"},
 
     {"lease-too-short-to-promote",
-     "The lease ends too soon for a promotion. The agent waits for its renewal.", "The lease and the guard",
-     false, [](const Facts& f) { return f.lock_held && f.now >= f.stop_at; }, keep_lock},
+     "The lease expires too soon for a promotion. The agent waits for it to be renewed.",
+     "The lease and the guard", false, [](const Facts& f) { return f.lock_held && f.now >= f.stop_at; },
+     keep_lock},
 
     {"not-beside-a-failsafe-leader",
-     "This member has the lock, but the last leader may go on without the store. It asks the synchronous set "
-     "again, or gives the lock back.",
+     "This member holds the lock, but the last leader may still be running without the store. It queries the "
+     "synchronous set again, or releases the lock.",
      "When the store is silent", true,
      [](const Facts& f) {
          return f.failsafe_leader_lives || f.race.failsafe_forbids || f.race.voters_may_keep_leader;
@@ -68,8 +70,8 @@ constexpr Rule kPromotion[] = {
      "failsafe-leader-lives,failsafe-forbids,voters-may-keep-the-last-leader"},
 
     {"recruited-in-vain",
-     "Too few members of the synchronous set have left the former leader, and its lease has ended meanwhile. "
-     "This member gives the lock back, so that all compare themselves anew.",
+     "Too few members of the synchronous set have disconnected from the former leader, whose lease has now "
+     "expired. This member releases the lock, so that the election is repeated.",
      "Before the lease ends", false,
      [](const Facts& f) {
          return f.takeover.must_recruit && !f.takeover.recruited && f.now >= *f.seen.former_leader_until;
@@ -77,8 +79,8 @@ constexpr Rule kPromotion[] = {
      release_lock},
 
     {"leave-before-promotion",
-     "This member has taken the lock from a leader that may still have its lease. Its PostgreSQL stops to "
-     "receive from that one.",
+     "This member took the lock from a leader whose lease may still be valid. Its PostgreSQL stops receiving "
+     "WAL from that leader.",
      "Before the lease ends", false,
      [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.has_left; },
      [](const Facts& f, Decision& d) {
@@ -87,8 +89,8 @@ constexpr Rule kPromotion[] = {
      }},
 
     {"recruit-before-promotion",
-     "The former leader may still have its lease. This member waits until so many members of the synchronous "
-     "set have left it that it can acknowledge no commit.",
+     "The former leader's lease may still be valid. This member waits until enough members of the "
+     "synchronous set have disconnected from it that it cannot acknowledge commits.",
      "Before the lease ends", true,
      [](const Facts& f) { return f.takeover.must_recruit && !f.takeover.recruited; },
      [](const Facts& f, Decision& d) {
@@ -99,8 +101,8 @@ constexpr Rule kPromotion[] = {
      }},
 
     {"fetch-before-promotion",
-     "A member of the synchronous set has left the former leader with more WAL. This member fetches it from "
-     "there first.",
+     "A member of the synchronous set disconnected from the former leader with more WAL. This member fetches "
+     "that WAL first.",
      "Before the lease ends", true, [](const Facts& f) { return f.takeover.ahead.has_value(); },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -110,14 +112,14 @@ constexpr Rule kPromotion[] = {
      "no-promotion-with-less-wal"},
 
     {"no-promotion-with-less-wal",
-     "This member has the lock, but the store or another member shows that it lacks WAL. It gives the lock "
-     "back.",
+     "This member holds the lock, but the store or another member shows that it is missing WAL. It releases "
+     "the lock.",
      "A disk that has lost WAL", true, [](const Facts& f) { return f.wal.ahead || f.wal.behind_store; },
      release_lock},
 
     {"compare-before-promotion",
-     "This member has the lock, but no proof that it has all acknowledged commits. All members are asked how "
-     "far their WAL goes, and those that are starting get time to tell.",
+     "This member holds the lock, but has no proof that it has all acknowledged commits. All members are "
+     "asked for their WAL positions, and those that are starting are given time to respond.",
      "A disk that has lost WAL", true,
      [](const Facts& f) { return f.wal.suspect && (!f.wal.compared || f.wal.awaits); },
      [](const Facts& f, Decision& d) {
@@ -126,8 +128,8 @@ constexpr Rule kPromotion[] = {
      }},
 
     {"synchronous-set-before-promotion",
-     "Before the promotion this member takes over the synchronous set, so that no other member of it can be "
-     "promoted, too.",
+     "Before promotion, this member takes over the synchronous set, so that no other member of the set can "
+     "be promoted as well.",
      "Synchronous standbys", true, [](const Facts& f) { return f.before_promotion.has_value(); },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -136,15 +138,14 @@ constexpr Rule kPromotion[] = {
          if (!f.timeline_claimed && !f.off("timeline-before-promotion")) claim_unused_timeline(f, d);
      }},
 
-    {"timeline-before-promotion",
-     "Before the promotion this member claims a timeline number that nobody has used.", "Timelines", true,
-     [](const Facts& f) { return !f.timeline_claimed; },
+    {"timeline-before-promotion", "Before promotion, this member claims an unused timeline ID.", "Timelines",
+     true, [](const Facts& f) { return !f.timeline_claimed; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          claim_unused_timeline(f, d);
      }},
 
-    {"promote", "This member has the lock, and its PostgreSQL is a standby. It is promoted.",
+    {"promote", "This member holds the lock, and its PostgreSQL is a standby. It is promoted.",
      "A failover, round by round", false, [](const Facts&) { return true; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);

@@ -40,40 +40,40 @@ void start_as_a_standby(const Facts& f, Decision& d) {
 
 constexpr Rule kOwnLock[] = {
     {"guard-refuses",
-     "The store says that this member has the lock, but the guard does not take its deadline (a required "
-     "watchdog is missing, for example). The lock is given back.",
+     "The store lists this member as the lock holder, but the guard rejects the deadline (for example, a "
+     "required watchdog is missing). The lock is released.",
      "The lease and the guard", false,
      [](const Facts& f) { return !f.lock_held && !f.seen.watchdog_usable && !f.may_write; }, release_lock},
 
     {"own-lock-not-confirmed",
-     "The store says that this member has the lock, but no renewal has confirmed it yet. The lease is "
-     "renewed, and nothing is done that needs the lock.",
+     "The store lists this member as the lock holder, but no renewal has confirmed that yet. The lease is "
+     "renewed, and nothing that requires the lock is done.",
      "The lease and the guard", true, [](const Facts& f) { return !f.lock_held; }, keep_lock,
      "check-the-store-before-promotion"},
 };
 
 constexpr Rule kRecovery[] = {
     {"release-after-clean-stop",
-     "PostgreSQL has stopped for a switchover, and nothing can be written any more. The lock is released.",
+     "PostgreSQL has stopped for a switchover, and writes are no longer possible. The lock is released.",
      "A planned switchover", true, [](const Facts& f) { return f.memory.handing_over_to && f.clean; },
      release_lock},
 
     {"failover-after-a-crash",
-     "The primary crashed and is not started here again, and another member can take over. The lock is "
+     "The primary crashed and will not be restarted here, and another member can take over. The lock is "
      "released.",
      "Who may take the lock", false,
      [](const Facts& f) { return gives_up(f) && f.failover_known && f.failover_possible; }, release_lock},
 
     {"failover-to-an-earlier-timeline",
      "The primary crashed and cannot be started. Only standbys that have not reached its timeline can take "
-     "over. The lock is released, and what was written on this timeline may be lost.",
+     "over. The lock is released, and data written on this timeline may be lost.",
      "Who may take the lock", false,
      [](const Facts& f) { return cannot_start(f) && f.failover_known && f.failover_possible_with_loss; },
      release_lock},
 
     {"ask-before-failing-over",
-     "The primary crashed and should not be started here again. The other members are asked whether one of "
-     "them can take over.",
+     "The primary crashed and should not be restarted here. The other members are asked whether one of them "
+     "can take over.",
      "Who may take the lock", false, [](const Facts& f) { return gives_up(f) && !f.failover_known; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -81,8 +81,8 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"start-waits-for-the-standbys",
-     "The primary crashed. Before it recovers in place, the standbys get a moment to tell whether one of "
-     "them would serve sooner.",
+     "The primary crashed. Before it recovers in place, the standbys get a moment to report whether one of "
+     "them could take over sooner.",
      "A crash of the primary", false,
      [](const Facts& f) { return f.succession.start_waits_until.has_value(); },
      [](const Facts& f, Decision& d) {
@@ -90,8 +90,8 @@ constexpr Rule kRecovery[] = {
          wake_at(d, *f.succession.start_waits_until);
      }},
 
-    {"start-back-off", "The last start failed a moment ago. The agent waits before the next one.",
-     "Trying again", false, [](const Facts& f) { return f.backed_off; },
+    {"start-back-off", "The last start has just failed. The agent waits before retrying.", "Trying again",
+     false, [](const Facts& f) { return f.backed_off; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (gives_up(f)) ask_peers_again(f, d);
@@ -99,7 +99,7 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"archive-before-following",
-     "The cluster has become a standby cluster, and its primary has stopped in order. Its last WAL file is "
+     "The cluster has become a standby cluster, and its primary has shut down cleanly. Its last WAL file is "
      "archived, so that a successor that reads the archive gets everything.",
      "Patroni: demote", false, is_to_archive,
      [](const Facts& f, Decision& d) {
@@ -108,9 +108,9 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"ask-the-remote-primary",
-     "The cluster has become a standby cluster. PostgreSQL was a primary here and may have WAL that the "
-     "remote "
-     "one lacks, so that one is asked before anything starts. If it does not answer, PostgreSQL starts.",
+     "The cluster has become a standby cluster. This server was a primary and may have WAL that the remote "
+     "primary does not have, so the remote primary is queried first. If it does not respond, PostgreSQL "
+     "starts.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          const auto& answer = f.seen.upstream;
@@ -125,8 +125,8 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"rewind-to-the-remote-primary",
-     "This member leads a standby cluster and has WAL that the remote primary lacks. pg_rewind takes it "
-     "back.",
+     "This member is the standby leader and has WAL that the remote primary does not have. pg_rewind undoes "
+     "those changes.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind;
@@ -137,7 +137,7 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"read-the-wal-before-a-restart",
-     "This member has the lock, and PostgreSQL is down. Its WAL is checked before it starts.",
+     "This member holds the lock, and PostgreSQL is down. Its WAL is checked before it starts.",
      "A disk that has lost WAL", false,
      [](const Facts& f) { return !f.seen.stored_wal && !f.standby_cluster; },
      [](const Facts& f, Decision& d) {
@@ -146,7 +146,7 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"failover-after-a-loss-of-wal",
-     "The control file, the store or another member shows that the disk here has lost WAL. PostgreSQL stays "
+     "The control file, the store or another member shows that the local disk has lost WAL. PostgreSQL stays "
      "down, and the lock is released.",
      "A disk that has lost WAL", true,
      [](const Facts& f) {
@@ -156,7 +156,7 @@ constexpr Rule kRecovery[] = {
          say(d, "The disk of this member has lost WAL: it ends at {}, but {}. The lock is released.",
              to_string(f.wal.position.lsn),
              f.wal.rewritten    ? "it is not the WAL that was acknowledged"
-             : f.wal.incomplete ? "the data needs more"
+             : f.wal.incomplete ? "the data files require more"
              : f.wal.ahead      ? f.wal.ahead->text() + " has more"
                                 : "later commits were acknowledged");
          stand_back_for({}, d);
@@ -164,8 +164,8 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"compare-before-a-restart",
-     "The primary went down. Before it is started again, the other members are asked whether they have more "
-     "WAL than its disk.",
+     "The primary went down. Before it is restarted, the other members are asked whether they have more WAL "
+     "than it has on disk.",
      "A disk that has lost WAL", false,
      [](const Facts& f) {
          return may_start_in_place(f) && f.wal.position.timeline.known() && !f.wal.compared;
@@ -176,9 +176,9 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"restart-on-a-new-timeline",
-     "The primary went down, and a member that may have more WAL has not answered, or a later timeline has "
-     "been claimed. PostgreSQL starts as a "
-     "standby and is promoted, so that two histories cannot share a timeline.",
+     "The primary went down, and a member that may have more WAL has not responded, or a later timeline has "
+     "been claimed. PostgreSQL starts as a standby and is promoted, so that two histories cannot share a "
+     "timeline.",
      "A disk that has lost WAL", true,
      [](const Facts& f) {
          const bool was_further =
@@ -188,7 +188,7 @@ constexpr Rule kRecovery[] = {
      start_as_a_standby},
 
     {"start-in-place",
-     "The primary went down while this member had the lock. It is started again on the same timeline.",
+     "The primary went down while this member held the lock. It is restarted on the same timeline.",
      "Who may take the lock", false, may_start_in_place,
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -198,8 +198,8 @@ constexpr Rule kRecovery[] = {
      }},
 
     {"start-as-a-standby-first",
-     "This member has the lock, but its PostgreSQL has not been a primary under it. It starts as a standby "
-     "and is promoted later.",
+     "This member holds the lock, but its PostgreSQL has not run as a primary under this lock. It starts as "
+     "a standby and is promoted later.",
      "Patroni: recover", false, [](const Facts&) { return true; }, start_as_a_standby},
 };
 

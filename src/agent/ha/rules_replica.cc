@@ -19,8 +19,8 @@ bool kept_diverged(const Facts& f) {
 
 void hold_diverged(const Facts& f, Decision& d) {
     hold(d,
-         fmt::format("The data has WAL that {} lacks, pg_rewind cannot be used (it needs use_pg_rewind, and "
-                     "checksums or wal_log_hints)",
+         fmt::format("The data has WAL that {} does not have, pg_rewind cannot be used (it requires "
+                     "use_pg_rewind, and checksums or wal_log_hints)",
                      f.leader.text()),
          "remove_data_directory_on_diverged_timelines");
 }
@@ -49,13 +49,13 @@ void ask_upstream(const Facts& f, Decision& d) {
 
 constexpr Rule kRejoin[] = {
     {"quarantine-back-off",
-     "The data directory could not be moved aside a moment ago. The agent waits before it tries again.",
-     "Trying again", false, [](const Facts& f) { return f.backed_off && quarantine_failed(f); },
+     "Moving the data directory aside has just failed. The agent waits before retrying.", "Trying again",
+     false, [](const Facts& f) { return f.backed_off && quarantine_failed(f); },
      [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
 
     {"rejoin-waits-for-room",
-     "The data has parted from the leader's, and hardly any room is left on this member's disk. To mend or "
-     "to replace the data takes room, so it is kept until an operator has made some.",
+     "The data has diverged from the leader's, and this member's disk is almost full. Rewinding or "
+     "re-cloning requires space, so the data is kept until an administrator frees some.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          const bool to_mend =
@@ -65,7 +65,7 @@ constexpr Rule kRejoin[] = {
      [](const Facts&, Decision& d) { d.needs_operator = true; }},
 
     {"rewind-failed",
-     "pg_rewind failed. The data directory is moved aside, so that a copy of the leader's can replace it.",
+     "pg_rewind failed. The data directory is moved aside, so that it can be re-cloned from the leader.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.memory.rewind == RewindState::failed && f.seen.self.remove_data_on_rewind_failure;
@@ -73,27 +73,27 @@ constexpr Rule kRejoin[] = {
      [](const Facts&, Decision& d) { act(d, Quarantine{}); }},
 
     {"rewind-failed-hold",
-     "pg_rewind failed, and the configuration says to keep the data directory. An operator must reinitialize "
-     "this member.",
+     "pg_rewind failed, and the configuration requires keeping the data directory. An administrator must "
+     "reinitialize this member.",
      "Coming back as a standby", false, [](const Facts& f) { return f.memory.rewind == RewindState::failed; },
      [](const Facts& f, Decision& d) {
          hold(d, rewind_error(f), "remove_data_directory_on_rewind_failure");
      }},
 
     {"diverged-keep",
-     "The data has parted from the leader's, pg_rewind cannot be used, and the configuration says to keep "
-     "the data directory. An operator must reinitialize this member.",
+     "The data has diverged from the leader's, pg_rewind cannot be used, and the configuration requires "
+     "keeping the data directory. An administrator must reinitialize this member.",
      "Coming back as a standby", false, kept_diverged, hold_diverged},
 
     {"diverged-hold",
-     "The data has parted from the leader's, pg_rewind cannot be used, and nobody can be copied yet. The "
-     "data is kept, and the agent waits.",
+     "The data has diverged from the leader's, pg_rewind cannot be used, and no member is available to clone "
+     "from yet. The data is kept, and the agent waits.",
      "Coming back as a standby", false,
      [](const Facts& f) { return f.memory.rewind == RewindState::needed && !remedy(f); }, nothing},
 
     {"diverged-without-rewind",
-     "The data has parted from the leader's, and pg_rewind cannot be used. The data directory is moved "
-     "aside, so that a copy of the leader's can replace it.",
+     "The data has diverged from the leader's, and pg_rewind cannot be used. The data directory is moved "
+     "aside, so that it can be re-cloned from the leader.",
      "Coming back as a standby", false,
      [](const Facts& f) { return f.memory.rewind == RewindState::needed && !f.seen.self.can_rewind; },
      [](const Facts&, Decision& d) { act(d, Quarantine{}); }},
@@ -105,23 +105,23 @@ constexpr Rule kRejoin[] = {
      nothing, "diverged-standby"},
 
     {"rewind-back-off",
-     "The rewind could not be begun a moment ago. The agent waits before it tries again; after some attempts "
-     "it gives up.",
+     "The rewind has just failed to start. The agent waits before retrying, and gives up after several "
+     "attempts.",
      "Trying again", false,
      [](const Facts& f) {
          return f.memory.rewind == RewindState::needed && f.memory.failed_rewinds > 0 && f.backed_off;
      },
      [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
 
-    {"rewind", "The data has parted from the leader's. pg_rewind takes the difference back.",
+    {"rewind", "The data has diverged from the leader's. pg_rewind undoes the difference.",
      "Coming back as a standby", false, [](const Facts& f) { return f.memory.rewind == RewindState::needed; },
      [](const Facts& f, Decision& d) {
-         say(d, "pg_rewind takes back what {} does not have.", f.leader.text());
+         say(d, "Running pg_rewind to undo changes that {} does not have.", f.leader.text());
          act(d, Rewind{f.leader});
      }},
 
     {"start-because-the-leader-cannot",
-     "This member was the primary and has stopped in order. The new leader cannot start its PostgreSQL, so "
+     "This member was the primary and has shut down cleanly. The new leader cannot start its PostgreSQL, so "
      "this one starts as a standby and can take over.",
      "Who may take the lock", false,
      [](const Facts& f) {
@@ -131,8 +131,8 @@ constexpr Rule kRejoin[] = {
      [](const Facts& f, Decision& d) { act(d, StartStandby{f.rejoin.upstream}); }},
 
     {"ask-for-the-leaders-history",
-     "PostgreSQL was a primary here, or does not start as a standby, and may have WAL that the leader lacks. "
-     "The leader is asked where the timelines have parted, before anything starts.",
+     "This server was a primary, or fails to start as a standby, and may have WAL that the leader does not "
+     "have. Before it starts, the leader is asked where the timelines diverged.",
      "Coming back as a standby", true,
      [](const Facts& f) {
          bool does_not_start = f.memory.failed_starts > 0 && f.rejoin.ask_due;
@@ -140,22 +140,22 @@ constexpr Rule kRejoin[] = {
      },
      ask_upstream, "ask-before-following,ask-whether-it-could-stream"},
 
-    {"rejoin-back-off", "The last start failed a moment ago. The agent waits before the next one.",
-     "Trying again", false, [](const Facts& f) { return f.backed_off; },
+    {"rejoin-back-off", "The last start has just failed. The agent waits before retrying.", "Trying again",
+     false, [](const Facts& f) { return f.backed_off; },
      [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
 
-    {"start-as-a-standby", "Another member leads. PostgreSQL starts as its standby.",
+    {"start-as-a-standby", "Another member is the leader. PostgreSQL starts as its standby.",
      "Coming back as a standby", false, [](const Facts&) { return true; },
      [](const Facts& f, Decision& d) {
-         say(d, "PostgreSQL starts as a standby of {}.", f.leader.text());
+         say(d, "Starting PostgreSQL as a standby of {}.", f.leader.text());
          act(d, StartStandby{f.rejoin.upstream});
      }},
 };
 
 constexpr Rule kReplica[] = {
     {"leave-the-former-leader",
-     "The lock was taken from a leader that may still have its lease. This standby is in the synchronous set "
-     "and stops to receive from that one, which can acknowledge nothing then.",
+     "The lock was taken from a leader whose lease may still be valid. This standby is in the synchronous "
+     "set and stops receiving WAL from that leader, which then cannot acknowledge commits.",
      "Before the lease ends", false,
      [](const Facts& f) {
          const bool was_free = f.view.leader->created == f.view.leader->modified;
@@ -165,7 +165,7 @@ constexpr Rule kReplica[] = {
      },
      [](const Facts&, Decision& d) { act(d, Follow{}); }},
 
-    {"diverged-standby", "This standby has WAL that the leader lacks. It is stopped for a rewind.",
+    {"diverged-standby", "This standby has WAL that the leader does not have. It is stopped for a rewind.",
      "Coming back as a standby", true,
      [](const Facts& f) {
          return f.standby && f.memory.rewind == RewindState::needed && remedy(f) && !f.paused;
@@ -173,30 +173,32 @@ constexpr Rule kReplica[] = {
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::standby}); }},
 
     {"diverged-standby-keep",
-     "This standby has WAL that the leader lacks, pg_rewind cannot be used, and the configuration says to "
-     "keep its data. It goes on for readers until an operator reinitializes it.",
+     "This standby has WAL that the leader does not have, pg_rewind cannot be used, and the configuration "
+     "requires keeping its data. It keeps serving reads until an administrator reinitializes it.",
      "Coming back as a standby", false, [](const Facts& f) { return f.standby && kept_diverged(f); },
      hold_diverged},
 
     {"ask-before-following",
-     "There is a new leader. It is asked where the timelines have parted, before this standby follows it.",
+     "There is a new leader. Before this standby follows it, the leader is asked where the timelines "
+     "diverged.",
      "Coming back as a standby", true,
      [](const Facts& f) { return f.standby && f.memory.rewind == RewindState::check; }, ask_upstream,
      "ask-whether-it-could-stream"},
 
-    {"follow-the-leader", "This standby does not stream from the leader yet. It is pointed to it.",
+    {"follow-the-leader",
+     "This standby is not streaming from the leader yet. It is configured to follow the leader.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.standby && !f.rejoin.follows && !f.backed_off && f.memory.rewind != RewindState::needed;
      },
      [](const Facts& f, Decision& d) {
-         say(d, "This standby is pointed to the new leader {}.", f.leader.text());
+         say(d, "Configuring this standby to follow the new leader {}.", f.leader.text());
          act(d, Follow{f.rejoin.upstream});
      }},
 
     {"restart-for-the-leaders-timeline",
-     "Nothing streams, and PostgreSQL may be waiting for a timeline that the leader's history passes over. "
-     "It is stopped, because only a start makes it choose the leader's timeline.",
+     "This standby is not streaming, and PostgreSQL may be waiting for a timeline that is not in the "
+     "leader's history. It is stopped, because it selects the leader's timeline only at startup.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.rejoin.may_wait_in_vain && f.rejoin.follows && !f.rejoin.upstream.empty() && !f.paused &&
@@ -209,7 +211,8 @@ constexpr Rule kReplica[] = {
      }},
 
     {"ask-why-nothing-streams",
-     "This standby is pointed to the leader, but nothing streams. The histories are compared again.",
+     "This standby is configured to follow the leader, but is not streaming. The timeline histories are "
+     "compared again.",
      "Coming back as a standby", false,
      [](const Facts& f) {
          bool pointed = f.standby && f.rejoin.follows && !f.rejoin.upstream.empty();
@@ -224,9 +227,11 @@ constexpr Rule kReplica[] = {
          act(d, AskUpstream{f.leader});
      }},
 
-    {"following", "This standby follows its leader. There is nothing to do.", "Coming back as a standby",
+    {"following", "This standby is following its leader. No action is needed.", "Coming back as a standby",
      false, [](const Facts&) { return true; },
-     [](const Facts& f, Decision& d) { say(d, "This standby follows the leader {}.", f.leader.text()); }},
+     [](const Facts& f, Decision& d) {
+         say(d, "This standby is following the leader {}.", f.leader.text());
+     }},
 };
 
 }  // namespace

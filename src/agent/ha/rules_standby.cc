@@ -19,12 +19,12 @@ const Member* confused_with(const Facts& f) {
 
 constexpr Rule kName[] = {
     {"name-would-be-confused",
-     "PostgreSQL cannot tell the name of this member from that of another one. It is not started until an "
-     "administrator has renamed this member.",
+     "PostgreSQL cannot distinguish this member's name from another member's. It is not started until an "
+     "administrator renames this member.",
      "Who counts as a member", false, [](const Facts& f) { return confused_with(f) != nullptr; },
      [](const Facts& f, Decision& d) {
          say(d,
-             "PostgreSQL is not started: it cannot tell the names {} and {} apart. Rename this member. Names "
+             "Cannot start PostgreSQL: it cannot distinguish the names {} and {}. Rename this member. Names "
              "must differ in their first 63 characters, and in more than case, dots, hyphens and "
              "underscores.",
              f.self().text(), confused_with(f)->name.text());
@@ -34,8 +34,8 @@ constexpr Rule kName[] = {
 
 constexpr Rule kStandby[] = {
     {"restart-a-stuck-standby",
-     "The postmaster of this standby hangs, or its replay stands still for a reason that a restart can end. "
-     "It is stopped, and then started again.",
+     "The postmaster of this standby is hung, or its WAL replay is stalled for a reason that a restart can "
+     "fix. It is restarted.",
      "A standby that cannot serve", true,
      [](const Facts& f) { return f.stuck.restart_at && f.now >= *f.stuck.restart_at; },
      [](const Facts& f, Decision& d) {

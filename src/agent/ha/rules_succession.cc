@@ -15,16 +15,16 @@ void give_up_recovery(const Facts& f, Decision& d) {
 
 constexpr Rule kGivingWay[] = {
     {"failover-instead-of-recovery",
-     "The primary has crashed. A synchronous standby is ready, and serves sooner than a crash recovery "
-     "would. The lock is released.",
+     "The primary has crashed. A synchronous standby is ready, and can take over faster than crash recovery "
+     "would finish. The lock is released.",
      "A crash of the primary", false,
      [](const Facts& f) {
          return f.succession.sooner && (f.seen.pg.writes_ended || (f.down && !f.busy)) && !f.makes_a_primary;
      },
      [](const Facts& f, Decision& d) {
          say(d,
-             "The primary has crashed, and {} serves sooner than a crash recovery would. The lock is "
-             "released.",
+             "The primary has crashed, and {} can take over faster than crash recovery would finish. The "
+             "lock is released.",
              f.succession.sooner->text());
          give_up_recovery(f, d);
          stand_back_for(MemberName(), d);
@@ -32,8 +32,8 @@ constexpr Rule kGivingWay[] = {
      }},
 
     {"recovery-gives-way",
-     "The primary recovers from a crash. A synchronous standby is ready and serves sooner, so PostgreSQL is "
-     "killed.",
+     "The primary is in crash recovery. A synchronous standby is ready and can take over sooner, so "
+     "PostgreSQL is killed.",
      "A crash of the primary", false,
      [](const Facts& f) { return f.succession.sooner && !f.down && !f.stopping; },
      [](const Facts& f, Decision& d) {
@@ -43,8 +43,8 @@ constexpr Rule kGivingWay[] = {
      }},
 
     {"ask-who-has-the-shutdown-checkpoint",
-     "The primary hands over, and has written its shutdown checkpoint. It keeps the lock until a candidate "
-     "has replayed that, or PostgreSQL has ended.",
+     "The primary is switching over, and has written its shutdown checkpoint. It keeps the lock until a "
+     "candidate has replayed that checkpoint, or PostgreSQL has exited.",
      "A planned switchover", true,
      [](const Facts& f) { return f.succession.hands_over && !f.succession.successor_has_all; },
      [](const Facts& f, Decision& d) {
@@ -56,8 +56,8 @@ constexpr Rule kGivingWay[] = {
      }},
 
     {"release-while-postgres-ends",
-     "A candidate has replayed the shutdown checkpoint of this primary. The lock is released, while "
-     "PostgreSQL still archives and frees its memory.",
+     "A candidate has replayed the shutdown checkpoint of this primary. The lock is released while "
+     "PostgreSQL is still archiving and freeing its memory.",
      "A planned switchover", false, [](const Facts& f) { return f.succession.hands_over; },
      [](const Facts& f, Decision& d) {
          d.memory.led_until_the_end = f.ends;

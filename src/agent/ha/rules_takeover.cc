@@ -17,12 +17,12 @@ bool may_lead(const Facts& f) {
 
 constexpr Rule kSilentLeader[] = {
     {"take-over-from-a-silent-leader",
-     "Nobody hears the leader any more, and its PostgreSQL does not answer. This member takes the lock "
-     "before "
-     "the leader's lease ends.",
+     "No member is receiving heartbeats from the leader, and its PostgreSQL is not responding. This member "
+     "takes the lock before the leader's lease expires.",
      "Before the lease ends", false, may_lead,
      [](const Facts& f, Decision& d) {
-         say(d, "Nobody hears {} any more. This member takes the lock from it.", f.leader.text());
+         say(d, "No member is receiving heartbeats from {}. This member takes the lock from it.",
+             f.leader.text());
          act(d, TakeOverLock{f.view.leader->modified});
      }},
 };

@@ -73,40 +73,40 @@ void wait_for_the_upgrade(const Facts& f, Decision& d) {
 
 constexpr Rule kUpgrade[] = {
     {"upgrade-goes-back",
-     "The upgrade cannot go on, and the new version has written nothing. It is given up, and the ordinary "
-     "rules bring the former version back.",
+     "The upgrade cannot continue, and the new version has written nothing. The upgrade is aborted, and the "
+     "normal rules restart the old version.",
      "A major upgrade", true, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
      [](const Facts& f, Decision& d) {
-         say(d, "The upgrade is given up. {}", f.upgrade.obstacle);
+         say(d, "The upgrade is aborted. {}", f.upgrade.obstacle);
          go_on<UpgradePhase::failed>(f, d);
      }},
 
     {"upgrade-cannot-go-back",
-     "The leader has lost the lock or was restarted while it switched to the new version, which may have "
-     "taken writes. The upgrade goes on to its end.",
+     "The leader lost the lock or was restarted while switching to the new version, which may have accepted "
+     "writes. The upgrade continues to completion.",
      "A major upgrade", true,
      [](const Facts& f) {
          return in_phase(f, UpgradePhase::switch_over) && (f.upgrade.leaderless || f.upgrade.interrupted);
      },
      go_on<UpgradePhase::open>},
 
-    {"upgrade-waits-for-postgres", "An upgrade is under way, and so is one of its operations here.",
-     "A major upgrade", false, [](const Facts& f) { return f.busy || f.starting || f.stopping; },
-     wait_for_the_upgrade},
+    {"upgrade-waits-for-postgres",
+     "An upgrade is in progress, and one of its operations is running on this member.", "A major upgrade",
+     false, [](const Facts& f) { return f.busy || f.starting || f.stopping; }, wait_for_the_upgrade},
 
     {"checkpoint-before-upgrade",
-     "The rehearsal has passed. PostgreSQL writes a checkpoint while clients still go on, so that it stops "
-     "quickly afterwards.",
+     "The rehearsal has passed. PostgreSQL runs a checkpoint while still serving clients, so that it shuts "
+     "down quickly afterwards.",
      "A major upgrade", false,
      [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && f.checkpoint_first; }, make_checkpoint},
 
     {"upgrade-waits-for-poolers",
-     "The primary is to stop for an upgrade. First the poolers get a moment to let transactions end and to "
-     "hold their clients.",
+     "The primary is about to stop for an upgrade. The poolers first get a moment to finish transactions and "
+     "pause their clients.",
      "A major upgrade", false,
      [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && f.wait_for_poolers; }, wait_for_poolers},
 
-    {"upgrade-stops-the-primary", "The primary is stopped in order for an upgrade. The lock is kept.",
+    {"upgrade-stops-the-primary", "The primary is shut down cleanly for an upgrade. The lock is kept.",
      "A major upgrade", false, [](const Facts& f) { return leads_in(f, UpgradePhase::stop) && !f.down; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -122,9 +122,9 @@ constexpr Rule kUpgrade[] = {
          write_upgrade(f, d, std::move(next));
      }},
 
-    {"upgrade-converts-the-data", "pg_upgrade makes the upgraded data beside that of the stopped primary.",
-     "A major upgrade", false,
-     [](const Facts& f) { return leads_in(f, UpgradePhase::convert) && !f.seen.pg.upgraded; },
+    {"upgrade-converts-the-data",
+     "pg_upgrade creates the upgraded data directory next to that of the stopped primary.", "A major upgrade",
+     false, [](const Facts& f) { return leads_in(f, UpgradePhase::convert) && !f.seen.pg.upgraded; },
      work_on_the_data<UpgradeStep::convert>},
 
     {"upgrade-offers-the-catalogs", "The leader has upgraded data. The standbys may fetch its catalogs.",
@@ -141,8 +141,8 @@ constexpr Rule kUpgrade[] = {
      go_on<UpgradePhase::switch_over>},
 
     {"upgrade-exchanges-the-data",
-     "The upgraded data becomes the data directory: on the leader first, and on the standbys once there is "
-     "no way back.",
+     "The upgraded data becomes the data directory: on the leader first, and on the standbys once a rollback "
+     "is no longer possible.",
      "A major upgrade", false,
      [](const Facts& f) {
          return f.upgrade.ready && f.upgrade.prepared &&
@@ -162,15 +162,16 @@ constexpr Rule kUpgrade[] = {
          act(d, StartPrimary{});
      }},
 
-    {"upgrade-opens", "The new version has run on the leader, so there is no way back.", "A major upgrade",
-     false,
+    {"upgrade-opens", "The new version has run on the leader, so a rollback is no longer possible.",
+     "A major upgrade", false,
      [](const Facts& f) {
          return leads_in(f, UpgradePhase::switch_over) && (f.primary || !f.memory.upgrade.failure.empty());
      },
      go_on<UpgradePhase::open>},
 
     {"upgrade-records-the-new-cluster",
-     "The upgraded data has a new system identifier, and begins with timeline 1. The store is told so.",
+     "The upgraded data has a new system identifier, and starts on timeline 1. Both are recorded in the "
+     "store.",
      "A major upgrade", false, [](const Facts& f) { return opens(f) && !f.upgrade.recorded; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -178,7 +179,7 @@ constexpr Rule kUpgrade[] = {
      }},
 
     {"upgrade-waits-for-statistics",
-     "The new primary gets the planner statistics of the former one. Clients wait a moment for that.",
+     "The planner statistics of the old primary are restored on the new one. Clients wait briefly for that.",
      "A major upgrade", false,
      [](const Facts& f) { return leads_in(f, UpgradePhase::open) && f.upgrade.statistics_first; },
      [](const Facts& f, Decision& d) {
@@ -188,8 +189,8 @@ constexpr Rule kUpgrade[] = {
      }},
 
     {"upgrade-ends",
-     "The standbys stream from the new primary, or waiting for that is of no use. The ordinary rules apply "
-     "again, and the poolers let their clients go on.",
+     "The standbys are streaming from the new primary, or there is no point in waiting for them. The normal "
+     "rules apply again, and the poolers resume their clients.",
      "A major upgrade", false,
      [](const Facts& f) {
          return opens(f) && (f.upgrade.leaderless || f.upgrade.standbys_are_through || f.down);
@@ -202,8 +203,8 @@ constexpr Rule kUpgrade[] = {
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::standby}); }},
 
     {"upgrade-awaits-the-replay",
-     "The primary has stopped for an upgrade. This standby replays the rest of its WAL, and what holds that "
-     "up is ended.",
+     "The primary has stopped for an upgrade. This standby replays the rest of its WAL, and whatever blocks "
+     "replay is terminated.",
      "A major upgrade", false, standby_stops_next,
      [](const Facts& f, Decision& d) {
          if (f.seen.pg.replay_held || f.seen.pg.replay_paused) act(d, HurryReplay{});
@@ -211,8 +212,8 @@ constexpr Rule kUpgrade[] = {
      }},
 
     {"upgrade-copies-the-catalogs",
-     "This standby has stopped where the primary has. It makes upgraded data from the leader's catalogs and "
-     "its own tables.",
+     "This standby stopped at the same position as the primary. It builds upgraded data from the leader's "
+     "catalogs and its own tables.",
      "A major upgrade", false,
      [](const Facts& f) {
          return in_phase(f, UpgradePhase::copy) && f.upgrade.stopped_at_the_end && !f.upgrade.ready &&
@@ -231,14 +232,15 @@ constexpr Rule kUpgrade[] = {
          act(d, StartStandby{f.leader});
      }},
 
-    {"upgrade-waits", "An upgrade is under way. Nothing starts here, and this member does not take over.",
+    {"upgrade-waits", "An upgrade is in progress. This member starts nothing, and does not take over.",
      "A major upgrade", true, [](const Facts&) { return true; }, wait_for_the_upgrade},
 };
 
 // The system identifier in the store says how an upgrade has ended, also to a member that was away.
 constexpr Rule kAfterUpgrade[] = {
     {"take-the-upgraded-data",
-     "The cluster was upgraded, and the upgraded data still lies beside the former here. They change places.",
+     "The cluster was upgraded, and this member's upgraded data is still next to the old data. The two "
+     "directories are swapped.",
      "A major upgrade", true,
      [](const Facts& f) {
          const auto& upgraded = f.seen.pg.upgraded;
@@ -247,8 +249,8 @@ constexpr Rule kAfterUpgrade[] = {
      work_on_the_data<UpgradeStep::exchange>},
 
     {"return-to-the-former-data",
-     "An upgrade was given up, or the store was lost, after this member had switched to data that no server "
-     "has used. The former data takes its place again.",
+     "An upgrade was aborted, or the store was lost, after this member had switched to data that no server "
+     "has used. The old data is put back.",
      "A major upgrade", true,
      [](const Facts& f) {
          const auto& upgraded = f.seen.pg.upgraded;
@@ -258,26 +260,26 @@ constexpr Rule kAfterUpgrade[] = {
      work_on_the_data<UpgradeStep::exchange>},
 
     {"data-has-missed-an-upgrade",
-     "The cluster was upgraded while this member was away. Once another member leads, the data is moved "
-     "aside and copied anew.",
+     "The cluster was upgraded while this member was offline. Once another member is the leader, the data is "
+     "moved aside and re-cloned.",
      "A major upgrade", false, [](const Facts& f) { return f.upgrade.missed; },
      [](const Facts& f, Decision& d) {
          if (!f.down) return work_on_the_data<UpgradeStep::abandon>(f, d);
          release_lock(f, d);
          if (!f.seen.self.remove_data_on_divergence)
-             return hold(d, "The data is from before an upgrade of the cluster",
+             return hold(d, "The data predates an upgrade of the cluster",
                          "remove_data_directory_on_diverged_timelines");
          if (f.another_leads && !f.paused) work_on_the_data<UpgradeStep::abandon>(f, d);
      }},
 
     {"data-is-older-than-the-lost-cluster",
-     "The store has lost the records of a cluster that is younger than the data here, as after an upgrade "
-     "that this member has missed. This data does not become the cluster.",
+     "The store has lost the records of a cluster that is newer than this member's data, as after an upgrade "
+     "that this member missed. This data is not registered as the cluster.",
      "A major upgrade", true, [](const Facts& f) { return f.upgrade.outdated; },
      [](const Facts& f, Decision& d) {
          say(d,
-             "The store has lost the records of the cluster {}, and the data here is of an older one. If "
-             "this member has missed an upgrade, stop its agent and remove its data directory.",
+             "The store has lost the records of cluster {}, and this member's data belongs to an older "
+             "cluster. If this member missed an upgrade, stop its agent and remove its data directory.",
              f.view.era.system_id.value());
          d.needs_operator = true;
          if (!f.down) act(d, Stop{f.primary ? StopKind::immediate : StopKind::standby});
@@ -285,17 +287,17 @@ constexpr Rule kAfterUpgrade[] = {
 };
 
 constexpr Rule kUpgradeDuties[] = {
-    {"rehearse-the-upgrade", "An upgrade was asked for. This member tries the new version beside its data.",
+    {"rehearse-the-upgrade", "An upgrade was requested. This member rehearses it next to its data directory.",
      "A major upgrade", false, [](const Facts& f) { return f.upgrade.rehearsal_due && f.seen.pg.running(); },
      [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::rehearse}); }},
 
-    {"refuse-the-upgrade", "The rehearsal of an upgrade has failed, or the cluster has changed meanwhile.",
+    {"refuse-the-upgrade", "The upgrade rehearsal failed, or the cluster changed in the meantime.",
      "A major upgrade", false, [](const Facts& f) { return !f.upgrade.obstacle.empty(); },
      go_on<UpgradePhase::failed>},
 
     {"end-the-rehearsal",
-     "The rehearsal has passed on every member. The upgrade begins, if it was asked for.", "A major upgrade",
-     false,
+     "The rehearsal has passed on every member. The upgrade begins, unless only a check was requested.",
+     "A major upgrade", false,
      [](const Facts& f) {
          return leads_in(f, UpgradePhase::rehearse) && f.upgrade.obstacle.empty() && f.upgrade.rehearsed &&
                 f.upgrade.standbys_are_through && f.primary && !f.busy && !f.memory.poolers_asked;
@@ -306,13 +308,15 @@ constexpr Rule kUpgradeDuties[] = {
      }},
 
     {"restore-the-statistics",
-     "An upgrade has ended. The new primary gets the rest of the planner statistics while it serves.",
+     "An upgrade has finished. The remaining planner statistics are restored while the new primary serves "
+     "clients.",
      "A major upgrade", false,
      [](const Facts& f) { return f.upgrade.lacks_statistics && f.upgrade.record == nullptr; },
      [](const Facts&, Decision& d) { act(d, UpgradeBeside{UpgradeStep::statistics}); }},
 
     {"discard-what-an-upgrade-has-left",
-     "An upgrade has ended, and the data directory is the cluster's. What lies beside it is removed.",
+     "An upgrade has finished, and the data directory belongs to the cluster. The leftover directories next "
+     "to it are removed.",
      "A major upgrade", false,
      [](const Facts& f) {
          return f.seen.pg.has_upgrade_files && f.upgrade.record == nullptr && f.registered &&

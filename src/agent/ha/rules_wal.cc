@@ -11,13 +11,14 @@ void explain_unusable_wal(const Facts& f, Decision& d) {
     if (f.wal.rewritten)
         say(d,
             "Acknowledged commits are missing here: the WAL was reset, or an older copy of the data was "
-            "started without pgherd. This member waits for another one to lead. If there is none, accept the "
-            "loss: run pgherd ctl pause, start PostgreSQL as a primary with pg_ctl, and run pgherd ctl "
-            "resume.");
+            "started without pgherd. This member waits for another member to become the leader. If there is "
+            "none, accept the loss: run pgherd ctl pause, start PostgreSQL as a primary with pg_ctl, and run "
+            "pgherd ctl resume.");
     else
         say(d,
             "PostgreSQL cannot reach a consistent state: its WAL is missing or damaged from {} on. This "
-            "member waits for another one to lead. If there is none, put the WAL back or restore a backup.",
+            "member waits for another member to become the leader. If there is none, put the WAL back or "
+            "restore a backup.",
             to_string(f.wal.position.lsn));
 }
 
@@ -25,15 +26,15 @@ void explain_kept_commits(const Facts& f, Decision& d) {
     const std::string name = join_command({f.self().text()});
     if (f.standby)
         say(d,
-            "This member has commits that the leader {0} lacks, and they may have been acknowledged. Its "
-            "data is kept read-only. Copy what you need, and then discard them with pgherd ctl reinit {1} "
-            "--force. To discard the leader's newer commits instead, run pgherd ctl failover --candidate "
-            "{1}.",
+            "This member has commits that are missing on the leader {0}, and they may have been "
+            "acknowledged. Its data is kept read-only. Copy what you need, and then discard them with pgherd "
+            "ctl reinit {1} --force. To discard the leader's newer commits instead, run pgherd ctl failover "
+            "--candidate {1}.",
             f.leader.text(), name);
     else
         say(d,
-            "This member may have acknowledged commits that the leader {} lacks. Its data is kept, but "
-            "PostgreSQL is not running. To discard the data, run pgherd ctl reinit {} --force.",
+            "This member may have acknowledged commits that are missing on the leader {}. Its data is kept, "
+            "but PostgreSQL is not running. To discard the data, run pgherd ctl reinit {} --force.",
             f.leader.text(), name);
 }
 
@@ -43,8 +44,8 @@ constexpr Rule kStoredWal[] = {
      [](const Facts& f, Decision& d) { act(d, ReadWal{f.wal.acknowledged}); }},
 
     {"incomplete-wal-waits-for-a-leader",
-     "WAL is missing that PostgreSQL needs to reach a consistent state, or other WAL has replaced it. There "
-     "is no leader to get it from, so PostgreSQL is not started.",
+     "WAL that PostgreSQL needs to reach a consistent state is missing, or has been replaced by other WAL. "
+     "There is no leader to fetch it from, so PostgreSQL is not started.",
      "A disk that has lost WAL", true,
      [](const Facts& f) {
          const Member* leader = f.view.leader_member();
@@ -59,9 +60,9 @@ constexpr Rule kStoredWal[] = {
 
 constexpr Rule kLostWal[] = {
     {"keep-commits-that-the-leader-lacks",
-     "This member has commits that the leader lacks, and the leader was promoted without proof that it had "
-     "all acknowledged ones. The data is not rewound. PostgreSQL runs read-only until an administrator "
-     "decides.",
+     "This member has commits that are missing on the leader, and the leader was promoted without proof that "
+     "it had all acknowledged commits. The data is not rewound. PostgreSQL runs read-only until an "
+     "administrator decides.",
      "A disk that has lost WAL", true,
      [](const Facts& f) { return f.memory.rewind == Memory::Rewind::refused; },
      [](const Facts& f, Decision& d) {
@@ -74,7 +75,7 @@ constexpr Rule kLostWal[] = {
 
     {"replace-a-primary-that-has-lost-wal",
      "This former primary has lost WAL, so its tables may have changes that pg_rewind cannot find. The data "
-     "directory is moved aside, so that a copy of the leader's can replace it.",
+     "directory is moved aside, so that it can be re-cloned from the leader.",
      "A disk that has lost WAL", true,
      [](const Facts& f) { return f.wal.ends_before_fork || (f.wal.incomplete && f.former_primary); },
      [](const Facts& f, Decision& d) {

@@ -27,14 +27,14 @@ namespace pgherd::app {
 namespace {
 
 constexpr const char* kFooter =
-    "The file has the format of patroni.yml, and PATRONI_* variables override it. Its section etcd3, "
-    "kubernetes "
-    "or sqlite says where\nthe cluster's state is stored.\n"
-    "\nexamples:\n"
+    "The file has the format of patroni.yml, and PATRONI_* variables override it. Its etcd3, kubernetes or "
+    "sqlite section sets where\n"
+    "the cluster's state is stored.\n\n"
+    "examples:\n"
     "  pgherd agent /etc/pgherd/member.yml\n"
-    "  pgherd agent --validate-config /etc/pgherd/member.yml\n"
-    "\nsignals: SIGTERM stops PostgreSQL and the agent, SIGHUP reloads the file.\n"
-    "exit codes: 0 clean shutdown, 1 the configuration or the store prevents it from running, 2 wrong usage.";
+    "  pgherd agent --validate-config /etc/pgherd/member.yml\n\n"
+    "signals: SIGTERM stops PostgreSQL and the agent, SIGHUP reloads the file.\n"
+    "exit codes: 0 clean shutdown, 1 the configuration or the store prevents it from running, 2 usage error.";
 
 guard::WatchdogMode watchdog_mode(WatchdogConfig::Mode mode) {
     switch (mode) {
@@ -53,7 +53,7 @@ DynamicConfig first_dynamic_config(const AgentConfig& config) {
 bool may_take_instance(const AgentConfig& config) {
     const auto obstacles = postgres::obstacles_to_adoption(config, first_dynamic_config(config));
     if (!obstacles.empty())
-        fmt::print(stderr, "pgherd agent: cannot take over {}, which is left untouched:\n  - {}\n",
+        fmt::print(stderr, "pgherd agent: cannot take over {}; nothing was changed:\n  - {}\n",
                    config.postgres.data_dir, join(obstacles, "\n  - "));
     return obstacles.empty();
 }
@@ -68,10 +68,10 @@ void warn_of_parameters(const AgentConfig& config) {
         const auto found = shared.find(name);
         if (found != shared.end() && found->second == value) continue;
         if (postgres::belongs_to_pgherd(name))
-            fmt::print("postgresql.parameters.{} has no effect: pgherd sets it itself\n", name);
+            fmt::print("postgresql.parameters.{} has no effect: it is managed by pgherd\n", name);
         else if (found != shared.end())
             fmt::print(
-                "postgresql.parameters.{} has no effect: it is the same on all members, so it belongs in "
+                "postgresql.parameters.{} has no effect: it must be the same on all members, so set it in "
                 "the dynamic configuration\n",
                 name);
     }
@@ -79,7 +79,7 @@ void warn_of_parameters(const AgentConfig& config) {
     const auto refused = postgres::refused_parameters(loop, config, dynamic);
     if (!refused) return fmt::print("the parameters were not checked: {}\n", refused.error().message);
     for (const auto& [name, why] : *refused)
-        fmt::print("PostgreSQL will run without the parameter {}: {}\n", name, why);
+        fmt::print("PostgreSQL will run without parameter {}: {}\n", name, why);
 }
 
 // Debian's postgresql.service starts each cluster that has "auto" in this file, whoever leads by then.
@@ -88,8 +88,8 @@ void warn_of_debians_service(const AgentConfig& config) {
     for (const std::string& line : split(read_file(file).value_or(""), '\n'))
         if (trim(line) == "auto")
             fmt::print(
-                "{} says auto, so postgresql.service may start a second primary at boot; write manual "
-                "there\n",
+                "{} is set to auto, so postgresql.service may start a second primary at boot; change it to "
+                "manual\n",
                 file);
 }
 
@@ -99,7 +99,7 @@ int validate_config(const AgentConfig& config, const std::vector<Remark>& remark
         if (remark.serious) fmt::print(stderr, "pgherd agent: {}\n", remark.text);
     const bool good = may_take_instance(config) && std::ranges::none_of(remarks, &Remark::serious);
     if (good)
-        fmt::print("{}: the configuration of member {} of cluster {} is good\n", config.source,
+        fmt::print("{}: the configuration of member {} of cluster {} is valid\n", config.source,
                    config.name.text(), config.scope);
     for (const Remark& remark : remarks)
         if (!remark.serious) fmt::print("{}\n", remark.text);
@@ -127,7 +127,7 @@ int agent_main(const std::vector<std::string>& args) {
         "members.",
         kFooter);
     parser.word("CONFIG", path, "configuration file, or a directory of *.yml files").otherwise =
-        "the variable PATRONI_CONFIGURATION";
+        "the PATRONI_CONFIGURATION environment variable";
     parser.flag("--validate-config", validate, "only check the configuration");
     if (const auto code = parser.read(args)) return *code;
     std::vector<Remark> remarks;
@@ -135,7 +135,7 @@ int agent_main(const std::vector<std::string>& args) {
     if (!config) {
         const bool named = !path.empty() || std::getenv("PATRONI_CONFIGURATION") != nullptr;
         fmt::print(stderr, "pgherd agent: {}{}\n", config.error().message,
-                   named ? "" : "; no configuration file was given, see `pgherd agent --help`");
+                   named ? "" : "; no configuration file specified, see `pgherd agent --help`");
         return 1;
     }
     const std::vector<std::string> flaws = agent_config_flaws(path, current_environment());

@@ -206,12 +206,12 @@ void Brain::keep_recollection(const std::string& text) {
     const auto tell = [this](const Status& kept) {
         if (kept) return;
         log_.warning("voters-not-kept",
-                     "cannot note who leads and who the synchronous standbys are: " + kept.error().message);
+                     "cannot record the leader and the synchronous standbys: " + kept.error().message);
         keep_recollection_again_ = loop_.clock().call_at(loop_.clock().now() + 1min,
                                                          [this] { keep_recollection(recollection_.text()); });
     };
     if (!voters_writer_.run([path = voters_file_, text] { return write_file_atomically(path, text); }, tell))
-        tell(fail("the disk does not answer"));
+        tell(fail("the disk is not responding"));
 }
 
 // The agent gives one answer to every request; only GET /events and GET /heartbeat are streams.
@@ -268,7 +268,7 @@ Result<SnapshotPtr> Brain::read_store() {
     store_->load(loop_.clock().now() + kStorePatience,
                  [&](Result<SnapshotPtr> result) { answer = std::move(result); });
     loop_.run_until([&] { return answer.has_value(); }, kStorePatience + 1s);
-    if (!answer) return fail(ErrorCode::timeout, store_->describe() + " does not answer");
+    if (!answer) return fail(ErrorCode::timeout, store_->describe() + " is not responding");
     return std::move(*answer);
 }
 
@@ -285,7 +285,7 @@ Status Brain::check_store() {
         if (error.code != ErrorCode::unavailable && error.code != ErrorCode::timeout)
             return std::unexpected(error);
         if (std::exchange(told, error.message) != error.message)
-            log_.warning("waits-for-the-store", error.message + ". The agent waits for it.");
+            log_.warning("waits-for-the-store", error.message + ". Waiting for the store.");
         loop_.run_until([] { return false; }, kStoreAgain);
     }
 }
@@ -302,8 +302,8 @@ Status Brain::check_api_v2() {
     if (others.empty()) return {};
     return fail(
         ErrorCode::conflict,
-        fmt::format("Patroni runs the cluster \"{}\" on etcd's API v2 (members: {}), and pgherd reads "
-                    "only v3. Start Patroni here again, and move all members to the section etcd3 first",
+        fmt::format("Patroni runs cluster \"{}\" on etcd API v2 (members: {}), but pgherd supports only v3. "
+                    "Start Patroni here again, and move all members to the etcd3 section first",
                     config_.scope, join(others, ", ")));
 }
 
@@ -316,7 +316,7 @@ Status Brain::check_name(const Snapshot& snapshot) {
     if (!our_name_answers(member->api_url)) return {};
     return fail(
         ErrorCode::conflict,
-        fmt::format("a member named \"{}\" is running already and answers at {}; give this one another name",
+        fmt::format("a member named \"{}\" is already running at {}; choose another name for this one",
                     config_.name.text(), member->api_url));
 }
 
@@ -338,15 +338,15 @@ void Brain::on_signal(int number) {
 void Brain::reload() {
     auto config = load_agent_config(path_, current_environment());
     if (!config) {
-        log_.error("reload-refused", "the old configuration stays: " + config.error().message);
+        log_.error("reload-refused", "keeping the previous configuration: " + config.error().message);
         return;
     }
     if (files_.watch(files_of(*config))) return reload();
     if (auto tls = server_->reload_tls(config->restapi.tls, config->restapi.verify_client,
                                        config->restapi.accept_http);
         !tls)
-        log_.error("reload-refused", "the old certificates stay: " + tls.error().message);
-    log_.info("reload", "read " + config->source + " again");
+        log_.error("reload-refused", "keeping the previous certificates: " + tls.error().message);
+    log_.info("reload", "reloaded " + config->source);
     log_remarks(path_, log_);
     take_kept_dynamic_config(*config);
     config_ = *config;

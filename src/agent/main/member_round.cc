@@ -13,7 +13,8 @@ constexpr Duration kFresh = std::chrono::seconds(1);
 void MemberRound::answer(const agent::AgentState& state, HttpRequest request, Reply reply) {
     if (loop_.clock().now() < fresh_until_ && waiting_.empty()) return reply(handlers_.respond(request));
     if (waiting_.size() >= kMostWaiting && !agent::is_own_program(state, request))
-        return reply({503, "too many callers wait for this answer\n", "text/plain", {{"Retry-After", "2"}}});
+        return reply(
+            {503, "too many requests are waiting for this response\n", "text/plain", {{"Retry-After", "2"}}});
     waiting_.emplace_back(std::move(request), std::move(reply));
     if (waiting_.size() == 1) ask(state);
 }

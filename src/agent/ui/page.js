@@ -10,7 +10,7 @@ const make = (tag, properties = {}, ...children) => {
 // --- what is known
 let cluster = null;          // the snapshot of the event `cluster`, kept up to date
 let connected = false;
-let without = null;          // since when nobody takes writes
+let without = null;          // since when nobody accepts writes
 const lags = new Map();      // name -> [[time, bytes], …] of the last two minutes
 const kWindow = 120e3;
 let here = null;             // the name of the member whose agent has sent this page
@@ -48,20 +48,20 @@ const attention = () => (verdict?.checks ?? []).filter(({result}) => result === 
   .map(row => withStamps(`${row.check === 'cluster' ? '' : `${subject(row)}: `}${row.text.replace(/\.?$/, '.')} ${row.hint}`));
 
 function sentence() {
-  if (!connected) return ['bad', 'This agent does not answer.', 'The page goes on by itself as soon as it does. Another member may know more.'];
-  if (cluster.stale) return ['bad', 'This agent has lost the store.', 'What is shown here may be old. Another member may know more.'];
+  if (!connected) return ['bad', 'This agent is unreachable.', 'The page reconnects automatically. Meanwhile, try the page of another member.'];
+  if (cluster.stale) return ['bad', 'This agent cannot reach the store.', 'This page may be out of date. Try the page of another member.'];
   const rest = cluster.members.filter(member => !healthy(member) && !member.ailment).map(member => `${member.name} is ${member.state}`);
-  const paused = cluster.pause ? 'Paused: nobody takes over until somebody resumes. ' : '';
+  const paused = cluster.pause ? 'Paused: automatic failover is disabled. ' : '';
   if (!cluster.primary) {
     const since = without ? ` for ${ago((Date.now() - without) / 1000)}` : '';
-    return ['bad', `Nobody takes writes${since}.`, paused + (cluster.leader ? `${cluster.leader} is becoming the primary.` : 'The members are choosing a new primary.')];
+    return ['bad', `No member accepts writes${since}.`, paused + (cluster.leader ? `${cluster.leader} is becoming the primary.` : 'The members are electing a new primary.')];
   }
-  if (cluster.handing_over) return ['busy', `${cluster.handing_over} is about to hand over or to restart.`, paused];
+  if (cluster.handing_over) return ['busy', `${cluster.handing_over} is about to switch over or restart.`, paused];
   const obstacle = cluster.problems.find(({kind}) => kind === 'no_writes');
-  if (obstacle) return ['bad', 'Nobody takes writes.', paused + obstacle.text];
+  if (obstacle) return ['bad', 'No member accepts writes.', paused + obstacle.text];
   const standbys = cluster.members.filter(follows).length;
-  const detail = rest.length ? `${list(rest)}.` : standbys ? `${['One standby follows', 'Both standbys follow'][standbys - 1] ?? `All ${standbys} standbys follow`}.` : 'There is no standby.';
-  return [rest.length || cluster.problems.length || attention().length ? 'busy' : 'good', `${cluster.primary} takes writes.`, paused + detail];
+  const detail = rest.length ? `${list(rest)}.` : standbys ? `${['One standby is replicating', 'Both standbys are replicating'][standbys - 1] ?? `All ${standbys} standbys are replicating`}.` : 'There is no standby.';
+  return [rest.length || cluster.problems.length || attention().length ? 'busy' : 'good', `${cluster.primary} accepts writes.`, paused + detail];
 }
 
 function drawState() {
@@ -89,14 +89,14 @@ const pageOf = member => member.api_url?.replace(/[^/]*$/, 'ui').replace(/^https
 
 function backupLines() {
   const duty = verdict?.backup;
-  if (!Object.keys(cluster.config.pgherd?.backup?.repositories ?? {}).length) return ['none', 'pgherd makes no backups here.', 'No repository is configured.'];
-  if (!duty) return ['none', 'Not known.', 'No steward beside the primary has reported.'];
+  if (!Object.keys(cluster.config.pgherd?.backup?.repositories ?? {}).length) return ['none', 'Backups are disabled.', 'No repository is configured.'];
+  if (!duty) return ['none', 'Unknown.', 'The steward on the primary has not reported.'];
   const mood = duty.state === 'failing' ? 'bad' : 'none';
   const good = (duty.backups ?? []).filter(({damaged}) => !damaged), newest = good.at(-1), {window: reach} = duty;
-  if (!newest) return [mood === 'bad' ? mood : 'busy', duty.backups ? 'There is no backup yet.' : 'Not known yet.', duty.work ?? withStamps(duty.text ?? '')];
+  if (!newest) return [mood === 'bad' ? mood : 'busy', duty.backups ? 'There is no backup yet.' : 'Unknown so far.', duty.work ?? withStamps(duty.text ?? '')];
   return [mood === 'bad' ? mood : reach ? 'good' : 'busy', `The last backup is ${ago(Math.max(0, Date.now() - new Date(newest.ended)) / 1000)} old.`,
-    `${newest.type}, ${bytes(newest.size)}, ${stamp(newest.ended)}; ${good.length} in all`,
-    reach ? `Restorable from ${stamp(reach.begins)} to ${stamp(reach.ends)}` : 'There is no recovery window up to the present.', duty.work];
+    `${newest.type}, ${bytes(newest.size)}, ${stamp(newest.ended)}; ${good.length} in total`,
+    reach ? `Restorable from ${stamp(reach.begins)} to ${stamp(reach.ends)}` : 'Point-in-time recovery cannot reach the present.', duty.work];
 }
 
 // What has not changed is left alone, so that a selection or the focus in it stays.
@@ -138,8 +138,8 @@ function memberCard(member) {
   const page = pageOf(member);
   const name = member.name === here || !page ? make('span', {}, member.name) : make('a', {href: page, title: `The page of ${member.name}`}, member.name);
   const source = member.tags?.replicatefrom || cluster.leader;
-  const doing = member.ailment ? member.ailment.replaceAll('_', ' ') : primary ? 'takes writes' : follows(member) ? `${member.state === 'streaming' ? 'follows' : 'restores WAL, behind'} ${source ?? 'nobody'}` : member.state;
-  const facts = [`${member.host}:${member.port}`, member.timeline && `timeline ${member.timeline}`, member.pending_restart && 'waits for a restart'];
+  const doing = member.ailment ? member.ailment.replaceAll('_', ' ') : primary ? 'accepts writes' : follows(member) ? `${member.state === 'streaming' ? 'follows' : 'restores WAL from the archive, follows'} ${source ?? 'no member'}` : member.state;
+  const facts = [`${member.host}:${member.port}`, member.timeline && `timeline ${member.timeline}`, member.pending_restart && 'restart pending'];
   const card = make('li', {className: primary ? 'primary' : ''},
     make('div', {className: 'name'}, name, make('span', {className: 'role'}, primary ? 'primary' : leads ? 'leader' : member.role.replace('_', ' '))),
     make('div', {}, doing), make('div', {className: 'facts'}, facts.filter(Boolean).join(' · ')));
@@ -170,7 +170,7 @@ function noteLag(positions) {
 // --- why the primary changed
 function changeItem(change) {
   const {from, to, seconds_without_primary: gap} = change;
-  const title = !from ? `${to} is the first primary` : from === to ? `${to} came back` : `${to} took over from ${from}`;
+  const title = !from ? `${to} is the first primary` : from === to ? `${to} recovered` : `${to} took over from ${from}`;
   const item = make('li', {}, make('div', {className: 'what'}, make('span', {}, title), clock(change.time)), make('p', {}, change.text));
   if (!change.phases.length) return item;
   const bar = make('div', {className: 'bar', ariaHidden: 'true'});
@@ -200,7 +200,7 @@ async function drawChecks() {
   const answer = await fetch('checks').catch(() => null);
   verdict = answer?.ok ? await answer.json() : null;
   show();
-  if (!verdict) return $('checks').replaceChildren(make('div', {className: 'empty'}, 'Not known.'));
+  if (!verdict) return $('checks').replaceChildren(make('div', {className: 'empty'}, 'Unknown.'));
   const moods = {FAILED: 'bad', WARNING: 'busy', OK: 'good'}, order = ({result}) => Object.keys(moods).indexOf(result);
   const entry = row => {
     const lamp = make('span', {className: 'lamp', ariaHidden: 'true'});
@@ -226,7 +226,7 @@ async function whoAnswers() {
   const metrics = await fetch('metrics').then(text => text.text(), () => '');
   const build = metrics.match(/^pgherd_build_info\{.*\bversion="([^"]*)"/m)?.[1];
   const versions = [status?.server_version && `PostgreSQL ${postgresVersion(status.server_version)}`, build && `pgherd ${build}`];
-  $('seen-from').textContent = [`as ${here} sees it`, ...versions].filter(Boolean).join(' · ');
+  $('seen-from').textContent = [`as seen by ${here}`, ...versions].filter(Boolean).join(' · ');
   show();
 }
 
@@ -325,18 +325,18 @@ setInterval(() => document.hidden && drawChecks(), 60e3);
 const actions = {
   switchover: () => ({
     title: 'Switch over', go: 'Switch over', members: cluster.members.filter(member => follows(member) && !member.tags?.nofailover),
-    text: `${cluster.leader} hands over in order. No commit is lost; clients wait for about a second.`,
+    text: `${cluster.leader} shuts down cleanly and hands over. No commit is lost; clients wait for about a second.`,
     send: form => ['POST', 'switchover', {leader: cluster.leader, ...(form.member.value && {candidate: form.member.value})}],
   }),
   restart: () => ({
-    title: `Restart PostgreSQL of ${own().name}`, go: 'Restart',
-    text: own().name === cluster.primary ? 'It is the primary: clients are disconnected, and nobody can write until it is back.'
-      : 'It is a standby: its readers are disconnected. To restart another member, open its page.',
+    title: `Restart PostgreSQL on ${own().name}`, go: 'Restart',
+    text: own().name === cluster.primary ? 'It is the primary: clients are disconnected, and writes are unavailable until it is back.'
+      : 'It is a standby: its clients are disconnected. To restart another member, open its page.',
     send: () => ['POST', 'restart', {}],
   }),
   pause: () => cluster.pause
-    ? {title: 'Resume', go: 'Resume', text: 'The agents look after PostgreSQL again: they start it, and choose a new primary when that is needed.', send: () => ['PATCH', 'config', {pause: null}]}
-    : {title: 'Pause', go: 'Pause', text: 'Until somebody resumes, no agent starts or stops PostgreSQL by itself, and nobody takes over if the primary fails.', send: () => ['PATCH', 'config', {pause: true}]},
+    ? {title: 'Resume', go: 'Resume', text: 'The agents manage PostgreSQL again: they start it, and fail over when necessary.', send: () => ['PATCH', 'config', {pause: null}]}
+    : {title: 'Pause', go: 'Pause', text: 'Until the cluster is resumed, the agents do not start or stop PostgreSQL, and automatic failover is disabled.', send: () => ['PATCH', 'config', {pause: true}]},
 };
 let login = {user: '', password: ''};  // kept until the page is closed
 
@@ -347,7 +347,7 @@ function ask(name) {
   $('ask-go').textContent = action.go;
   $('ask-result').textContent = '';
   $('ask-member').hidden = !action.members;
-  form.member.replaceChildren(make('option', {value: ''}, 'whoever is best placed'), ...(action.members ?? []).map(({name}) => make('option', {value: name}, name)));
+  form.member.replaceChildren(make('option', {value: ''}, 'the best candidate'), ...(action.members ?? []).map(({name}) => make('option', {value: name}, name)));
   Object.assign(form.user, {value: login.user});
   Object.assign(form.password, {value: login.password});
   form.onsubmit = async event => {
@@ -362,9 +362,9 @@ function ask(name) {
       // Without `omit` the browser would ask for credentials in a window of its own.
       const answer = await fetch(path, {method, headers, body: JSON.stringify(body), credentials: 'omit'});
       if (answer.ok) dialog.close();
-      else $('ask-result').textContent = answer.status === 401 ? 'The user or the password is wrong.' : await answer.text();
+      else $('ask-result').textContent = answer.status === 401 ? 'Incorrect user name or password.' : await answer.text();
     } catch {
-      $('ask-result').textContent = 'The agent did not answer. It may have done it all the same.';
+      $('ask-result').textContent = 'The agent did not respond. The request may still have been carried out.';
     }
     $('ask-go').disabled = false;
   };

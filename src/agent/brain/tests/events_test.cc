@@ -78,7 +78,7 @@ TEST_F(EventsTest, TellOnlyWhatHasChanged) {
     EXPECT_EQ(types(events),
               (Types{"leader", "primary", "member", "member", "member_gone", "positions", "problems"}));
     EXPECT_EQ(events[0].data.at("leader"), "c2");
-    EXPECT_TRUE(events[1].data.at("primary").is_null()) << "c2 leads, but is not promoted yet";
+    EXPECT_TRUE(events[1].data.at("primary").is_null()) << "c2 is the leader, but has not been promoted yet";
     EXPECT_EQ(events[2].data.at("member").at("role"), "replica");
     EXPECT_EQ(events[3].data.at("member").at("role"), "leader");
     EXPECT_EQ(events[4].data.at("member_gone"), "c3");

@@ -59,7 +59,7 @@ TEST(RestUpgrade, OnlyAWholeClusterOfPgherdBeginsOne) {
         {"standby cluster", [](ClusterView& view) { view.config.emplace().standby_cluster.emplace(); }},
         {"no running primary", [](ClusterView& view) { view.leader.reset(); }},
         {"c2 runs Patroni", [](ClusterView& view) { view.members[MemberName("c2")].build.reset(); }},
-        {"c3 does not stream",
+        {"c3 is not streaming",
          [](ClusterView& view) { view.members[MemberName("c3")].replication_state = ""; }},
         {"c4 is gone", [](ClusterView& view) { view.sync.standbys = {MemberName("c4")}; }}};
     for (const auto& [words, change] : cases) EXPECT_TRUE(refusal(change).contains(words)) << words;
