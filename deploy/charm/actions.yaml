@@ -1,8 +1,8 @@
 get-primary:
-  description: Tells which unit is the primary.
+  description: Shows which unit is the primary.
 
 get-password:
-  description: Shows the password of a user whom the cluster itself needs.
+  description: Shows the password of a system user.
   params:
     username:
       type: string
@@ -10,7 +10,7 @@ get-password:
       description: operator, replication, rewind, monitoring, backup or patroni
 
 set-password:
-  description: Changes the password of a user whom the cluster itself needs. To be run on the leader.
+  description: Changes the password of a system user. Run it on the leader unit.
   params:
     username:
       type: string
@@ -18,66 +18,66 @@ set-password:
       description: operator, replication, rewind, monitoring, backup or patroni
     password:
       type: string
-      description: The new password. Without it, one is made.
+      description: The new password. If omitted, one is generated.
 
 promote-to-primary:
-  description: Makes the unit on which it is run the primary. The old primary becomes a standby.
+  description: Promotes the unit on which it is run to primary. The old primary becomes a standby.
   params:
     scope:
       type: string
       description: unit
     force:
       type: boolean
-      description: Only for the scope cluster, which needs replication between clusters. This charm does not have that.
+      description: Applies only to scope=cluster, which requires replication between clusters. This charm does not support that.
   required: [scope]
 
 set-tls-private-key:
-  description: Has the related authority sign another private key for this unit. Until it has, the unit goes on with the former one.
+  description: Requests a certificate for a new private key from the related CA. The unit keeps using the old key until the certificate is issued.
   params:
     private-key:
       type: string
-      description: The key as PEM, or that in base64. Without it, one is made.
+      description: The key in PEM format, optionally base64-encoded. If omitted, one is generated.
 
 create-backup:
-  description: Makes a backup in the S3 bucket, and ends when it is complete.
+  description: Takes a backup to the S3 bucket, and waits until it is complete.
   params:
     type:
       type: string
       default: full
-      description: full, differential (what the last full one lacks) or incremental (what all lack)
+      description: full, differential (changes since the last full backup) or incremental (changes since the last backup)
 
 list-backups:
   description: Lists the backups in the S3 bucket.
 
 restore:
-  description: Brings the whole cluster back to an earlier moment.
+  description: Restores the whole cluster to an earlier point in time.
   params:
     backup-id:
       type: string
-      description: The moment at which this backup of list-backups was complete
+      description: Restore to the end of this backup, as shown by list-backups
     restore-to-time:
       type: string
-      description: A time with its zone, such as 2026-12-18 10:00:00+00, or latest
+      description: A time with time zone, such as 2026-12-18 10:00:00+00, or latest
 
 upgrade:
-  description: Upgrades the whole cluster to a newer major version of PostgreSQL, which the image must have. It ends when that is done.
+  description: Upgrades the whole cluster to a newer major version of PostgreSQL, which the image must contain, and waits until the upgrade is complete.
   params:
     to:
       type: integer
-      description: The major version, such as 18. Without it, the option postgres names it.
+      description: The major version, such as 18. Defaults to the postgres option.
     check:
       type: boolean
       default: false
       description: Only rehearse the upgrade, and change nothing.
 
 pre-refresh-check:
-  description: Tells whether all members are well enough for a refresh, and no backup is being made.
+  description: Checks that all members are healthy enough for a refresh, and that no backup is in progress.
 
 pre-upgrade-check:
-  description: The same as pre-refresh-check.
+  description: Alias for pre-refresh-check.
 
 resume-refresh:
-  description: Lets a refresh go on that has paused because of the option pause-after-unit-refresh.
+  description: Resumes a refresh that was paused by the pause-after-unit-refresh option.
 
 resume-upgrade:
-  description: The same as resume-refresh.
+  description: Alias for resume-refresh.

@@ -1,9 +1,9 @@
 name: pgherd
 display-name: pgherd
-summary: PostgreSQL as a herd that keeps exactly one primary
+summary: Highly available PostgreSQL with automatic failover
 description: |
-  Runs PostgreSQL on Kubernetes: one primary, standbys that follow it, and a new primary within seconds when the old one dies.
-  Applications relate to it as they do to postgresql-k8s. The members elect their primary by themselves; Juju may be away meanwhile.
+  Runs PostgreSQL on Kubernetes: one primary, streaming standbys, and automatic failover within seconds.
+  Applications relate to it as they do to postgresql-k8s. The members elect the primary themselves, so failover works while Juju is unavailable.
 assumes:
   - k8s-api
   - juju >= 3.6

@@ -43,7 +43,7 @@ void check_place(Plan& plan, const std::string& target) {
     const std::uint64_t mount = mount_of(source);
     if (postgres::exists(target) && !std::filesystem::is_empty(target, error))
         plan.obstacles.push_back(fmt::format(
-            "{}, the member's data directory, is not empty; stop pgherd and move that away", target));
+            "{}, the member's data directory, is not empty; stop pgherd and move it aside", target));
     else if (mount != mount_of(target) || mount != mount_of(Path(source).parent_path()))
         plan.obstacles.push_back(fmt::format(
             "it cannot be moved to {}, which is on another file system; set postgresql.data_dir to {}",
@@ -57,12 +57,14 @@ void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& 
     in_place.postgres.data_dir = instance.data_dir;
     in_place.postgres.config_dir = Path(instance.conf_file).parent_path();
     if (!postgres::awaits_adoption(in_place.postgres))
-        return add("pgherd or Patroni runs it already; point an agent's postgresql.data_dir at it instead");
+        return add(
+            "it is already managed by pgherd or Patroni; point an agent's postgresql.data_dir at it instead");
     if (postgres::exists(instance.data_dir + "/standby.signal") ||
         postgres::exists(instance.data_dir + "/recovery.signal"))
-        add("it is a standby or in recovery; adopt its primary, and let the other members clone that");
+        add("it is a standby or in recovery; adopt its primary, and let the other members clone it");
     if (!member.postgres.config_dir.empty() && member.postgres.config_dir != member.postgres.data_dir)
-        add("its settings will be in the data directory; remove postgresql.config_dir from the agent's file");
+        add("its settings will be in the data directory; remove postgresql.config_dir from the agent's "
+            "configuration file");
     if (const auto programs = postgres::find_binaries(member.postgres, instance.version); !programs)
         add(programs.error().message);
     // The access files are carried over from wherever they are.
@@ -71,8 +73,8 @@ void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& 
     const std::vector<std::string> found = postgres::obstacles_to_adoption(in_place, first);
     std::ranges::for_each(found, add);
     if (!found.empty() && object_in(member.document, "steward"))
-        add("if the agent's file is from `pgherd render`, put such parameters under `parameters:` in the "
-            "cluster spec, and render again");
+        add("if the agent's configuration file comes from `pgherd render`, put such parameters under "
+            "`parameters:` in the cluster spec, and render again");
 }
 
 Result<std::vector<std::string>> entries_of(const std::string& file) {
@@ -152,33 +154,33 @@ Result<Plan> make_plan(const AgentConfig& member, const std::string& instance,
 std::string describe(const Plan& plan, const AgentConfig& member) {
     const PlainInstance& instance = plan.instance;
     const PostgresConfig& postgres = member.postgres;
-    std::string text = fmt::format("PostgreSQL {} in {} becomes member {} of the cluster {}.\n",
+    std::string text = fmt::format("PostgreSQL {} in {} will become member {} of cluster {}.\n",
                                    instance.version, instance.data_dir, member.name.text(), member.scope);
     const auto add = [&](const std::string& line) { text += "  - " + line + "\n"; };
-    add("It is stopped. Clients cannot connect until you start pgherd.");
+    add("It will be stopped. Clients cannot connect until you start pgherd.");
     add(instance.debian_name.empty()
-            ? "Disable the service that has started it so far, or that could start a second primary."
-            : fmt::format("{} will say disabled, so that Debian's unit never starts it again.",
+            ? "Disable the service that currently starts it, which could otherwise start a second primary."
+            : fmt::format("{} will be set to disabled, so that Debian's unit never starts it again.",
                           instance.start_conf()));
-    if (plan.moves) add(fmt::format("Its directory is renamed to {}.", postgres.data_dir));
-    add(fmt::format("All members get the settings of {}.", instance.conf_file));
+    if (plan.moves) add(fmt::format("Its directory will be renamed to {}.", postgres.data_dir));
+    add(fmt::format("All members will get the settings of {}.", instance.conf_file));
     add(fmt::format("It will listen on {}, port {}.", join(postgres.listen_hosts, ", "), postgres.port));
     if (postgres.parameters.contains("ssl_cert_file"))
-        add(fmt::format("It will show the certificate {}.", postgres.parameters.at("ssl_cert_file")));
+        add(fmt::format("It will present the certificate {}.", postgres.parameters.at("ssl_cert_file")));
     if (!postgres.superuser.password.empty())
-        add(fmt::format("The user {} gets the password {}.", postgres.superuser.username,
-                        postgres.superuser.password_file.empty() ? "of the agent's file"
+        add(fmt::format("User {} will get the password {}.", postgres.superuser.username,
+                        postgres.superuser.password_file.empty() ? "from the agent's configuration file"
                                                                  : "in " + postgres.superuser.password_file));
     if (!plan.carries_rules) {
-        add("The lines of pg_hba in the agent's file replace its pg_hba.conf.");
+        add("The pg_hba lines in the agent's configuration file will replace its pg_hba.conf.");
         return text;
     }
     add(fmt::format("pg_hba.conf will be, on all members:\n      {}\n      (the lines of {})\n      {}",
                     join(plan.added.before, "\n      "), instance.access_file("hba_file", "pg_hba.conf"),
                     join(plan.added.after, "\n      ")));
     if (flag_in(object_or_empty(object_or_empty(plan.first_config, "pgherd"), "pooler"), "enabled"))
-        add("The pooler lets in anybody with a password, from anywhere; `from` in the cluster spec restricts "
-            "that.");
+        add("The pooler accepts any user with a password, from any address; restrict that with `from` in the "
+            "cluster spec.");
     return text;
 }
 
@@ -191,13 +193,13 @@ Status carry_out(const Plan& plan, const AgentConfig& member) {
     if (!postgres::exists(parent)) PGHERD_CHECK(postgres::make_directory(identity, parent));
     for (const std::string& directory : {parent, Path(instance.data_dir).parent_path().string()})
         if (plan.moves && !postgres::may_write(identity, directory))
-            return fail(fmt::format("cannot move {} to {}: its owner may not write into {}",
+            return fail(fmt::format("cannot move {} to {}: its owner has no write permission on {}",
                                     instance.data_dir, target, directory));
     PGHERD_CHECK(stop(instance));
     // These directories belong to PostgreSQL's user, whose links root must not follow.
     const local::ActingAs acting(owner);
     if (const Status taken = take_files(plan, target); !taken)
-        return fail(fmt::format("{}. PostgreSQL is stopped; correct that, and run this again",
+        return fail(fmt::format("{}. PostgreSQL is stopped; fix the problem, and run this command again",
                                 taken.error().message));
     return {};
 }

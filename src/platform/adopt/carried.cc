@@ -81,7 +81,7 @@ Result<std::vector<std::string>> entries_in(const std::string& text, const std::
         const std::string first = split(entry, ' ').front();
         if (has_file || first == "include" || first == "include_if_exists" || first == "include_dir")
             return invalid(fmt::format(
-                "{}:{} refers to another file, which other members would lack; write its content there",
+                "{}:{} refers to another file, which the other members would not have; inline its content",
                 source, number));
         if (!entry.empty()) entries.push_back(std::move(entry));
     }
@@ -92,7 +92,8 @@ Result<AddedRules> added_rules(const PostgresConfig& member, const std::vector<s
                                const std::vector<std::string>& networks) {
     if (networks.empty())
         return invalid(
-            "--network is missing: it says from where the members may connect, such as 10.0.0.0/24");
+            "--network is required: it specifies the network that the members connect from, such as "
+            "10.0.0.0/24");
     const std::string superuser = quote_identifier(member.superuser.username);
     const std::string replicator = quote_identifier(member.replication.username);
     const std::string rewinder =

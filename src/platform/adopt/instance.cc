@@ -26,13 +26,14 @@ Result<std::string> data_dir_of(const std::string& name) {
     const std::string file = fmt::format("{}/{}/postgresql.conf", postgres::debians_conf_root(), name);
     if (!postgres::exists(file) && postgres::exists(name)) return name;
     if (!postgres::exists(file))
-        return invalid(fmt::format("there is no {}; `pg_lsclusters` lists Debian's instances", file));
+        return invalid(fmt::format("{} does not exist; `pg_lsclusters` lists Debian's instances", file));
     PGHERD_CHECK(read_file(file));
     postgres::ConfFiles conf;
     conf.read(file);
     const std::string directory = conf.settings["data_directory"].value;
     if (directory.empty())
-        return invalid(fmt::format("{} sets no data_directory; name that directory instead", file));
+        return invalid(
+            fmt::format("{} does not set data_directory; specify the data directory instead", file));
     return directory;
 }
 
@@ -47,7 +48,7 @@ Status stop_by_debians_tool(const PlainInstance& instance) {
                                              .join_our_group = true}));
     int status = 0;
     if (::waitpid(pid, &status, 0) != pid || exit_code_of(status) != 0)
-        return fail(fmt::format("`{}` has failed", join(command, " ")));
+        return fail(fmt::format("`{}` failed", join(command, " ")));
     return {};
 }
 
@@ -69,7 +70,7 @@ Result<PlainInstance> find_instance(const std::string& name) {
     PlainInstance instance{.data_dir = fs::canonical(named, error)};
     if (error) return invalid(fmt::format("cannot find the data directory {}: {}", named, error.message()));
     PGHERD_TRY(const auto version, postgres::data_version(instance.data_dir));
-    if (!version) return invalid(fmt::format("{} is no data directory: it has no PG_VERSION", named));
+    if (!version) return invalid(fmt::format("{} is not a data directory: PG_VERSION is missing", named));
     instance.version = *version;
     instance.conf_file = postgres::conf_file_of(instance.data_dir);
     if (instance.conf_file.empty())
@@ -87,14 +88,15 @@ Status stop(const PlainInstance& instance) {
     if (!instance.debian_name.empty()) {
         PGHERD_CHECK(stop_by_debians_tool(instance));
     } else if (::kill(*postmaster, SIGINT) != 0) {
-        return fail(fmt::format("cannot stop PostgreSQL, process {}: {}", *postmaster, std::strerror(errno)));
+        return fail(fmt::format("cannot stop PostgreSQL (PID {}): {}", *postmaster, std::strerror(errno)));
     }
     // The last checkpoint may take any time.
     for (const pid_t stopping = *postmaster; postmaster == stopping;) {
         std::this_thread::sleep_for(std::chrono::milliseconds(20));
         PGHERD_TRY(postmaster, postgres::running_postmaster(instance.data_dir));
     }
-    if (postmaster) return fail("something has started PostgreSQL again; stop and disable its service first");
+    if (postmaster)
+        return fail("PostgreSQL was restarted by another program; stop and disable its service first");
     return {};
 }
 

@@ -54,7 +54,7 @@ Result<int> synchronous_standbys(const Facts& facts, const Options& options) {
     const auto number = parse_int(count);
     if (!number || *number < 1)
         return invalid(fmt::format(
-            "option \"synchronous_node_count\": expected all, majority or a number from 1 on, got \"{}\"",
+            "option \"synchronous_node_count\": expected all, majority or a number of at least 1, got \"{}\"",
             count));
     return std::min(others, static_cast<int>(std::min<std::int64_t>(*number, others)));
 }

@@ -76,7 +76,7 @@ bool same_value(const Option& option, const std::string& a, std::string_view b) 
 
 std::string description_of(const Option& option) {
     std::string text = option.meaning.empty()
-                           ? fmt::format("PostgreSQL's parameter {}.", parameter_of(option))
+                           ? fmt::format("The PostgreSQL parameter {}.", parameter_of(option))
                            : std::string(option.meaning);
     if (!option.allowed.empty()) text += fmt::format(" Allowed: {}.", describe_allowed(option));
     return text;
@@ -92,8 +92,9 @@ void write_entry(std::string& out, std::string_view name, std::string_view type,
     if (!usual.empty()) out += fmt::format("    default: {}\n", usual);
     out += fmt::format("    description: \"{}\"\n", description);
     if (name.find('_') == std::string_view::npos) return;
-    out += fmt::format("  {}:\n    type: {}\n    description: The same as {}. It counts if both are set.\n",
-                       with_dashes(name), type, name);
+    out += fmt::format(
+        "  {}:\n    type: {}\n    description: Alias for {}. It takes precedence if both are set.\n",
+        with_dashes(name), type, name);
 }
 
 }  // namespace
@@ -106,7 +107,7 @@ std::string config_yaml() {
     for (const Plugin& plugin : kPlugins)
         write_entry(out, fmt::format("plugin_{}_enable", plugin.name), "boolean",
                     plugin.usual ? "true" : "false",
-                    fmt::format("Databases of relations have the extension {}.",
+                    fmt::format("Enables the extension {} in the databases of relations.",
                                 plugin.extensions.empty() ? plugin.name : plugin.extensions));
     return out;
 }
@@ -148,8 +149,8 @@ Result<std::map<std::string, std::string>> Options::parameters() const {
         if (value.empty() || value == kAuto) continue;
         const auto number = parse_int(value);
         if (!number || *number < 2)
-            return invalid(fmt::format("option \"cpu_{}\": expected auto or a number from 2 on, got \"{}\"",
-                                       name, value));
+            return invalid(fmt::format(
+                "option \"cpu_{}\": expected auto or a number of at least 2, got \"{}\"", name, value));
         parameters[std::string(name)] = value;
     }
     std::vector<std::string> libraries;

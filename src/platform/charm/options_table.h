@@ -20,32 +20,30 @@ struct Option {
 inline constexpr Type kText = Type::text, kNumber = Type::number, kDecimal = Type::decimal,
                       kFlag = Type::flag;
 
-inline constexpr std::string_view kWorkers = "A number from 2 on, or auto for PostgreSQL's own choice.";
+inline constexpr std::string_view kWorkers = "A number of at least 2, or auto for PostgreSQL's default.";
 
 inline constexpr Option kOptions[] = {
     {"synchronous_node_count", kText, "all", "", "-", false,
-     "How many standbys confirm a commit: all, majority or a number."},
+     "Number of standbys that must acknowledge a commit: all, majority or a number."},
     {"synchronous_mode_strict", kFlag, "true", "", "-", false,
-     "Without any standby, writes wait instead of being confirmed by the primary alone."},
+     "If no standby is available, writes wait instead of being acknowledged by the primary alone."},
     {"experimental_max_connections", kNumber, "", "1..262143", "max_connections"},
     {"profile", kText, "production", "production|testing", "-", false,
-     "With production PostgreSQL gets a quarter of the memory for its buffers, with testing its own "
+     "With production, shared_buffers is a quarter of the memory; with testing, it keeps PostgreSQL's "
      "default."},
     {"profile_limit_memory", kNumber, "", "128..9999999", "-", false,
-     "How much memory counts for the profile, in megabytes."},
+     "Amount of memory that the profile is based on, in megabytes."},
 
     {"postgres", kNumber, "", "14..18", "-", false,
-     "The major version of PostgreSQL; by default the image's newest. Changing it upgrades nothing: the "
-     "action "
-     "upgrade does."},
+     "The PostgreSQL major version; by default the newest in the image. Changing it does not upgrade the "
+     "cluster: run the upgrade action."},
     {"pooler_enable", kFlag, "false", "", "-", false,
-     "Applications are sent through PgBouncer, which holds them while the primary changes."},
+     "Route applications through PgBouncer, which pauses their connections while the primary changes."},
     {"pause-after-unit-refresh", kText, "first", "all|first|none", "-", false,
-     "After which units a refresh waits for the action resume-refresh."},
+     "The units after which a refresh pauses until the resume-refresh action is run."},
     {"system-users", Type::secret, "", "", "-", false,
      "A secret with passwords for the users operator, replication, rewind, monitoring, backup and patroni. "
-     "Its keys "
-     "are their names."},
+     "Its keys are the user names."},
 
     {"connection_authentication_timeout", kNumber, "60", "1..600"},
     {"connection_statement_timeout", kNumber, "0", "0..2147483647"},
@@ -59,10 +57,10 @@ inline constexpr Option kOptions[] = {
     {"cpu_wal_compression", kFlag, "true", "", "", true},
 
     {"durability_maximum_lag_on_failover", kNumber, "1048576", "0..2147483647", "-", false,
-     "A standby that is behind by more bytes does not become the primary."},
+     "A standby that lags by more than this many bytes is not promoted."},
     {"durability_synchronous_commit", kText, "on", "on|remote_apply|remote_write"},
     {"durability_wal_keep_size", kNumber, "4096", "0..2147483647", "", true,
-     "PostgreSQL's parameter wal_keep_size. The default takes no more than a quarter of the volume."},
+     "The PostgreSQL parameter wal_keep_size. The default is capped at a quarter of the volume."},
 
     {"instance_default_text_search_config", kText, "pg_catalog.simple", "", "", true},
     {"instance_max_locks_per_transaction", kNumber, "64", "64..2147483647"},

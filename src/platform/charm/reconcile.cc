@@ -109,9 +109,8 @@ void settle_container(const Facts& facts, JsonObject first, Changes& changes) {
     changes.delivery = make_delivery(facts, first);
     if (clients_lack_root(facts))
         changes.notes.emplace_back(
-            "The chain of the related CA has no root, and clients that use libpq cannot verify the server "
-            "without "
-            "it. Relate the charm that has the root CA to receive-ca-cert.");
+            "The related CA's chain has no root certificate, which libpq clients need to verify the server. "
+            "Relate the charm that provides the root CA to receive-ca-cert.");
 }
 
 // Has Juju run the next hook when the status may be another one: when the agent's mark changes, or when an

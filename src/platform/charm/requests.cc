@@ -67,8 +67,7 @@ Result<std::vector<Request>> listed_requests(const Relation& relation) {
         if (id.empty() || id.size() > kLongestId || !std::ranges::all_of(id, is_plain) ||
             std::ranges::count(requests, id, &Request::id) > 0)
             return invalid(fmt::format(
-                "each request needs a \"request-id\" of its own, of at most {} letters and digits",
-                kLongestId));
+                "each request needs a unique \"request-id\" of at most {} letters and digits", kLongestId));
         requests.push_back({&relation, id, std::move(asked), answer_to(id, relation)});
     }
     return requests;

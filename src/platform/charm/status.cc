@@ -36,8 +36,8 @@ bool may_be_the_cause(const health::Check& check) {
 std::string version_mismatch(const Facts& facts) {
     const int asked = Options(facts.config).postgres(), runs = facts.cluster->major();
     if (asked == 0 || runs == 0 || asked == runs) return {};
-    return fmt::format("The option postgres is {}, and the cluster runs {}: {}", asked, runs,
-                       asked > runs ? "run the action `upgrade`" : fmt::format("set it to {}", runs));
+    return fmt::format("The postgres option is {}, but the cluster runs {}: {}", asked, runs,
+                       asked > runs ? "run the `upgrade` action" : fmt::format("set it to {}", runs));
 }
 
 UnitStatus member_status(const Cluster& cluster, const Member& member, int units) {
@@ -67,7 +67,7 @@ UnitStatus unit_status(const Facts& facts, const std::string& mistake, const std
                                    facts.application()));
     if (!mistake.empty()) return blocked("Configuration Error: " + mistake);
     if (!trouble.empty()) return blocked(trouble);
-    if (!facts.mark) return waiting("awaiting for the workload container");
+    if (!facts.mark) return waiting("waiting for the workload container");
     if (facts.lacking_postgres)
         return blocked(
             fmt::format("The image has no PostgreSQL {}: refresh with a postgresql-image that has it",

@@ -14,12 +14,13 @@ namespace {
 
 // Gives them with the keys of the members' secret. If one is wrong, none is taken.
 Result<Bag> chosen_passwords(const Bag& content, Changes& changes) {
-    if (content.empty()) return invalid("cannot read the secret; give access to it with `juju grant-secret`");
+    if (content.empty())
+        return invalid("cannot read the secret; grant access to it with `juju grant-secret`");
     Bag passwords;
     for (const auto& [user, password] : content) {
         if (std::ranges::find(kSystemUsers, std::string_view(user)) == kSystemUsers.end())
             changes.notes.push_back(
-                fmt::format("{}: \"{}\" is no system user, and is skipped", kSystemUsersOption, user));
+                fmt::format("{}: skipping \"{}\", which is not a system user", kSystemUsersOption, user));
         else if (is_usable_password(password))
             passwords[user + "-password"] = password;
         else

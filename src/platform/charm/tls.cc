@@ -184,7 +184,7 @@ std::string refused_certificate(const Facts& facts) {
             continue;
         for (const Json& entry : errors->get_array())
             if (entry.is_object() && trim(text_in(entry.get_object(), "csr")) == requests.front())
-                return fmt::format("{} does not sign this unit's certificate: {}", relation->application,
+                return fmt::format("{} did not sign this unit's certificate: {}", relation->application,
                                    text_in(object_or_empty(entry.get_object(), "error"), "message"));
     }
     return {};

@@ -38,7 +38,7 @@ std::string unit_name(std::string member) {
 
 Result<api::ClusterMember> primary_of(Call& call) {
     PGHERD_TRY(const auto cluster, call.world.agent().get<api::ClusterStatus>("cluster"));
-    if (!cluster.leader()) return fail("the cluster has no primary now");
+    if (!cluster.leader()) return fail("the cluster currently has no primary");
     return *cluster.leader();
 }
 
@@ -98,7 +98,7 @@ Result<Results> get_password(Call& call) {
     const std::string password = content.is_object() ? text_in(content.get_object(), user + "-password") : "";
     if (password.empty() && user == "backup")
         return fail("The user backup has no password until you run set-password for it.");
-    if (password.empty()) return fail("there is no password yet; the cluster is being made");
+    if (password.empty()) return fail("there is no password yet; the cluster is being initialized");
     return Results{{"password", password}};
 }
 
@@ -113,13 +113,14 @@ Result<Results> set_password(Call& call) {
         !chosen.empty()) {
         PGHERD_CHECK(call.world.answer({charm::Question::About::foreign_secret, chosen}, facts));
         if (facts.contents[chosen].contains(user))
-            return fail("This password comes from the secret of the option system-users. Change it there.");
+            return fail("This password comes from the secret in the system-users option. Change it there.");
     }
     PGHERD_TRY(const Json content, members_passwords(call, facts));
     const std::string label = charm::members_secret(facts);
     PGHERD_CHECK(call.world.answer({charm::Question::About::secret, label}, facts));
     const auto& secret = facts.secrets[label];
-    if (!secret || !content.is_object()) return fail("there is no password yet; the cluster is being made");
+    if (!secret || !content.is_object())
+        return fail("there is no password yet; the cluster is being initialized");
     charm::Bag passwords;
     for (const auto& [key, value] : content.get_object())
         if (value.is_string()) passwords.emplace(key, value.get_string());
@@ -230,7 +231,7 @@ Result<Results> restore(Call& call) {
 
 Result<Results> check_before_refresh(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
-    if (facts.cluster && !facts.cluster->upgrade.empty()) return fail("a major upgrade is under way");
+    if (facts.cluster && !facts.cluster->upgrade.empty()) return fail("a major upgrade is in progress");
     if (!facts.cluster || !facts.cluster->leader()) return fail("PostgreSQL is not running on 1+ units");
     for (const charm::Member& member : facts.cluster->members)
         if (!charm::is_up(member))
@@ -271,7 +272,7 @@ Result<api::Operation> follow_upgrade(Call& call, const std::string& former) {
 Result<Results> upgrade(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     const std::int64_t to = number_in(call.parameters, "to", charm::Options(facts.config).postgres());
-    if (to == 0) return fail("Name the major version with the parameter to, or with the option postgres.");
+    if (to == 0) return fail("Specify the major version with the `to` parameter or the postgres option.");
     PGHERD_TRY(const std::string password, agents_password(call));
     const auto former = call.world.agent().get<api::UpgradeStatus>("upgrade");
     PGHERD_CHECK(api::accepted(call.world.agent().call(
@@ -291,7 +292,8 @@ Result<std::string> private_key(const Call& call) {
     if (text.empty()) return make_key();
     const auto decoded = text.contains("-----BEGIN") ? Result<std::string>(text) : base64_decode(text);
     const auto keys = decoded ? read_keys(*decoded) : std::vector<std::string>{};
-    if (keys.size() != 1) return fail("private-key: expected one private key as PEM, or that in base64");
+    if (keys.size() != 1)
+        return fail("private-key: expected one private key in PEM format, optionally base64-encoded");
     return keys.front();
 }
 
@@ -333,7 +335,7 @@ constexpr std::array<Action, 13> kActions{{{"get-primary", get_primary},
 
 Status run_action(const std::string& name, HookWorld& world, HookTools& tools) {
     const auto action = std::ranges::find(kActions, std::string_view(name), &Action::name);
-    if (action == kActions.end()) return fail(fmt::format("there is no action \"{}\"", name));
+    if (action == kActions.end()) return fail(fmt::format("unknown action \"{}\"", name));
     PGHERD_TRY(const Json parameters, tools.ask({"action-get"}));
     Call call{world, tools, parameters.is_object() ? parameters.get_object() : JsonObject{}};
     const auto results = action->run(call);

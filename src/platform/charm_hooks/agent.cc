@@ -78,7 +78,7 @@ Result<api::Reply> Agent::call(const std::string& agent, const api::Request& req
                     loop_.clock().now() + request.timeout,
                     [&](Result<HttpClientResponse> got) { answer = std::move(got); });
     loop_.run_until([&] { return answer.has_value(); }, request.timeout + std::chrono::seconds(1));
-    if (!answer) return fail(ErrorCode::timeout, fmt::format("{} does not answer", where));
+    if (!answer) return fail(ErrorCode::timeout, fmt::format("{} is unreachable", where));
     if (!*answer) return std::unexpected(answer->error());
     return api::read_reply((*answer)->status, (*answer)->headers, std::move((*answer)->body));
 }

@@ -42,7 +42,7 @@ Result<std::string> HookTools::run(std::vector<std::string> command, std::string
     const ErrorCode code = said.contains("not found")           ? ErrorCode::not_found
                            : said.contains("permission denied") ? ErrorCode::denied
                                                                 : ErrorCode::failed;
-    return fail(code, fmt::format("{} ends with {}: {}", name, exit_code_of(status), said));
+    return fail(code, fmt::format("{} failed with exit code {}: {}", name, exit_code_of(status), said));
 }
 
 Result<Json> HookTools::ask(std::vector<std::string> command) {
@@ -50,7 +50,7 @@ Result<Json> HookTools::ask(std::vector<std::string> command) {
     command.insert(command.begin() + 1, "--format=json");
     PGHERD_TRY(const std::string text, run(std::move(command)));
     auto answer = parse_json(text);
-    if (!answer) return std::unexpected(with_context(answer.error(), "cannot understand " + name));
+    if (!answer) return std::unexpected(with_context(answer.error(), "cannot parse " + name));
     return answer;
 }
 

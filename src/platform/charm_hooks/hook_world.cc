@@ -63,7 +63,7 @@ std::string random_seed() {
 }
 
 bool is_due(const charm::Issued& issued, WallTime now) {
-    const auto read = read_certificates(issued.certificate, "the authority's answer");
+    const auto read = read_certificates(issued.certificate, "the CA's response");
     if (!read) return false;
     const care::Validity& valid = read->front().valid;
     return care::renewal(valid, valid.until - valid.from, now) <= now;
@@ -206,7 +206,7 @@ Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
         // Somebody else has written the address, and the tool must not take it for an option.
         const Result<Json> content = question.label.starts_with("secret:")
                                          ? tools_.ask({"secret-get", "--refresh", question.label})
-                                         : invalid("the address of a secret must begin with \"secret:\"");
+                                         : invalid("a secret URI must begin with \"secret:\"");
         if (!content) note(content.error().message);
         facts.contents[question.label] = content ? to_bag(*content) : charm::Bag{};
         return {};

@@ -30,7 +30,7 @@ Status with_api(EventLoop& loop, const Environment& environment,
     };
     spawn(loop, run(work, api, done));
     loop.run_until([&] { return done.has_value(); }, kPatience);
-    return done ? *done : fail(ErrorCode::timeout, "the Kubernetes API does not answer");
+    return done ? *done : fail(ErrorCode::timeout, "the Kubernetes API is unreachable");
 }
 
 awaitable<Result<JsonObject>> call(kube::Api& api, std::string method, std::string path,

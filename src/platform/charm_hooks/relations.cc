@@ -126,8 +126,7 @@ Result<std::vector<std::string>> read_relations(HookTools& tools, const std::str
             charm::Relation relation = relation_at(key);
             if (const Status read = read_other_side(tools, endpoint, relation); !read) {
                 if (!is_gone(read.error())) return std::unexpected(read.error());
-                unreadable.push_back(
-                    fmt::format("cannot read the relation {}: {}", key, read.error().message));
+                unreadable.push_back(fmt::format("cannot read relation {}: {}", key, read.error().message));
                 // Its users stay until Juju breaks it. It asks for nothing, so nothing is written to it.
                 if (endpoint.has_users) facts.relations.push_back(relation_at(key));
                 continue;

@@ -189,7 +189,7 @@ Result<Description> parse_description(std::string_view text, const std::string& 
         if (member.name.empty() || member.name.starts_with(".") ||
             member.name.find('/') != std::string::npos || !member.port || !member.rest_port)
             return fail(ErrorCode::invalid,
-                        fmt::format("{}: a member needs \"name\", \"port\" and \"rest_port\"", source));
+                        fmt::format("{}: a member must have \"name\", \"port\" and \"rest_port\"", source));
         description.members.push_back(std::move(member));
     }
     PGHERD_CHECK(mistakes.status());
@@ -248,7 +248,7 @@ Status Directory::render(const Description& description, const std::string& post
         PGHERD_CHECK(make_directory(folder));
     std::error_code error;
     const fs::path program = fs::read_symlink("/proc/self/exe", error);
-    if (error) return fail(fmt::format("cannot find this program's own file: {}", error.message()));
+    if (error) return fail(fmt::format("cannot find own executable: {}", error.message()));
     Installation installation{.program = program.string(), .layers_dir = layers().string()};
     const std::set<std::string> with_certificates = members_with_certificates(*this, description);
     cluster.verifies_servers = with_certificates.empty();

@@ -70,7 +70,7 @@ bool wait_for_the_end(const Directory& directory) {
 Status stop(const Directory& directory, const User& owner) {
     ActingAs acting(owner);
     if (!anything_runs(directory)) {
-        fmt::print("nothing runs in {}\n", directory.path().string());
+        fmt::print("nothing is running in {}\n", directory.path().string());
         return {};
     }
     Instant begun = boottime_now();
@@ -79,9 +79,10 @@ Status stop(const Directory& directory, const User& owner) {
         std::string pids;
         for (const Leftover& process : processes_of(directory.path()))
             pids += fmt::format(" {}", process.pid);
-        return fail(ErrorCode::timeout,
-                    fmt::format("cannot stop the cluster in {} within {}: these processes still run:{}",
-                                directory.path().string(), to_text(kPatience), pids));
+        return fail(
+            ErrorCode::timeout,
+            fmt::format("cannot stop the cluster in {} within {}: these processes are still running:{}",
+                        directory.path().string(), to_text(kPatience), pids));
     }
     auto description = directory.description();
     auto count = description ? description->members.size() : 0;
@@ -129,7 +130,7 @@ int finish_purge(const Directory& directory) {
     if (error)
         return down_failed(
             fmt::format("cannot remove {}: {}", directory.removed().string(), error.message()));
-    fmt::print("removed what was left of {}\n", directory.path().string());
+    fmt::print("removed the remains of {}\n", directory.path().string());
     return 0;
 }
 
@@ -146,11 +147,11 @@ int down_main(std::span<const std::string> args) {
         return finish_purge(directory);
     if (directory.kind() != Directory::Kind::ours)
         return down_failed(
-            fmt::format("there is no cluster in {} (no cluster.json); --dir names another directory",
+            fmt::format("no cluster found in {} (no cluster.json); specify another directory with --dir",
                         directory.path().string()));
     // Other programs, too, have files that are called cluster.json.
     if (auto ours = directory.description(); options->purge && !ours)
-        return down_failed(fmt::format("cannot remove {}, which may not be pgherd's: {}",
+        return down_failed(fmt::format("cannot remove {}, which may not belong to pgherd: {}",
                                        directory.path().string(), ours.error().message));
     auto owner = owner_of(directory.path());
     if (!owner) return down_failed(owner.error().message);

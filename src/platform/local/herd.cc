@@ -63,8 +63,7 @@ int Herd::run() {
     started_ = loop_.clock().now();
     event(fmt::format("starting {} member{} in {}", plan_.description.members.size(),
                       plan_.description.members.size() == 1 ? "" : "s", plan_.directory.path().string()));
-    if (!plan_.leaving.empty())
-        event("removing " + join(plan_.leaving, ", ") + " as soon as the others can do without");
+    if (!plan_.leaving.empty()) event("removing " + join(plan_.leaving, ", ") + " as soon as it is safe");
     if (auto begun = start_members(); !begun) {
         settle(begun.error().message);
         return 1;
@@ -96,7 +95,7 @@ Status Herd::start_members() {
     members_run_ = std::make_unique<supervisor::Daemon>(loop_, std::move(options), log_);
     members_run_->services().on_change = [this] { refresh(); };
     members_run_->on_end([this](int) {
-        if (plan_.leaving.empty()) event("stopped; the data stays in " + plan_.directory.path().string());
+        if (plan_.leaving.empty()) event("stopped; the data is kept in " + plan_.directory.path().string());
         refresh();
         loop_.stop();
     });
@@ -108,7 +107,7 @@ Status Herd::start_members() {
 }
 
 void Herd::seen(Result<SnapshotPtr> result) {
-    if (!result) return event("the store does not answer: " + result.error().message);
+    if (!result) return event("the store is unreachable: " + result.error().message);
     Snapshot snapshot = **result;
     // What the members of a killed `up` have left says nothing about their data now.
     if (!first_revision_) first_revision_ = snapshot.revision;
@@ -200,7 +199,7 @@ std::string Herd::why_not_healthy() {
         if (member.state == "streaming" || (member.role == "leader" && member.state == "running")) continue;
         auto log = plan_.directory.agent_log(member.name);
         std::string tail = tail_of(log, kTailLines);
-        if (!tail.empty()) why += fmt::format("\n--- the end of {}:\n{}", log.string(), tail);
+        if (!tail.empty()) why += fmt::format("\n--- last lines of {}:\n{}", log.string(), tail);
     }
     while (why.ends_with('\n')) why.pop_back();
     return why;
@@ -211,8 +210,8 @@ std::string Herd::why_not_healthy() {
 std::map<std::string, std::string> Herd::troubles() const {
     std::map<std::string, std::string> found;
     for (const auto& [name, service] : members_run_->services().all()) {
-        if (service.current == "backoff") found[name] = "its agent has ended and is started again";
-        if (service.current == "error") found[name] = "its agent has ended";
+        if (service.current == "backoff") found[name] = "its agent exited and is being restarted";
+        if (service.current == "error") found[name] = "its agent exited";
         if (service.current == "inactive" && stopping_) found[name] = "stopped";
     }
     return found;
@@ -234,7 +233,7 @@ void Herd::stop() {
     std::vector<std::string> standbys;
     for (const std::string& name : members_run_->services().all_running())
         if (!cluster_.led_by(MemberName(name))) standbys.push_back(name);
-    auto change = standbys.empty() ? Result<supervise::ChangeId>(fail("nobody to stop"))
+    auto change = standbys.empty() ? Result<supervise::ChangeId>(fail("no members to stop"))
                                    : members_run_->requests().stop(standbys);
     if (!change) return stop_the_rest();
     members_run_->runtime().tasks.wait_for_change(*change, std::nullopt, [this](bool) { stop_the_rest(); });
@@ -242,7 +241,7 @@ void Herd::stop() {
 }
 
 void Herd::stop_the_rest() {
-    members_run_->shut_down(0, "told to stop");
+    members_run_->shut_down(0, "shutdown requested");
 }
 
 // --- texts ------------------------------------------------------------------------------------------------
@@ -277,18 +276,17 @@ std::vector<Hint> Herd::hints() const {
                          "pooler:   " + ports(&LocalMember::pooler_port)});
     if (pooler_is_old_)
         hints.push_back(
-            {"          This PgBouncer keeps no prepared statements (that needs 1.21), so psycopg 3, "
-             "asyncpg, "
-             "JDBC and pgx should use the direct connection above.",
-             "          Drivers with prepared statements need the direct connection."});
+            {"          This PgBouncer does not support prepared statements (1.21 does), so psycopg 3, "
+             "asyncpg, JDBC and pgx should use the direct connection above.",
+             "          Drivers that use prepared statements must connect directly."});
     if (plan_.login.tls == ClientTls::unverified)
         hints.push_back(
-            {"tls:      PostgreSQL shows your own certificate; add sslmode=verify-full and sslrootcert with "
-             "its CA to verify it.",
+            {"tls:      PostgreSQL presents your own certificate; add sslmode=verify-full and sslrootcert "
+             "with its CA to verify it.",
              "tls:      To verify your own certificate, add sslmode and sslrootcert."});
     const std::string page =
         fmt::format("page:     http://127.0.0.1:{}/ui", description.members.front().rest_port);
-    hints.push_back({fmt::format("{}  (changes ask for the user {} and the password in {})", page, kRestUser,
+    hints.push_back({fmt::format("{}  (changes require user {} and the password in {})", page, kRestUser,
                                  join_command({plan_.directory.rest_password().string()})),
                      page});
     if (!plan_.removed.empty())

@@ -23,7 +23,7 @@ Result<T> IdleStore::wait(auto start) {
           Done<T>([answer](Result<T> result) { *answer = std::move(result); }));
     loop_.run_until([&] { return answer->has_value(); }, kStorePatience + std::chrono::seconds(1));
     std::optional<Result<T>>& given = *answer;
-    if (!given) return fail(ErrorCode::timeout, store_->describe() + " does not answer");
+    if (!given) return fail(ErrorCode::timeout, store_->describe() + " is not responding");
     return std::move(*given);
 }
 

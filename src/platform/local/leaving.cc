@@ -29,13 +29,13 @@ SyncRecord sync_without(SyncRecord sync, const Leaving& leaving) {
 }  // namespace
 
 Handover next_handover(const ClusterView& cluster, std::vector<MemberView> members, const Leaving& leaving) {
-    if (cluster.upgrade && cluster.upgrade->under_way()) return {.missing = "a major upgrade is under way"};
+    if (cluster.upgrade && cluster.upgrade->under_way()) return {.missing = "a major upgrade is in progress"};
     std::erase_if(members,
                   [&](const MemberView& member) { return leaves(leaving, MemberName(member.name)); });
     const Member* leader = cluster.leader_member();
     if (!leader || !leaves(leaving, leader->name)) return {.missing = what_is_missing(members)};
-    Handover next{.missing =
-                      fmt::format("{} leads, and no member that stays has taken over", leader->name.text())};
+    Handover next{.missing = fmt::format("{} is the leader, and none of the remaining members has taken over",
+                                         leader->name.text())};
     if (!leader->running() ||
         (cluster.failover && !cluster.failover->empty() && !cluster.failover->scheduled_at))
         return next;
@@ -57,7 +57,8 @@ Handover next_handover(const ClusterView& cluster, std::vector<MemberView> membe
 Result<std::vector<Swap>> forgetting(const ClusterView& cluster, const Leaving& leaving) {
     for (const MemberName& last : {cluster.sync.leader, cluster.claim.member})
         if (leaves(leaving, last))
-            return fail(fmt::format("{} has led last, so the others may lack commits", last.text()));
+            return fail(
+                fmt::format("{} was the last leader, so the others may be missing commits", last.text()));
     std::vector<Swap> swaps;
     const auto write = [&](std::string key, std::optional<std::string> value) {
         swaps.push_back({.key = std::move(key), .expect = Always{}, .value = std::move(value)});

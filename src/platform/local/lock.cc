@@ -41,9 +41,9 @@ bool lock_of(const std::filesystem::path& file, int fd) {
 std::string why_locked(const std::filesystem::path& file) {
     const std::string directory = file.parent_path().string();
     const Holder holder = read_holder(file);
-    if (!is_alive(holder)) return fmt::format("another `pgherd up` is just starting {}", directory);
-    return fmt::format("{} is up already (pid {}); `pgherd down --dir {}` stops it", directory, holder.pid,
-                       join_command({directory}));
+    if (!is_alive(holder)) return fmt::format("another `pgherd up` is starting {}", directory);
+    return fmt::format("{} is already running (pid {}); stop it with `pgherd down --dir {}`", directory,
+                       holder.pid, join_command({directory}));
 }
 
 }  // namespace

@@ -26,9 +26,9 @@ Status read_ports(const std::string& text, std::vector<std::uint16_t>& into) {
     for (const std::string& part : split(text, ',')) {
         auto port = parse_int(trim(part));
         if (!port || *port < 1 || *port > 65535)
-            return invalid(fmt::format("\"{}\" is no port (expected 1 to 65535)", part));
+            return invalid(fmt::format("\"{}\" is not a valid port (expected 1 to 65535)", part));
         for (std::uint16_t other : ports)
-            if (other == *port) return invalid(fmt::format("port {} is named twice", other));
+            if (other == *port) return invalid(fmt::format("port {} is specified twice", other));
         ports.push_back(std::uint16_t(*port));
     }
     into = std::move(ports);
@@ -48,34 +48,36 @@ std::expected<UpOptions, int> read_up_options(std::span<const std::string> args)
     UpOptions options;
     ArgumentParser parser(
         "pgherd up",
-        "Starts a PostgreSQL cluster on this machine and shows it until Ctrl-C stops it. The data stays, and "
-        "the next\n`pgherd up` reuses it.",
+        "Starts a PostgreSQL cluster on this machine and shows its status until Ctrl-C stops it. The data is "
+        "kept, and the\nnext `pgherd up` reuses it.",
         "Examples:\n"
         "  pgherd up                            three members, until Ctrl-C\n"
         "  pgherd up shop.yml                   the cluster that a spec describes\n"
         "  pgherd up --detach --dir /srv/herd   in the background, in a directory of your choice\n"
         "  pgherd up --members 5                five members; a cluster that has three gets two more\n"
         "  pgherd up --members 2                two; the data of the others is moved to DIR/removed\n\n"
-        "Exit codes: 0 clean shutdown, or (--detach) healthy; 1 it could not be started; 2 wrong usage.");
+        "Exit codes: 0 clean shutdown, or (--detach) healthy; 1 it could not be started; 2 usage error.");
     const auto members = [&](const std::string& text) { return read_members(text, options.members); };
     const auto ports = [&](const std::string& text) { return read_ports(text, options.ports); };
     const auto rest_ports = [&](const std::string& text) { return read_ports(text, options.rest_ports); };
     auto& document = parser.word(
-        "DOCUMENT", options.document,
+        "SPEC", options.document,
         "the cluster spec: members, databases, users, parameters, …; it is applied to an existing cluster");
     document.may_be_empty = false;
     parser.option("--members", "N", members, "number of members, 1 to 9").otherwise = "3";
     add_dir(parser, options.dir);
-    parser.option("--port", "P[,P…]", ports, "PostgreSQL's first port, or one for each member").otherwise =
-        "from 5432 on, the next free ones";
-    parser.option("--rest-port", "P[,P…]", rest_ports, "the same for the REST API").otherwise =
+    parser.option("--port", "P[,P…]", ports, "first PostgreSQL port, or one port for each member").otherwise =
+        "the first free ports from 5432";
+    parser.option("--rest-port", "P[,P…]", rest_ports, "likewise for the REST API").otherwise =
         "from 8008 on";
-    auto& programs = parser.option("--postgres-bin", "DIR", options.postgres_bin, "PostgreSQL's programs");
+    auto& programs = parser.option("--postgres-bin", "DIR", options.postgres_bin,
+                                   "directory with the PostgreSQL binaries");
     programs.may_be_empty = false;
-    programs.otherwise = "the newest below /usr/lib/postgresql";
+    programs.otherwise = "the newest under /usr/lib/postgresql";
     parser.flag("-d,--detach", options.detach,
                 "return when the cluster is healthy, and leave it running until `pgherd down`");
-    parser.option("--timeout", "SECONDS", options.timeout, "how long it may take to become healthy")
+    parser
+        .option("--timeout", "SECONDS", options.timeout, "how long to wait for the cluster to become healthy")
         .otherwise = "60";
     if (const auto code = parser.read(args)) return std::unexpected(*code);
     return options;
@@ -84,11 +86,11 @@ std::expected<UpOptions, int> read_up_options(std::span<const std::string> args)
 std::expected<DownOptions, int> read_down_options(std::span<const std::string> args) {
     DownOptions options;
     ArgumentParser parser(
-        "pgherd down", "Stops a cluster that `pgherd up` has started. The data stays.",
+        "pgherd down", "Stops a cluster started by `pgherd up`. The data is kept.",
         "Examples:\n"
         "  pgherd down                          the cluster of `pgherd up`\n"
         "  pgherd down --dir /srv/herd --purge  another one, and its data\n\n"
-        "Exit codes: 0 nothing runs any more; 1 it could not be stopped or removed; 2 wrong usage.");
+        "Exit codes: 0 the cluster is stopped; 1 it could not be stopped or removed; 2 usage error.");
     add_dir(parser, options.dir);
     parser.flag("--purge", options.purge, "also remove the directory, with all data");
     if (const auto code = parser.read(args)) return std::unexpected(*code);

@@ -108,22 +108,19 @@ Status check_path(const Plan& plan) {
     const fs::path& dir = plan.directory.path();
     if (dir.string().find_first_of(",\n") != std::string::npos)
         return fail(ErrorCode::invalid,
-                    fmt::format("{} has a comma or a line end in its name, which PostgreSQL's list of socket "
-                                "directories does not allow; choose another --dir",
+                    fmt::format("{} contains a comma or a line break, which is not allowed in "
+                                "unix_socket_directories; choose another --dir",
                                 dir.string()));
     if (auto barrier = unreachable_part(plan.user, dir))
         return fail(ErrorCode::denied,
-                    fmt::format("PostgreSQL runs as user {} here, who cannot enter {}; "
-                                "choose another directory, for instance "
-                                "--dir {}",
+                    fmt::format("PostgreSQL runs as user {}, who cannot access {}; choose another directory, "
+                                "for example --dir {}",
                                 plan.user.name.empty() ? "(you)" : plan.user.name, barrier->string(),
                                 join_command({"/var/lib/pgherd/" + dir.filename().string()})));
     if (plan.directory.sockets().string().size() > kLongestSocketDir)
-        return fail(
-            ErrorCode::invalid,
-            fmt::format(
-                "{} is too long for PostgreSQL's sockets, which allow {} characters; choose a shorter --dir",
-                dir.string(), kLongestSocketDir - 4));
+        return fail(ErrorCode::invalid, fmt::format("{} is too long for PostgreSQL's socket paths (maximum "
+                                                    "{} characters); choose a shorter --dir",
+                                                    dir.string(), kLongestSocketDir - 4));
     return {};
 }
 
@@ -145,11 +142,10 @@ Status read_document(const UpOptions& options, const ParametersRefused& refused,
 
 Status check_name(const Plan& plan, const Description& before) {
     if (!plan.document || plan.document->name.empty() || plan.document->name == before.scope) return {};
-    return fail(
-        ErrorCode::invalid,
-        fmt::format("the document describes the cluster \"{}\", but {} has the cluster \"{}\" already; "
-                    "choose another directory with --dir",
-                    plan.document->name, plan.directory.path().string(), before.scope));
+    return fail(ErrorCode::invalid,
+                fmt::format("the spec describes cluster \"{}\", but {} already holds cluster \"{}\"; choose "
+                            "another directory with --dir",
+                            plan.document->name, plan.directory.path().string(), before.scope));
 }
 
 // An `up` that was killed leaves agents behind, which stop within seconds. Until then they need their ports,
@@ -165,7 +161,7 @@ void wait_for_former_agents(const fs::path& directory) {
     };
     while (stops() && boottime_now() - begun < kForAgents) {
         if (!std::exchange(told, true))
-            fmt::print(stderr, "waiting for members that a former `up` has left behind\n");
+            fmt::print(stderr, "waiting for members left behind by a previous `up`\n");
         std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
 }
@@ -195,7 +191,7 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
             return fail(
                 ErrorCode::invalid,
                 fmt::format(
-                    "{} is not empty and no pgherd directory (it has no cluster.json); choose another --dir",
+                    "{} is not empty and is not a pgherd directory (no cluster.json); choose another --dir",
                     plan.directory.path().string()));
         case Directory::Kind::ours: {
             plan.fresh = false;
@@ -218,7 +214,8 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
     }
     if (!has_pooler())
         plan.remarks.emplace_back(
-            "there is no pooler, as PgBouncer is not installed; `apt install pgbouncer` installs it");
+            "the pooler is disabled because PgBouncer is not installed; install it with `apt install "
+            "pgbouncer`");
     return plan;
 }
 

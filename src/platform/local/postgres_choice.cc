@@ -41,10 +41,9 @@ Result<std::string> newest_postgres() {
     const char* path = std::getenv("PATH");
     for (const std::string& bin : split(path ? path : "", ':'))
         if (!bin.empty() && has_postgres(bin)) return bin;
-    return fail(
-        ErrorCode::not_found,
-        "cannot find PostgreSQL: no server below /usr/lib/postgresql or on PATH; `apt install postgresql-15` "
-        "installs one, --postgres-bin names one");
+    return fail(ErrorCode::not_found,
+                "cannot find PostgreSQL under /usr/lib/postgresql or in PATH; install it with `apt install "
+                "postgresql-15`, or specify --postgres-bin");
 }
 
 // An empty `bin` is wherever an agent would look.
@@ -58,7 +57,7 @@ Result<std::string> named_postgres(const std::string& option, int major, std::st
     if (!has_postgres(option))
         return fail(
             ErrorCode::not_found,
-            fmt::format("--postgres-bin: there is no PostgreSQL server (postgres, initdb) in {}", option));
+            fmt::format("--postgres-bin: no PostgreSQL server binaries (postgres, initdb) in {}", option));
     const std::string bin = fs::absolute(option).string();
     if (major == 0) return bin;
     if (const auto programs = programs_in(bin, std::nullopt); programs && programs->major() != major)
@@ -96,14 +95,14 @@ Result<std::string> choose_postgres(const std::string& option, int major, const 
     if (std::ranges::count(former.upgraded_from, major) > 0) major = former.major;
     if (major != 0 && former.major != 0 && major != former.major)
         return invalid(fmt::format(
-            "the document has `postgres: {0}`, but the cluster's data is of PostgreSQL {1}; {2}", major,
+            "the spec has `postgres: {0}`, but the cluster's data is from PostgreSQL {1}; {2}", major,
             former.major,
             major > former.major
                 ? fmt::format("start it with `postgres: {}`, and run `pgherd ctl upgrade --to {}`",
                               former.major, major)
-                : fmt::format("write `postgres: {}`, or make a new cluster with another --dir",
+                : fmt::format("set `postgres: {}`, or create a new cluster with another --dir",
                               former.major)));
-    const char* whose = former.major != 0 ? "the cluster's data is of" : "the document asks for";
+    const char* whose = former.major != 0 ? "the cluster's data is from" : "the spec requires";
     if (major == 0) major = former.major;
     if (!option.empty()) return named_postgres(option, major, whose);
     if (major == 0) return newest_postgres();
@@ -113,8 +112,8 @@ Result<std::string> choose_postgres(const std::string& option, int major, const 
     return fail(
         ErrorCode::not_found,
         fmt::format(
-            "{1} PostgreSQL {0}, which is neither in /usr/lib/postgresql/{0}/bin nor on PATH; `apt install "
-            "postgresql-{0}` installs it where the package exists, --postgres-bin names it",
+            "{1} PostgreSQL {0}, which is neither in /usr/lib/postgresql/{0}/bin nor in PATH; install it "
+            "with `apt install postgresql-{0}` if that package is available, or specify --postgres-bin",
             major, whose));
 }
 

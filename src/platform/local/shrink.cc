@@ -22,8 +22,7 @@ Status check_shrinking(const Plan& plan, const JsonObject& config) {
     if (plan.description.members.size() == 1 && dynamic.synchronous_mode_strict &&
         dynamic.synchronous_mode != SynchronousMode::off)
         return fail(
-            "with synchronous_mode_strict, commits would wait for ever without a standby; switch it off "
-            "first "
+            "with synchronous_mode_strict, commits would wait forever without a standby; disable it first "
             "with `pgherd ctl edit-config`");
     return {};
 }
@@ -80,7 +79,7 @@ Status shrink(Plan& plan, Duration timeout, Display& display) {
     if (!ready) return std::unexpected(with_context(ready.error(), "no member was removed"));
     for (const std::string& member : plan.leaving) {
         PGHERD_TRY(const std::string place, set_aside(plan.directory, member));
-        display.event(fmt::format("{} is removed, and its data is in {}", member, place));
+        display.event(fmt::format("{} was removed; its data is in {}", member, place));
     }
     plan.removed = std::exchange(plan.leaving, {});
     return {};

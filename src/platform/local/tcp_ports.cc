@@ -84,7 +84,7 @@ Result<PortChoice> check_given(const PortWish& wish, int count, const std::vecto
                     fmt::format("{}: {} ports for {} members", wish.option, ports.size(), count));
     for (std::uint16_t port : ports)
         if (std::ranges::count(avoid, port))
-            return fail(ErrorCode::invalid, fmt::format("{}: port {} is named twice", wish.option, port));
+            return fail(ErrorCode::invalid, fmt::format("{}: port {} is specified twice", wish.option, port));
     if (auto busy = first_busy(ports, {}))
         return fail(ErrorCode::conflict, fmt::format("{}: {}", wish.option, describe_busy(*busy)));
     return PortChoice{ports, {}};
@@ -127,8 +127,8 @@ Result<PortChoice> choose_ports(const PortWish& wish, int count, const std::vect
         if (++next; !std::ranges::count(usual, next)) usual.push_back(next);
     auto busy = first_busy(usual, avoid);
     if (!busy && int(usual.size()) == count) return PortChoice{usual, {}};
-    std::string why = !busy ? fmt::format("there is no port after {}", usual.back())
-                      : std::ranges::count(avoid, *busy) ? fmt::format("port {} is needed twice", *busy)
+    std::string why = !busy ? fmt::format("no port is available after {}", usual.back())
+                      : std::ranges::count(avoid, *busy) ? fmt::format("port {} would be used twice", *busy)
                                                          : describe_busy(*busy);
     for (std::uint16_t first = wish.first; first + count <= 65535; ++first) {
         auto ports = block(first, count);
@@ -136,11 +136,11 @@ Result<PortChoice> choose_ports(const PortWish& wish, int count, const std::vect
             first = *taken;
             continue;
         }
-        return PortChoice{ports, fmt::format("{}, so the members use {} to {} ({} chooses others)", why,
+        return PortChoice{ports, fmt::format("{}, so the members use {} to {} (override with {})", why,
                                              ports.front(), ports.back(), wish.option)};
     }
     return fail(ErrorCode::unavailable,
-                fmt::format("there are no {} free ports from {} on", count, wish.first));
+                fmt::format("cannot find {} free ports starting at {}", count, wish.first));
 }
 
 }  // namespace pgherd::local

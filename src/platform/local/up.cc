@@ -24,7 +24,7 @@ int up_failed(const Error& error) {
 
 // What the document changes in a cluster that exists.
 std::string told(const std::string& changes) {
-    return changes.empty() ? "" : "the cluster's configuration changes:\n" + changes;
+    return changes.empty() ? "" : "applying configuration changes:\n" + changes;
 }
 
 void print_line(const std::string& line) {
@@ -109,7 +109,7 @@ int run_daemon(Plan& plan, const UpOptions& options, Caller& caller) {
             caller.tell(kWhyNot, why_not);
             fmt::print(stderr, "{}\n", why_not);
             if (!herd.awaits_a_decision()) return false;
-            caller.tell(kWhyNot, "the members keep running; `pgherd ctl status` says what they wait for");
+            caller.tell(kWhyNot, "the members are still running; see `pgherd ctl status`");
         } else {
             caller.tell(kDone, "");
         }

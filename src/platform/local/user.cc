@@ -40,9 +40,8 @@ Result<User> cluster_user() {
     const passwd* entry = ::getpwnam(kUserForRoot);
     if (!entry)
         return fail(
-            fmt::format("PostgreSQL does not run as root, and there is no user \"{0}\" for it: `apt install "
-                        "postgresql-common` makes "
-                        "one, or run this as another user",
+            fmt::format("PostgreSQL cannot run as root, and user \"{0}\" does not exist: create it with `apt "
+                        "install postgresql-common`, or run this command as another user",
                         kUserForRoot));
     return from_entry(*entry);
 }
@@ -50,7 +49,7 @@ Result<User> cluster_user() {
 Result<User> owner_of(const std::filesystem::path& path) {
     struct stat info{};
     if (::stat(path.c_str(), &info) != 0)
-        return fail(fmt::format("cannot look at {}: {}", path.string(), std::strerror(errno)));
+        return fail(fmt::format("cannot stat {}: {}", path.string(), std::strerror(errno)));
     if (::geteuid() != 0 || info.st_uid == 0) return myself();
     const passwd* entry = ::getpwuid(info.st_uid);
     return entry ? from_entry(*entry)
@@ -61,7 +60,7 @@ Status become(const User& user) {
     if (!user.change) return {};
     if (::setgroups(user.groups.size(), user.groups.data()) != 0 || ::setgid(user.gid) != 0 ||
         ::setuid(user.uid) != 0)
-        return fail(fmt::format("cannot become user {}: {}", user.name, std::strerror(errno)));
+        return fail(fmt::format("cannot switch to user {}: {}", user.name, std::strerror(errno)));
     ::setenv("HOME", user.home.empty() ? "/" : user.home.c_str(), 1);
     ::setenv("USER", user.name.c_str(), 1);
     ::setenv("LOGNAME", user.name.c_str(), 1);

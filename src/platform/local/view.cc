@@ -25,7 +25,7 @@ std::string state_of(const ClusterView& cluster, const Member& member, const Lis
 }
 
 MemberView describe(const LocalMember& local, const ClusterView& cluster) {
-    MemberView view{local.name, local.port, "", "not there yet", "", ""};
+    MemberView view{local.name, local.port, "", "not started yet", "", ""};
     const Member* member = cluster.member(MemberName(local.name));
     if (!member) return view;
     const Listing listing = list_member(cluster, cluster.config.value_or(DynamicConfig{}), *member);

@@ -89,7 +89,7 @@ Progress resume(Progress noted) {
 }
 
 Step next_step(const Facts& facts, const Progress& progress) {
-    if (progress.waits_after > 0) return hold("the rollout waits until somebody resumes it", true);
+    if (progress.waits_after > 0) return hold("the rollout is paused until it is resumed", true);
     if (is_held(facts, progress)) return hold("a new pod is not ready yet", false);
     if (!has_old_pods(facts) && !progress.revision.empty())
         return hold("the last pod is not ready yet", false);

@@ -15,12 +15,12 @@ constexpr std::uint16_t kEtcdPort = 2379;
 // Adds the server's scheme to `schemes` if it has one.
 Result<Endpoint> read_server(std::string_view text, std::set<std::string>& schemes) {
     // The text is not repeated, as it may have a password in it.
-    if (text.contains('@')) return invalid("a login belongs into --etcd-user and --etcd-password-file");
+    if (text.contains('@')) return invalid("specify credentials with --etcd-user and --etcd-password-file");
     std::string_view rest = trim(text);
     if (const std::size_t end = rest.find("://"); end != std::string_view::npos) {
         const std::string scheme = to_lower(rest.substr(0, end));
         if (scheme != "http" && scheme != "https")
-            return invalid(fmt::format("\"{}\" begins neither with http:// nor with https://", text));
+            return invalid(fmt::format("\"{}\" must begin with http:// or https://", text));
         schemes.insert(scheme);
         rest.remove_prefix(end + 3);
         if (rest.ends_with('/')) rest.remove_suffix(1);
@@ -33,11 +33,11 @@ Result<Endpoint> read_server(std::string_view text, std::set<std::string>& schem
 
 Status check_pairs(const EtcdChoices& choices) {
     if (choices.cert_file.empty() != choices.key_file.empty())
-        return invalid("--etcd-cert and --etcd-key need each other");
+        return invalid("--etcd-cert and --etcd-key must be specified together");
     if (choices.user.contains(':'))
-        return invalid("--etcd-user takes a name alone; the password belongs into --etcd-password-file");
+        return invalid("--etcd-user takes only a user name; specify the password with --etcd-password-file");
     if (choices.user.empty() != choices.password_file.empty())
-        return invalid("--etcd-user and --etcd-password-file need each other");
+        return invalid("--etcd-user and --etcd-password-file must be specified together");
     return {};
 }
 
@@ -45,7 +45,7 @@ Status check_pairs(const EtcdChoices& choices) {
 
 Result<EtcdAccess> etcd_access(const EtcdChoices& choices) {
     if (choices.servers.empty())
-        return invalid("--etcd is missing: members on several machines meet in etcd");
+        return invalid("--etcd is required: members on several machines coordinate through etcd");
     PGHERD_CHECK(check_pairs(choices));
     EtcdAccess access;
     EtcdStore& store = access.store;
@@ -58,7 +58,7 @@ Result<EtcdAccess> etcd_access(const EtcdChoices& choices) {
     store.https = schemes.contains("https") || !choices.ca_file.empty() || !choices.cert_file.empty();
     if (store.https && schemes.contains("http"))
         return invalid(
-            "--etcd: a server with http:// goes neither with one with https:// nor with certificates");
+            "--etcd: an http:// server cannot be combined with https:// servers or with certificates");
     const auto copy = [&](const char* option, const std::string& source, const std::string& path,
                           bool secret) {
         if (source.empty()) return std::string();

@@ -68,7 +68,7 @@ TEST(Leaving, NobodyLeavesDuringAMajorUpgrade) {
     const auto members = describe_members({.members = {{"a"}, {"b"}}}, cluster, {});
     EXPECT_EQ(next_handover(cluster, members, {"b"}).missing, "");
     cluster.upgrade = {.phase = UpgradePhase::open};
-    EXPECT_EQ(next_handover(cluster, members, {"b"}).missing, "a major upgrade is under way");
+    EXPECT_EQ(next_handover(cluster, members, {"b"}).missing, "a major upgrade is in progress");
 }
 
 TEST(Leaving, TheLastLeaderIsNeverForgotten) {

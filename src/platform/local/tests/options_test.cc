@@ -34,16 +34,16 @@ TEST(LocalOptions, MistakesNameTheOption) {
     const std::pair<std::vector<std::string>, std::string> mistakes[] = {
         {{"--members", "0"}, "--members: \"0\" is not between 1 and 9"},
         {{"--members", "ten"}, "--members: \"ten\" is not between 1 and 9"},
-        {{"--members"}, "--members needs a value"},
-        {{"--dir", ""}, "--dir needs a value"},
-        {{"--dir="}, "--dir needs a value"},
-        {{"--port", "5432,x"}, "--port: \"x\" is no port (expected 1 to 65535)"},
-        {{"--port", "70000"}, "--port: \"70000\" is no port (expected 1 to 65535)"},
-        {{"--port", "5432,5432"}, "--port: port 5432 is named twice"},
-        {{"--detach=yes"}, "--detach takes no value"},
-        {{"--timeout", "0"}, "--timeout: must be more than 0"},
-        {{"--purge"}, "there is no option \"--purge\""},
-        {{"shop.yml", "here"}, "\"here\" is one word too many"},
+        {{"--members"}, "--members requires a value"},
+        {{"--dir", ""}, "--dir requires a value"},
+        {{"--dir="}, "--dir requires a value"},
+        {{"--port", "5432,x"}, "--port: \"x\" is not a valid port (expected 1 to 65535)"},
+        {{"--port", "70000"}, "--port: \"70000\" is not a valid port (expected 1 to 65535)"},
+        {{"--port", "5432,5432"}, "--port: port 5432 is specified twice"},
+        {{"--detach=yes"}, "--detach does not take a value"},
+        {{"--timeout", "0"}, "--timeout: must be greater than 0"},
+        {{"--purge"}, "unknown option \"--purge\""},
+        {{"shop.yml", "here"}, "unexpected argument \"here\""},
     };
     for (const auto& [args, message] : mistakes) {
         testing::internal::CaptureStderr();
