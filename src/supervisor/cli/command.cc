@@ -49,13 +49,13 @@ Status Context::post(std::string_view path, const Json& body) {
 Result<boost::json::array> Context::list(std::string_view path, const pebble::Query& query) {
     PGHERD_TRY(pebble::Answer answer, client.get(path, query));
     if (answer.result.is_null()) return boost::json::array();
-    if (!answer.result.is_array()) return fail("cannot understand the answer: the result is no list");
+    if (!answer.result.is_array()) return fail("invalid response: the result is not a list");
     return std::move(answer.result.get_array());
 }
 
 Result<JsonObject> Context::object(std::string_view path, const pebble::Query& query) {
     PGHERD_TRY(pebble::Answer answer, client.get(path, query));
-    if (!answer.result.is_object()) return fail("cannot understand the answer: the result is no object");
+    if (!answer.result.is_object()) return fail("invalid response: the result is not an object");
     return std::move(answer.result.get_object());
 }
 

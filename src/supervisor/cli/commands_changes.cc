@@ -99,7 +99,7 @@ std::vector<Command> change_commands() {
          0,
          1,
          "List system changes",
-         "The changes command lists what has been changed recently, by one service if given.",
+         "The changes command lists recent changes, optionally only those of one service.",
          {kAbsoluteTime, kFormat},
          changes},
         {"tasks",
@@ -108,11 +108,12 @@ std::vector<Command> change_commands() {
          0,
          1,
          "List a change's tasks",
-         "The tasks command lists the tasks of a change, with what they have logged.",
+         "The tasks command lists the tasks of a change, with their logs.",
          {kAbsoluteTime,
           kFormat,
           {"--last", "", true,
-           "Select the last change of this kind; with a question mark behind it, none is no error"}},
+           "Select the last change of this type; with a trailing question mark, finding none is not an "
+           "error"}},
          tasks},
     };
 }

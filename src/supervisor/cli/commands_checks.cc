@@ -74,7 +74,7 @@ Result<int> check(Context& context, const Arguments& arguments) {
     if (arguments.has("--refresh")) {
         PGHERD_TRY(const pebble::Answer answer,
                    context.client.post("/v1/checks/refresh", Json{{"name", name}}));
-        if (!answer.result.is_object()) return fail("cannot understand the answer: the result is no object");
+        if (!answer.result.is_object()) return fail("invalid response: the result is not an object");
         shown = object_or_empty(answer.result.get_object(), "info");
         if (std::string why = text_in(answer.result.get_object(), "error"); !why.empty())
             shown["error"] = why;
@@ -129,7 +129,7 @@ std::vector<Command> check_commands() {
          0,
          kAnyNumber,
          "Query the status of configured health checks",
-         "The checks command lists the state of the health checks, of a level or of names if given.",
+         "The checks command lists the status of the health checks, optionally filtered by level or name.",
          {kFormat, kLevel},
          checks},
         {"check",
@@ -138,7 +138,7 @@ std::vector<Command> check_commands() {
          1,
          1,
          "Query the details of a configured health check",
-         "The check command shows one check with the last words of its failures.",
+         "The check command shows one check, with the last output of its failures.",
          {kFormat, {"--refresh", "", false, "Run the check immediately"}},
          check},
         {"start-checks",
@@ -147,7 +147,8 @@ std::vector<Command> check_commands() {
          1,
          kAnyNumber,
          "Start one or more checks",
-         "The start-checks command starts the named checks; those that run already are left alone.",
+         "The start-checks command starts the named checks; checks that are already running are not "
+         "affected.",
          {},
          [](Context& context, const Arguments& arguments) {
              return switch_checks(context, arguments, "start", "started");
@@ -158,7 +159,7 @@ std::vector<Command> check_commands() {
          1,
          kAnyNumber,
          "Stop one or more checks",
-         "The stop-checks command stops the named checks; those that are inactive are left alone.",
+         "The stop-checks command stops the named checks; inactive checks are not affected.",
          {},
          [](Context& context, const Arguments& arguments) {
              return switch_checks(context, arguments, "stop", "stopped");
@@ -169,8 +170,8 @@ std::vector<Command> check_commands() {
          0,
          kAnyNumber,
          "Query health of checks",
-         "The health command ends with 0 when all checks it was asked about are healthy, else with 1;\n"
-         "with json or yaml as its format always with 0.",
+         "The health command exits with 0 if all the selected checks are healthy, and with 1 otherwise;\n"
+         "with the json or yaml format it always exits with 0.",
          {kFormat, kLevel},
          health},
     };

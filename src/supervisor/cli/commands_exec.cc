@@ -112,9 +112,9 @@ Result<int> exec(Context& context, const Arguments& arguments) {
 std::vector<Command> exec_commands() {
     return {
         {"exec", "Files", "<command>", 1, kAnyNumber, "Execute a remote command and wait for it to finish",
-         "The exec command runs a remote command and waits for it to finish: what is typed here is its\n"
-         "input, what it prints is printed here, and its exit code is this command's.\n\n"
-         "Options end where the command begins; `--` may stand between them.",
+         "The exec command runs a remote command and waits for it to finish. Standard input and output\n"
+         "are forwarded, and exec exits with the remote command's exit code.\n\n"
+         "Options end where the command begins; `--` may be used to separate them.",
          with_owner(
              {{"-w", "", true, "Working directory to run command in"},
               {"--env", "", true, "Environment variable to set (in 'FOO=bar' format)"},

@@ -114,7 +114,7 @@ std::vector<Command> file_commands() {
          1,
          1,
          "List path contents",
-         "The ls command lists what is at a path; the last element may be a pattern.",
+         "The ls command lists the entries at a path; the last element may be a pattern.",
          {{"-l", "", false, "Use a long listing format"},
           {"-d", "", false, "List matching entries themselves, not directory contents"},
           kAbsoluteTime,

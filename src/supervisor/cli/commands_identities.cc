@@ -50,7 +50,7 @@ Result<Json> read_identities(const Arguments& arguments) {
     if (!found || !found->is_object() || found->get_object().empty())
         return fail(
             ErrorCode::invalid,
-            fmt::format("{}: no identities in the file: the key \"identities\" must name them", path));
+            fmt::format("{}: no identities in the file: expected them under the key \"identities\"", path));
     return *found;
 }
 
@@ -93,9 +93,12 @@ std::vector<Command> identity_commands() {
          0,
          "Add new identities",
          "The add-identities command adds identities that do not exist yet:\n\n"
-         "    identities:\n        bob:\n            access: admin\n            local:\n                "
-         "user-id: 42\n\n"
-         "`openssl passwd -6` makes the hash of a password (basic: password: …).",
+         "    identities:\n"
+         "        bob:\n"
+         "            access: admin\n"
+         "            local:\n"
+         "                user-id: 42\n\n"
+         "`openssl passwd -6` generates a password hash (basic: password: …).",
          {from},
          [](Context& context, const Arguments& arguments) {
              return change(context, arguments, "add", "Added");
@@ -106,8 +109,8 @@ std::vector<Command> identity_commands() {
          0,
          0,
          "Update or replace identities",
-         "The update-identities command changes identities that exist; with --replace it adds what does not "
-         "exist, and\n"
+         "The update-identities command updates existing identities; with --replace it also adds missing "
+         "ones, and\n"
          "removes those that are null in the file.",
          {from, {"--replace", "", false, "Add or update identities; remove those that are null"}},
          [](Context& context, const Arguments& arguments) {
@@ -120,7 +123,8 @@ std::vector<Command> identity_commands() {
          0,
          0,
          "Remove identities",
-         "The remove-identities command removes the identities that the file names, all of them null.",
+         "The remove-identities command removes the identities listed in the file; their values must be "
+         "null.",
          {from},
          [](Context& context, const Arguments& arguments) {
              return change(context, arguments, "remove", "Removed");

@@ -73,9 +73,10 @@ std::vector<Command> log_commands() {
          0,
          kAnyNumber,
          "Fetch service logs",
-         "The logs command shows the buffered logs of the named services, or of all, in the order of time.",
-         {{"--follow", "-f", false, "Show new lines as they come, until Ctrl-C"},
-          {"-n", "", true, "Number of lines to show (before following); defaults to 30; all for all of them"},
+         "The logs command shows the buffered logs of the named services, or of all services, in "
+         "chronological order.",
+         {{"--follow", "-f", false, "Keep showing new lines until Ctrl-C"},
+          {"-n", "", true, "Number of lines to show (before following), or all; defaults to 30"},
           {"--format", "", true, "Output format (default: text)", "text|json"}},
          logs},
     };

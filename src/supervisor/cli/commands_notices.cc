@@ -31,7 +31,7 @@ Result<int> notices(Context& context, const Arguments& arguments) {
         query.emplace_back("timeout", arguments.value("--timeout"));
     }
     PGHERD_TRY(const pebble::Answer answer, context.client.long_poll("/v1/notices", query, patience));
-    if (!answer.result.is_array()) return fail("cannot understand the answer: the result is no list");
+    if (!answer.result.is_array()) return fail("invalid response: the result is not a list");
     const auto& found = answer.result.get_array();
     if (!found.empty()) {
         cursor.listed = text_in(found.back().as_object(), "last-repeated");
@@ -160,10 +160,10 @@ std::vector<Command> notice_commands() {
          0,
          0,
          "List warnings",
-         "The warnings command lists the warnings that nobody has said okay to.",
+         "The warnings command lists the warnings that have not been acknowledged.",
          {{"--all", "", false, "Show all warnings"},
           {"--verbose", "", false, "Show more information"},
-          {"--unicode", "", true, "Accepted, without effect", "auto|never|always"},
+          {"--unicode", "", true, "Accepted for compatibility; has no effect", "auto|never|always"},
           kAbsoluteTime,
           kFormat},
          warnings},
@@ -175,7 +175,7 @@ std::vector<Command> notice_commands() {
          "Acknowledge notices and warnings",
          "The okay command acknowledges the notices and warnings that have been listed, so that they are not "
          "listed again\n"
-         "before they repeat.",
+         "until they repeat.",
          {{"--warnings", "", false, "Only acknowledge warnings, not other notices"}},
          okay},
         {"notices",
@@ -184,8 +184,8 @@ std::vector<Command> notice_commands() {
          0,
          0,
          "List notices",
-         "The notices command lists the notices that nobody has said okay to, those that repeated last at "
-         "the end.",
+         "The notices command lists the notices that have not been acknowledged, the most recently repeated "
+         "last.",
          {{"--users", "", true, "all: notices of all users (admin only)"},
           {"--uid", "", true, "Only notices of this user (admin only)"},
           {"--type", "", true, "Only notices of this type (multiple allowed)"},

@@ -11,7 +11,7 @@ namespace {
 
 Result<int> plan(Context& context, const Arguments&) {
     PGHERD_TRY(const pebble::Answer answer, context.client.get("/v1/plan", {{"format", "yaml"}}));
-    if (!answer.result.is_string()) return fail("cannot understand the answer: the plan is no text");
+    if (!answer.result.is_string()) return fail("invalid response: the plan is not a string");
     context.print(std::string_view(answer.result.get_string()));
     return 0;
 }
@@ -23,7 +23,7 @@ Result<int> add(Context& context, const Arguments& arguments) {
     PGHERD_TRY(const std::string bytes, file.read_all(kMaxYamlSize));
     const std::string content = decode_text(bytes);
     if (!is_utf8(content))
-        return fail(ErrorCode::invalid, fmt::format("cannot use {} as a layer: it is no UTF-8 text", path));
+        return fail(ErrorCode::invalid, fmt::format("cannot use {} as a layer: it is not valid UTF-8", path));
     PGHERD_CHECK(context.post("/v1/layers", Json{{"action", "add"},
                                                  {"combine", arguments.has("--combine")},
                                                  {"inner", arguments.has("--inner")},
@@ -61,7 +61,7 @@ std::vector<Command> plan_commands() {
          0,
          0,
          "Show the plan with layers combined",
-         "The plan command prints the configuration in force, all layers combined, in YAML.",
+         "The plan command prints the effective configuration in YAML, with all layers combined.",
          {},
          plan},
         {"replan",
@@ -71,7 +71,7 @@ std::vector<Command> plan_commands() {
          0,
          "Stop changed services and start startup-enabled services",
          "The replan command starts, stops or restarts services and checks that have changed,\n"
-         "so that what runs is what the plan says.",
+         "so that they match the plan.",
          {kNoWait},
          replan},
     };

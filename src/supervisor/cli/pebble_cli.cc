@@ -71,7 +71,7 @@ int pebble_cli_main(int argc, char** argv) {
         context.note("error: " + code.error().message);
         if (code.error().code == ErrorCode::unavailable)
             context.note(fmt::format(
-                "Is the supervisor running? Its socket is {}; $PEBBLE or $PEBBLE_SOCKET name another.",
+                "Is the supervisor running? Its socket is {}; set $PEBBLE or $PEBBLE_SOCKET to use another.",
                 client.socket()));
     } catch (const std::exception& error) {
         fmt::print(stderr, "error: {}\n", error.what());  // from Asio or the JSON library

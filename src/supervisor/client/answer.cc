@@ -24,11 +24,11 @@ ErrorCode code_of(int status) {
 Result<Answer> read_answer(const HttpClientResponse& response) {
     auto json = parse_json_object(response.body);
     if (!json)
-        return fail(fmt::format("cannot understand the answer with status {}: {}", response.status,
-                                json.error().message));
+        return fail(
+            fmt::format("invalid response with status {}: {}", response.status, json.error().message));
     if (text_in(*json, "type") == "error") {
         std::string message = text_in(object_or_empty(*json, "result"), "message");
-        if (message.empty()) message = fmt::format("the server answered with status {}", response.status);
+        if (message.empty()) message = fmt::format("the server returned status {}", response.status);
         return fail(code_of(response.status), std::move(message));
     }
     Answer answer{response.status, {}, text_in(*json, "change")};

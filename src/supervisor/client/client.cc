@@ -42,7 +42,7 @@ Result<HttpClientResponse> Client::ask(const Begin& begin, Duration limit) {
     begin([got](Result<HttpClientResponse> response) { *got = std::move(response); });
     if (!run_until([&] { return got->has_value(); }, limit))
         return fail(interrupted_ ? ErrorCode::cancelled : ErrorCode::timeout,
-                    interrupted_ ? "interrupted" : "no answer in time");
+                    interrupted_ ? "interrupted" : "timed out waiting for a response");
     return std::move(**got);
 }
 
@@ -69,8 +69,7 @@ Result<Answer> Client::get(std::string_view path, const Query& query) {
 
 Result<Answer> Client::post(std::string_view path, const Json& body) {
     std::string text = to_text(body);
-    if (!is_utf8(text))
-        return fail(ErrorCode::invalid, "cannot send the request: it has bytes that are no UTF-8");
+    if (!is_utf8(text)) return fail(ErrorCode::invalid, "cannot send the request: it is not valid UTF-8");
     auto response = ask(
         [&](auto done) {
             http_.request("POST", url(path), {{"Content-Type", "application/json"}}, std::move(text),
@@ -83,7 +82,7 @@ Result<Answer> Client::post(std::string_view path, const Json& body) {
 
 Result<JsonObject> Client::change(const std::string& id) {
     PGHERD_TRY(const Answer answer, get("/v1/changes/" + percent_encode(id)));
-    if (!answer.result.is_object()) return fail("cannot understand the change: it is no object");
+    if (!answer.result.is_object()) return fail("invalid response: the change is not an object");
     return answer.result.get_object();
 }
 
@@ -94,7 +93,7 @@ Result<JsonObject> Client::wait_change(const std::string& id, const Meanwhile& m
             long_poll("/v1/changes/" + percent_encode(id) + "/wait",
                       {{"timeout", std::to_string(limit / std::chrono::milliseconds(1)) + "ms"}}, limit);
         if (answer && answer->result.is_object()) return answer->result.get_object();
-        if (answer) return fail("cannot understand the change: it is no object");
+        if (answer) return fail("invalid response: the change is not an object");
         if (answer.error().code != ErrorCode::timeout) return std::unexpected(answer.error());
         if (!meanwhile) continue;
         PGHERD_TRY(const JsonObject so_far, change(id));
@@ -117,7 +116,7 @@ Status Client::stream(std::string_view path, const Query& query, HttpHeaders hea
     if (!response) return std::unexpected(unreachable(response.error()));
     if (response->status / 100 == 2) return {};
     PGHERD_TRY(const Answer answer, read_answer(*response));
-    return fail("the server answered with status " + std::to_string(answer.status));
+    return fail("the server returned status " + std::to_string(answer.status));
 }
 
 Result<Answer> Client::upload(std::string_view path, HttpHeaders headers, HttpBodySource body) {

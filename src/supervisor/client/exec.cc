@@ -188,7 +188,7 @@ Result<int> Exec::run(ExecRequest request) {
     session_->end();
     if (std::string why = text_in(change, "err"); !why.empty()) return fail(std::move(why));
     const auto& tasks = list_in(change, "tasks");
-    if (tasks.empty() || !tasks[0].is_object()) return fail("the change of the command has no task");
+    if (tasks.empty() || !tasks[0].is_object()) return fail("the command's change has no task");
     return static_cast<int>(number_in(object_or_empty(tasks[0].get_object(), "data"), "exit-code"));
 }
 

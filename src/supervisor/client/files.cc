@@ -18,7 +18,7 @@ std::string new_boundary(EventLoop& loop) {
 }  // namespace
 
 Status path_result(const Json& result) {
-    if (!result.is_array()) return fail("cannot understand the answer: the result is no list");
+    if (!result.is_array()) return fail("invalid response: the result is not a list");
     for (const Json& item : result.get_array()) {
         if (!item.is_object()) continue;
         const JsonObject& error = object_or_empty(item.get_object(), "error");
@@ -103,7 +103,7 @@ class PulledFile {
     }
 
     Status result() const {
-        if (!complete_) return fail("cannot read the file: the answer ended too early");
+        if (!complete_) return fail("cannot read the file: the response is truncated");
         PGHERD_TRY(const Answer answer, read_answer({200, {}, result_}));
         return path_result(answer.result);
     }

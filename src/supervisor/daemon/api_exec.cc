@@ -69,7 +69,7 @@ OrRefusal<Asked> read_request(std::string_view text) {
             value.find('\0') != std::string::npos)
             return refuse(fmt::format("invalid environment variable {}", supervise::in_quotes(name)));
     for (const std::string& word : asked.command)
-        if (word.find('\0') != std::string::npos) return refuse("invalid command: it has a NUL byte");
+        if (word.find('\0') != std::string::npos) return refuse("invalid command: it contains a NUL byte");
     return asked;
 }
 
@@ -212,7 +212,7 @@ asio::awaitable<void> connect_socket(ExecSessions& sessions, std::shared_ptr<Ser
     } else {
         Result<std::unique_ptr<WebSocket>> socket = co_await exchange->upgrade();
         session->attach(*kind, socket ? std::move(*socket) : nullptr);
-        if (!socket) co_await exchange->answer(error_answer(400, "this request is no websocket handshake"));
+        if (!socket) co_await exchange->answer(error_answer(400, "the request is not a websocket handshake"));
     }
 }
 

@@ -121,7 +121,7 @@ class BodyParts {
             if (!event || *event != MultipartReader::Event::need_more) co_return event;
             const Result<std::string_view> piece = co_await exchange_.read();
             if (!piece) co_return std::unexpected(piece.error());
-            if (piece->empty()) co_return fail(ErrorCode::invalid, "the multipart body ends too early");
+            if (piece->empty()) co_return fail(ErrorCode::invalid, "the multipart body is truncated");
             reader_.feed(*piece);
         }
     }

@@ -38,8 +38,8 @@ HttpResponse post_layers(const AddLayer& add, ApiRequest& request) {
     auto layer = supervise::parse_layer(0, label, yaml);
     if (!layer) return error_answer(400, layer.error().message);
     if (unclosed_yaml_quote(yaml, 1))
-        return error_answer(
-            400, fmt::format("cannot parse layer {}: a quote is never closed", supervise::in_quotes(label)));
+        return error_answer(400, fmt::format("cannot parse layer {}: unterminated quoted string",
+                                             supervise::in_quotes(label)));
     const Status added = add(std::move(*layer), combine, inner);
     if (added) return sync_answer(true);
     return error_answer(added.error().code == ErrorCode::invalid ? 400 : 500, added.error().message);

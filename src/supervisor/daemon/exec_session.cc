@@ -279,7 +279,7 @@ asio::awaitable<void> ExecSession::obey(std::shared_ptr<WebSocket> socket) {
     while (!over_) {
         const auto message = co_await socket->read();
         if (!message) {
-            if (message.error().code != ErrorCode::cancelled && !over_) kill("the client has gone");
+            if (message.error().code != ErrorCode::cancelled && !over_) kill("the client disconnected");
             break;
         }
         if (message->text) command(message->data);

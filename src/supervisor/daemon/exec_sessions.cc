@@ -14,7 +14,7 @@ ExecSessions::~ExecSessions() {
 
 void ExecSessions::end_all() {
     const auto all = sessions_;
-    for (const auto& [task, session] : all) session->abort("the supervisor ends");
+    for (const auto& [task, session] : all) session->abort("the supervisor is stopping");
 }
 
 void ExecSessions::start(supervise::TaskId task, ExecOrder order) {

@@ -39,7 +39,7 @@ std::unexpected<FileError> mistake(std::string message) {
 
 FileStatus check_path(const std::string& path) {
     if (!path.starts_with('/')) return mistake("paths must be absolute, got " + supervise::in_quotes(path));
-    if (path.find('\0') != std::string::npos) return mistake("paths must not have a NUL byte");
+    if (path.find('\0') != std::string::npos) return mistake("paths must not contain a NUL byte");
     return {};
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 std::string_view kind_name(const Json& value) {
     switch (value.kind()) {
-        case boost::json::kind::string: return "a text";
+        case boost::json::kind::string: return "a string";
         case boost::json::kind::bool_: return "true or false";
         case boost::json::kind::array: return "a list";
         case boost::json::kind::object: return "an object";
@@ -43,7 +43,7 @@ std::string JsonBody::text(std::string_view key) {
     const Json* value = find(key);
     if (value == nullptr) return {};
     if (value->is_string()) return std::string(value->get_string());
-    wrong(key, *value, "be a text");
+    wrong(key, *value, "be a string");
     return {};
 }
 
@@ -62,7 +62,7 @@ std::optional<int> JsonBody::number(std::string_view key) {
                                                        *whole >= std::numeric_limits<int>::min() &&
                                                        *whole <= std::numeric_limits<int>::max())
         return static_cast<int>(*whole);
-    wrong(key, *value, "be a whole number");
+    wrong(key, *value, "be an integer");
     return std::nullopt;
 }
 
@@ -71,12 +71,12 @@ std::vector<std::string> JsonBody::texts(std::string_view key) {
     const Json* value = find(key);
     if (value == nullptr) return result;
     if (!value->is_array()) {
-        wrong(key, *value, "be a list of texts");
+        wrong(key, *value, "be a list of strings");
         return result;
     }
     for (const Json& item : value->get_array()) {
         if (!item.is_string()) {
-            wrong(key, item, "contain texts only");
+            wrong(key, item, "contain only strings");
             return {};
         }
         result.emplace_back(item.get_string());
@@ -89,12 +89,12 @@ JsonBody::StringMap JsonBody::text_map(std::string_view key) {
     const Json* value = find(key);
     if (value == nullptr) return result;
     if (!value->is_object()) {
-        wrong(key, *value, "be an object with texts");
+        wrong(key, *value, "be an object with string values");
         return result;
     }
     for (const auto& item : value->get_object()) {
         if (!item.value().is_string()) {
-            wrong(key, item.value(), "contain texts only");
+            wrong(key, item.value(), "contain only strings");
             return {};
         }
         result.emplace(item.key(), item.value().get_string());
@@ -112,7 +112,7 @@ std::vector<JsonBody> JsonBody::objects(std::string_view key) {
     }
     for (const Json& item : value->get_array()) {
         if (!item.is_object()) {
-            wrong(key, item, "contain objects only");
+            wrong(key, item, "contain only objects");
             return {};
         }
         result.push_back(JsonBody(item.get_object()));

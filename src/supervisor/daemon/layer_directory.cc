@@ -35,8 +35,9 @@ Result<std::vector<NamedLayerFile>> list(const std::string& path, bool nested, L
     if (error) return fail(fmt::format("cannot read layers directory {}: {}", path, error.message()));
     for (const DirectoryEntry& entry : entries)
         if (is_meant_as_layer(entry))
-            found.warnings.push_back(fmt::format(
-                "{}/{} is ignored: layers end in .yaml, and directories of layers in .d", path, entry.name));
+            found.warnings.push_back(
+                fmt::format("ignoring {}/{}: layer files must end in .yaml, and layer directories in .d",
+                            path, entry.name));
     auto files = layer_files(entries, nested);
     if (!files)
         return std::unexpected(
@@ -85,12 +86,13 @@ Status prepare_directory(const std::string& path, bool create, const std::string
     if (there.type() == fs::file_type::not_found)
         return fail(
             ErrorCode::not_found,
-            fmt::format("directory {} does not exist; --create-dirs makes it, and $PEBBLE names another",
-                        path));
+            fmt::format(
+                "directory {} does not exist; create it with --create-dirs, or set $PEBBLE to another",
+                path));
     if (there.type() == fs::file_type::none)
         return fail(fmt::format("cannot use directory {}: {}", path, error.message()));
     if (there.type() != fs::file_type::directory)
-        return fail(ErrorCode::invalid, fmt::format("cannot use {}: it is no directory", path));
+        return fail(ErrorCode::invalid, fmt::format("cannot use {}: not a directory", path));
     if (copy_once.empty()) return {};
     const std::string layers = path + "/layers";
     if (fs::exists(layers, error) && !fs::is_empty(layers, error)) return {};

@@ -17,7 +17,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-constexpr std::string_view kInternalError = "internal error; the supervisor's log says more";
+constexpr std::string_view kInternalError = "internal error; see the supervisor's log";
 
 // Whether `path` has the form of `pattern`; what stands for {…} goes to `parameters`.
 bool matches(std::string_view pattern, std::string_view path, PathParameters* parameters) {

@@ -28,14 +28,14 @@ namespace {
 constexpr std::string_view kUsage =
     "usage: pgherd supervisor run [OPTIONS]\n"
     "       pgherd supervisor enter [OPTIONS] [COMMAND…]\n\n"
-    "Runs services as layers describe them, in the foreground, and serves Pebble's API on a unix socket.\n\n"
-    "  --create-dirs       make the directory $PEBBLE and its layers directory when missing\n"
-    "  --hold              start nothing by itself\n"
-    "  --http ADDRESS      serve health and metrics also on TCP, such as \":4000\"\n"
+    "Runs services defined by layers, in the foreground, and serves Pebble's API on a unix socket.\n\n"
+    "  --create-dirs       create $PEBBLE and its layers directory if they do not exist\n"
+    "  --hold              do not start the default services\n"
+    "  --http ADDRESS      also serve health and metrics on TCP, such as \":4000\"\n"
     "  --verbose, -v       copy the services' output to standard output\n"
-    "  --log-dir DIR       keep the services' output also in DIR/SERVICE.log\n"
-    "  --log-size SIZE     a log file is rotated at this size (10M)\n"
-    "  --log-keep COUNT    so many rotated files of a service are kept (5)\n"
+    "  --log-dir DIR       also write the services' output to DIR/SERVICE.log\n"
+    "  --log-size SIZE     rotate a log file at this size (10M)\n"
+    "  --log-keep COUNT    number of rotated files to keep per service (5)\n"
     "  --args SVC WORD… ;  replace the default arguments of a service; may be repeated\n"
     "  --identities FILE   who may use the API, as YAML\n"
     "  --run               (enter) start the default services before the command\n\n"
@@ -44,11 +44,12 @@ constexpr std::string_view kUsage =
     "examples:\n"
     "  PEBBLE=/srv/demo pgherd supervisor run --create-dirs   then: pgherd supervisor add, start, services, "
     "logs\n"
-    "  pgherd supervisor run --log-dir /var/log/services      the output also in files\n"
-    "  pgherd supervisor enter exec -- id                     one command beside a supervisor of its own\n\n"
-    "exit codes: 0 ended in order, 10 a service's or 11 a check's `shutdown`, 1 it could not run; of enter, "
-    "the\n"
-    "command's.\n";
+    "  pgherd supervisor run --log-dir /var/log/services      also writes the output to files\n"
+    "  pgherd supervisor enter exec -- id                     runs one command with a temporary "
+    "supervisor\n\n"
+    "exit codes: 0 clean shutdown, 10 a service's or 11 a check's `shutdown`, 1 it could not run; enter "
+    "exits\n"
+    "with the command's exit code.\n";
 
 // One thread does nearly all the work, so one heap is enough. Freed memory goes back to the system early.
 void keep_heap_small() {
@@ -72,7 +73,7 @@ Status make_log_directory(const std::string& path) {
     std::error_code error;
     std::filesystem::create_directories(path, error);
     if (!error && ::access(path.c_str(), W_OK | X_OK) != 0) error.assign(errno, std::generic_category());
-    if (error) return fail(fmt::format("cannot keep log files in {}: {}", path, error.message()));
+    if (error) return fail(fmt::format("cannot write log files in {}: {}", path, error.message()));
     return {};
 }
 
@@ -106,7 +107,7 @@ Result<int> run(Options options) {
     std::unique_ptr<Enter> inner;
     if (enter)
         inner = std::make_unique<Enter>(daemon.runtime(), daemon.options(),
-                                        [&] { daemon.shut_down(0, "the command has ended"); });
+                                        [&] { daemon.shut_down(0, "the command has exited"); });
     const Watchdog watchdog(loop.clock());
     notify_manager(std::getenv("NOTIFY_SOCKET"), "READY=1");
     log.info("started", fmt::format("Started, listening on {}", daemon.options().socket));

@@ -80,18 +80,18 @@ Result<StateFile::Loaded> StateFile::load() {
         Parsed parsed = parse(*text);
         if (!parsed.complete) continue;
         if (parsed.damaged > 0)
-            loaded.warning = fmt::format("{} lines of state file {} cannot be read and are left out",
-                                         parsed.damaged, path);
+            loaded.warning =
+                fmt::format("skipped {} unreadable lines in state file {}", parsed.damaged, path);
         if (path != path_)
-            loaded.warning = fmt::format("state file {} is incomplete, took {} instead", path_, path);
+            loaded.warning = fmt::format("state file {} is incomplete, using {} instead", path_, path);
         loaded.records = std::move(parsed.records);
         return loaded;
     }
     if (any) {
         const std::string aside = path_ + ".damaged";
         ::rename(path_.c_str(), aside.c_str());
-        loaded.warning =
-            fmt::format("state file {} cannot be read: put aside as {}, starting anew", path_, aside);
+        loaded.warning = fmt::format(
+            "cannot read state file {}: moved it to {}, starting with an empty state", path_, aside);
     }
     return loaded;
 }
@@ -137,7 +137,7 @@ Status StateFile::flush(bool to_disk) {
         // The next journal begins with everything, so these records are not needed.
         buffer_ = {};
         if (!to_disk) return {};
-        return fail(fmt::format("cannot write state file {}: it was not begun", path_));
+        return fail(fmt::format("cannot write state file {}: it is not open", path_));
     }
     if (buffer_.empty() && !to_disk) return {};
     const bool kept = write_all(descriptor_, buffer_) && (!to_disk || ::fdatasync(descriptor_) == 0);

@@ -46,7 +46,7 @@ StateKeeper::StateKeeper(Books& books, std::string boot_id, Log& log)
 void StateKeeper::restore(std::string path) {
     file_.emplace(std::move(path));
     const Result<StateFile::Loaded> loaded = file_->load();
-    if (!loaded) return log_.error("state-file", loaded.error().message + "; starting anew");
+    if (!loaded) return log_.error("state-file", loaded.error().message + "; starting with an empty state");
     if (!loaded->warning.empty()) log_.warning("state-file", loaded->warning);
     Found found;
     for (const JsonObject& record : loaded->records)
@@ -55,7 +55,7 @@ void StateKeeper::restore(std::string path) {
     for (auto& [id, change] : found.changes) books_.changes.restore(std::move(change));
     for (auto& [id, notice] : found.notices) books_.notices.restore(std::move(notice));
     if (found.damaged > 0)
-        log_.warning("state-file", fmt::format("{} damaged records are left out", found.damaged));
+        log_.warning("state-file", fmt::format("skipped {} damaged records", found.damaged));
     if (!found.layers_are_old) restore_layers(found.layers);
 }
 
@@ -105,7 +105,7 @@ void StateKeeper::restore_layers(const std::vector<JsonObject>& records) {
     LayerStack stack;
     if (const Status done = stack.load(std::move(layers)); !done) {
         log_.warning("state-file",
-                     fmt::format("cannot restore the layers of clients: {}", done.error().message));
+                     fmt::format("cannot restore the layers added by clients: {}", done.error().message));
         return;
     }
     books_.layers = std::move(stack);
@@ -115,7 +115,7 @@ void StateKeeper::restore_layers(const std::vector<JsonObject>& records) {
 void StateKeeper::begin() {
     if (!file_) return;
     if (const Status done = rewrite(); !done)
-        log_.error("state-file", done.error().message + "; nothing is kept until it can be written");
+        log_.error("state-file", done.error().message + "; the state is not saved until it can be written");
 }
 
 Status StateKeeper::rewrite() {

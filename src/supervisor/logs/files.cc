@@ -61,7 +61,7 @@ bool LogFiles::rotate(const std::string& service, File& file) const {
     const int moved =
         options_.keep > 0 ? ::rename(path.c_str(), (path + ".1").c_str()) : ::unlink(path.c_str());
     if (moved != 0 && errno != ENOENT) {
-        file.why = fmt::format("cannot rotate it: {}", std::strerror(errno));
+        file.why = fmt::format("cannot rotate the file: {}", std::strerror(errno));
         return false;
     }
     return open(service, file);
@@ -127,9 +127,9 @@ LogFiles::Outcome LogFiles::write(const std::string& service, const Batch& batch
     outcome.failing = !tell(service, file, now) || outcome.lost > 0;
     if (outcome.failing && !file.failing)
         outcome.news =
-            fmt::format("cannot write log file {}: {}; lines are lost", path_of(service), file.why);
+            fmt::format("cannot write log file {}: {}; lines are being dropped", path_of(service), file.why);
     if (!outcome.failing && file.failing)
-        outcome.news = fmt::format("log file {} can be written again", path_of(service));
+        outcome.news = fmt::format("log file {} is writable again", path_of(service));
     file.failing = outcome.failing;
     return outcome;
 }

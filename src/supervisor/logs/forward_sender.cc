@@ -126,7 +126,7 @@ class SyslogSender final : public ForwardSender {
             });
             if (location.starts_with("udp://")) co_return co_await send_datagrams(*url, messages, deadline);
             if (location.starts_with("tcp://")) co_return co_await send_stream(*url, messages, deadline);
-            co_return fail(ErrorCode::invalid, "a syslog location begins with tcp:// or udp://");
+            co_return fail(ErrorCode::invalid, "a syslog location must begin with tcp:// or udp://");
         }
         asio::awaitable<Status> send_datagrams(const Url& url, const std::vector<std::string>& messages,
                                                Instant deadline) {

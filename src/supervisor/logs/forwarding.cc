@@ -102,12 +102,13 @@ class LogForwarding::Target {
         const bool reachable = what == Delivery::taken;
         if (std::exchange(reachable_, reachable) == reachable) return;
         if (reachable)
-            owner_.log_.info("log-target-back", fmt::format("log target \"{}\" takes lines again", name_));
+            owner_.log_.info("log-target-back",
+                             fmt::format("log target \"{}\" is accepting lines again", name_));
         else
             owner_.log_.warning(
                 "log-target-fails",
                 fmt::format("cannot send lines to log target \"{}\" ({}): {}", name_,
-                            what == Delivery::refused ? "they are dropped" : "they wait", why));
+                            what == Delivery::refused ? "dropping them" : "keeping them queued", why));
     }
 
     LogForwarding& owner_;

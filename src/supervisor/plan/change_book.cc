@@ -306,7 +306,7 @@ void ChangeBook::give_up_unfinished(WallTime now) {
             if (is_check_change(change)) {
                 set_status(lost, WorkStatus::held, now);
             } else {
-                log(task_id, LogKind::error, "the supervisor was restarted meanwhile", now);
+                log(task_id, LogKind::error, "interrupted by a restart of the supervisor", now);
                 set_status(lost, WorkStatus::failed, now);
             }
         }

@@ -55,12 +55,12 @@ class Pairs {
         std::vector<const YamlNode*> merged;
         for (const auto& pair : map.pairs) {
             if (!pair.key->is_scalar()) {
-                mistakes.add(*pair.key, fmt::format("a key must be a text, not {}", describe(*pair.key)));
+                mistakes.add(*pair.key, fmt::format("a key must be a string, not {}", describe(*pair.key)));
             } else if (pair.key->is_merge_key()) {
                 merged.push_back(pair.value);
             } else if (const auto* before = find(pair.key->text)) {
-                mistakes.add(*pair.key, fmt::format("{} stands in line {} already", in_quotes(before->name),
-                                                    before->key->line));
+                mistakes.add(*pair.key, fmt::format("{} is already defined on line {}",
+                                                    in_quotes(before->name), before->key->line));
             } else {
                 add(pair);
             }
@@ -89,7 +89,7 @@ class Pairs {
             for (const YamlNode* item : source.items)
                 if (item->is_mapping()) merge(*item);
         } else if (!source.is_mapping()) {
-            mistakes_.add(source, fmt::format("\"<<\" must name a mapping, not {}", describe(source)));
+            mistakes_.add(source, fmt::format("\"<<\" must refer to a mapping, not {}", describe(source)));
         } else {
             for (const auto& pair : source.pairs)
                 if (pair.key->is_scalar() && !pair.key->is_merge_key() && !find(pair.key->text)) add(pair);
@@ -132,14 +132,14 @@ class Object {
         if (node && node->is_scalar())
             target = node->text;
         else if (node)
-            wrong(*node, key, "a text");
+            wrong(*node, key, "a string");
     }
     bool read_int(std::string_view key, int& target) {
         const YamlNode* node = value(key);
         if (!node) return false;
         const auto number = parse_int(node->text);
         if (is_quoted(*node) || !number || *number < INT32_MIN || *number > INT32_MAX) {
-            wrong(*node, key, "a whole number");
+            wrong(*node, key, "an integer");
             return false;
         }
         target = static_cast<int>(*number);
@@ -176,7 +176,7 @@ class Object {
             if (item->is_scalar() || item->is_null())
                 target.push_back(item->text);
             else
-                wrong(*item, fmt::format("an item of {}", key), "a text");
+                wrong(*item, fmt::format("an item of {}", key), "a string");
     }
     void read(std::string_view key, StringMap& target) {
         const YamlNode* node = value(key);
@@ -187,7 +187,7 @@ class Object {
             if (pair.value->is_scalar() || pair.value->is_null())
                 target[pair.name] = pair.value->text;
             else
-                wrong(*pair.value, fmt::format("{} in {}", in_quotes(pair.name), key), "a text");
+                wrong(*pair.value, fmt::format("{} in {}", in_quotes(pair.name), key), "a string");
     }
     void read(UserGroup& owner) {
         read("user-id", owner.user_id);
@@ -335,10 +335,10 @@ std::vector<std::string> layer_flaws(std::string_view yaml) {
     for (const YamlError& flaw : tree->flaws)
         flaws.push_back(fmt::format("line {}: {}", flaw.line, flaw.what));
     if (unclosed_yaml_quote(yaml, 1))
-        flaws.emplace_back("a quote is never closed, so the rest of the file is one value");
+        flaws.emplace_back("unterminated quoted string, so the rest of the file is read as one value");
     const auto two = read_yaml_tree(yaml, 2);
     if (!two || (two->documents.size() == 2 && !two->documents[1]->is_null()))
-        flaws.emplace_back("only the first document is read; put the others into files of their own");
+        flaws.emplace_back("only the first document is read; move the others to separate files");
     return flaws;
 }
 

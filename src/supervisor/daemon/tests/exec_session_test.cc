@@ -182,7 +182,7 @@ TEST_F(ExecSessionTest, EndsTheCommandWhenTheClientVanishes) {
     EXPECT_TRUE(wait_for([&] { return content_of(dir_.file("pid")).ends_with('\n'); }));
     control.socket->abort();
     EXPECT_TRUE(finished());
-    EXPECT_EQ(end_->error, "the client has gone");
+    EXPECT_EQ(end_->error, "the client disconnected");
 }
 
 TEST_F(ExecSessionTest, PassesSignalsOnAndIgnoresNonsense) {

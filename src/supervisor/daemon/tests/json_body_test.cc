@@ -27,7 +27,7 @@ TEST(JsonBody, KeepsTheFirstMistake) {
     EXPECT_EQ(body->text("t"), "");
     EXPECT_FALSE(body->number("n"));
     EXPECT_TRUE(body->texts("l").empty());
-    EXPECT_EQ(body->status().error().message, "field \"t\" must be a text, not a number");
+    EXPECT_EQ(body->status().error().message, "field \"t\" must be a string, not a number");
     EXPECT_FALSE(JsonBody::parse("[]"));
     EXPECT_FALSE(JsonBody::parse("{"));
     EXPECT_FALSE(JsonBody::parse(""));

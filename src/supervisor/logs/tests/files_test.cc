@@ -48,7 +48,7 @@ TEST_F(LogFilesTest, KeepWholeLinesWhenTheDiskIsFullAndCountTheOthers) {
         EXPECT_EQ(outcome.lost, 11u);
         EXPECT_TRUE(outcome.failing);
         EXPECT_EQ(outcome.news,
-                  fmt::format("cannot write log file {}: File too large; lines are lost", path_));
+                  fmt::format("cannot write log file {}: File too large; lines are being dropped", path_));
         EXPECT_EQ(content_of(path_), lines(0, 9));
         const auto again = write(lines(20, 5));
         EXPECT_EQ(again.lost, 5u);
@@ -58,7 +58,7 @@ TEST_F(LogFilesTest, KeepWholeLinesWhenTheDiskIsFullAndCountTheOthers) {
     const auto outcome = write(lines(30, 1));
     EXPECT_EQ(outcome.lost, 0u);
     EXPECT_FALSE(outcome.failing);
-    EXPECT_EQ(outcome.news, fmt::format("log file {} can be written again", path_));
+    EXPECT_EQ(outcome.news, fmt::format("log file {} is writable again", path_));
     EXPECT_EQ(content_of(path_), lines(0, 9) + note(16, "File too large") + lines(30, 1));
     EXPECT_EQ(write(lines(31, 1)).news, "");
     EXPECT_TRUE(content_of(path_).ends_with(lines(30, 2))) << "told once";
@@ -73,7 +73,7 @@ TEST_F(LogFilesTest, LoseLinesRatherThanGrowWhenTheyCannotBeRotated) {
     fs::create_directories(path_ + ".1/in the way");
     const auto outcome = write(lines(0, 250));
     EXPECT_EQ(outcome.lost, 50u);
-    EXPECT_NE(outcome.news.find("cannot rotate it"), std::string::npos) << outcome.news;
+    EXPECT_NE(outcome.news.find("cannot rotate the file"), std::string::npos) << outcome.news;
     EXPECT_EQ(content_of(path_), lines(0, 200));
     fs::remove_all(path_ + ".1");
     EXPECT_EQ(write(lines(250, 1)).lost, 0u);

@@ -138,7 +138,8 @@ TEST(ChangeBook, ComesBackFromItsRecordsWithNothingUnderWay) {
     again.changes.restore(*read_change(change_record(*books.changes.find(id))));
     again.changes.give_up_unfinished(books.now);
     EXPECT_EQ(again.statuses(id), "Error Error Hold");
-    EXPECT_NE(again.changes.error_of(*again.changes.find(id)).find("restarted"), std::string::npos);
+    EXPECT_NE(again.changes.error_of(*again.changes.find(id)).find("restart of the supervisor"),
+              std::string::npos);
     EXPECT_EQ(again.add({}), id + 1);
 }
 
