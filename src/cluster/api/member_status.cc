@@ -146,7 +146,7 @@ void fields(Codec& codec, MemberStatus& status) {
 
 Result<MemberStatus> parse_member_status(std::string_view body) {
     const auto object = parse_json_object(body);
-    if (!object || !object->contains("state")) return invalid("the response is not the status of a member");
+    if (!object || !object->contains("state")) return invalid("the response is not a member status");
     MemberStatus status;
     read_into(*object, status);
     return status;
@@ -154,7 +154,7 @@ Result<MemberStatus> parse_member_status(std::string_view body) {
 
 Result<PeerStatus> parse_peer_status(std::string_view body) {
     PGHERD_TRY(const MemberStatus status, parse_as<MemberStatus>(body));
-    if (!status.xlog) return invalid("it does not know its WAL position (no \"xlog\" in the answer)");
+    if (!status.xlog) return invalid("its WAL position is unknown (no \"xlog\" in the response)");
     const WalStatus& wal = *status.xlog;
     PeerStatus peer;
     peer.from = {MemberName(status.agent.name), status.agent.scope,

@@ -88,7 +88,7 @@ class StewardWatch {
     }
 
     void cancel() {
-        caller_.show("Cancelling; a restore that has begun to replace the data continues");
+        caller_.show("Cancelling; a restore that has started replacing the data will continue");
         order_ = order_.cancellation();
         to_send_ = true;
         static_cast<void>(deliver());

@@ -20,7 +20,7 @@ void HttpPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatu
         if (!response) return done(std::unexpected(std::move(response).error()));
         Result<PeerStatus> status = api::parse_peer_status(response->body);
         if (!status)
-            return done(std::unexpected(with_context(std::move(status).error(), "cannot understand " + url)));
+            return done(std::unexpected(with_context(std::move(status).error(), "cannot parse " + url)));
         done(std::move(status));
     };
     const std::string question = api_url.substr(std::min(api_url.find('?'), api_url.size()));
@@ -61,7 +61,7 @@ std::unique_ptr<Listening> HttpPeers::listen(const std::string& api_url, std::fu
         [url = api_url, ended = std::move(ended)](Result<HttpClientResponse> response) mutable {
             if (!response) return ended(std::unexpected(std::move(response).error()));
             if (response->status == 200) return ended({});
-            ended(fail(ErrorCode::invalid, url + " gives no signs of life"));
+            ended(fail(ErrorCode::invalid, url + " does not send heartbeats"));
         });
     return signs;
 }

@@ -60,21 +60,22 @@ std::string failed_start(const Evidence& e) {
     for (const Note& note : e.old)
         if (note.what == kOperation && text_in(note.fields, "operation") == "start")
             if (const std::string error = text_in(note.fields, "error"); !error.empty())
-                return ", and could not be started again: " + error;
+                return ", and could not be restarted: " + error;
     return {};
 }
 
 std::string ended_by_an_operator(const Evidence& e) {
     const bool scheduled = decided(e.old, {"request-waits-for-its-time"}) != nullptr;
-    return fmt::format("An operator asked for it: a switchover from {} to {}{}.", e.from, e.to,
-                       scheduled ? ", at a time that had been set" : "");
+    return fmt::format("An administrator requested a switchover from {} to {}{}.", e.from, e.to,
+                       scheduled ? ", at a scheduled time" : "");
 }
 
 std::string machine_or_processes(const Evidence& e) {
     const Note* start = noted(e.old, kStarted);
     const bool booted = flag_in(start->fields, "booted");
-    return booted ? fmt::format("The machine of {} went down and was started again.", e.from)
-                  : fmt::format("The agent and PostgreSQL of {} were killed; its machine ran on.", e.from);
+    return booted
+               ? fmt::format("The machine of {} went down and was restarted.", e.from)
+               : fmt::format("The agent and PostgreSQL on {} were killed; the machine kept running.", e.from);
 }
 
 struct Row {
@@ -85,34 +86,34 @@ struct Row {
 
 constexpr Row kCauses[] = {
     {"new-cluster", [](const Evidence& e) { return e.from.empty(); },
-     [](const Evidence& e) { return fmt::format("The cluster was new: {} made it.", e.to); }},
+     [](const Evidence& e) { return fmt::format("The cluster was new: {} initialized it.", e.to); }},
 
     {"switchover", [](const Evidence& e) { return decided(e.old, {"switchover"}) && !crashed(e); },
      ended_by_an_operator},
 
     {"disk-full", [](const Evidence& e) { return decided(e.old, {"full-disk-hands-over"}) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("Hardly any room was left on the disk of {}, so it handed over.", e.from);
+         return fmt::format("The disk of {} was almost full, so it switched over.", e.from);
      }},
 
     {"restore", [](const Evidence& e) { return noted(e.old, kServes, "restored") != nullptr; },
      [](const Evidence& e) {
          return fmt::format(
-             "An operator brought the cluster back to an earlier moment, and {} went on with the data of "
-             "then.",
+             "An administrator restored the cluster to an earlier point in time, and {} continued with the "
+             "restored data.",
              e.to);
      }},
 
     {"wal-lost",
      [](const Evidence& e) { return decided(e.old, {"failover-after-a-loss-of-wal"}) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("PostgreSQL of {} went down, and its disk had lost WAL. Check that disk.",
+         return fmt::format("PostgreSQL on {} went down, and its disk had lost WAL. Check that disk.",
                             e.from);
      }},
 
     {"restart", [](const Evidence& e) { return decided(e.old, {"restart-requested"}) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("An operator asked for a restart of PostgreSQL on {}.", e.from);
+         return fmt::format("An administrator requested a restart of PostgreSQL on {}.", e.from);
      }},
 
     {"agent-stopped",
@@ -121,22 +122,23 @@ constexpr Row kCauses[] = {
      },
      [](const Evidence& e) {
          return fmt::format(
-             "The agent of {} was told to end (its service was stopped, or its machine shut down).", e.from);
+             "The agent of {} was shut down (its service was stopped, or its machine was shut down).",
+             e.from);
      }},
 
     {"session-crashed",
      [](const Evidence& e) { return gave_way(e) && flag_in(gave_way(e)->fields, "process_crashed"); },
      [](const Evidence& e) {
          return fmt::format(
-             "A single process of PostgreSQL on {} crashed or was killed, which ends all sessions. {} took "
-             "over, as that was quicker than a crash recovery.",
+             "A PostgreSQL process on {} crashed or was killed, which terminates all sessions. {} took over "
+             "because that was faster than crash recovery.",
              e.from, e.to);
      }},
 
     {"postgres-crashed", [](const Evidence& e) { return gave_way(e) != nullptr; },
      [](const Evidence& e) {
          return fmt::format(
-             "PostgreSQL of {} ended without being told to. {} took over, as that was quicker than a crash "
+             "PostgreSQL on {} exited unexpectedly. {} took over because that was faster than crash "
              "recovery.",
              e.from, e.to);
      }},
@@ -148,23 +150,24 @@ constexpr Row kCauses[] = {
      },
      [](const Evidence& e) {
          return fmt::format(
-             "PostgreSQL of {} wrote no WAL any more, while sessions waited for it: its disk hung.", e.from);
+             "PostgreSQL on {} stopped writing WAL while sessions were waiting for it: its disk hung.",
+             e.from);
      }},
 
     {"postgres-hangs", [](const Evidence& e) { return decided(e.old, {"leader-cannot-serve"}) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("PostgreSQL of {} ran, but answered nothing for a long time.", e.from);
+         return fmt::format("PostgreSQL on {} was running, but did not respond for a long time.", e.from);
      }},
 
     {"standby-cluster",
      [](const Evidence& e) { return decided(e.old, {"standby-cluster-stops-its-primary"}) != nullptr; },
-     [](const Evidence&) { return std::string("The cluster was made a standby cluster."); }},
+     [](const Evidence&) { return std::string("The cluster was demoted to a standby cluster."); }},
 
     {"agent-hung", [](const Evidence& e) { return slept(e) != nullptr; },
      [](const Evidence& e) {
          return fmt::format(
-             "The agent of {} did not run for {} s (it was stopped or starved, or its machine stood still), "
-             "so its lease ran out and the guard ended PostgreSQL.",
+             "The agent of {} did not run for {} s (it was suspended or starved of CPU, or its machine was "
+             "frozen), so its lease expired and the guard terminated PostgreSQL.",
              e.from, number_in(slept(e)->fields, "seconds"));
      }},
 
@@ -174,8 +177,9 @@ constexpr Row kCauses[] = {
                 store_lost(e.old) && store_lost(e.others);
      },
      [](const Evidence& e) {
-         return fmt::format("The store answered nobody, so {} could not renew its lease and had to stop.",
-                            e.from);
+         return fmt::format(
+             "The store was unreachable for all members, so {} could not renew its lease and had to stop.",
+             e.from);
      }},
 
     {"cut-off",
@@ -186,8 +190,8 @@ constexpr Row kCauses[] = {
      },
      [](const Evidence& e) {
          return fmt::format(
-             "{} was cut off from the store, could not renew its lease and had to stop. The others reached "
-             "the store.",
+             "{} was cut off from the store, could not renew its lease and had to stop. The other members "
+             "could reach the store.",
              e.from);
      }},
 
@@ -195,9 +199,8 @@ constexpr Row kCauses[] = {
      [](const Evidence& e) { return decided(e.old, {"demote-before-the-lease-ends"}) != nullptr; },
      [](const Evidence& e) {
          return fmt::format(
-             "The store answered, but did not renew the lease of {} in time, so it had to stop: the store, "
-             "its "
-             "disk or this machine had too much to do.",
+             "The store was reachable, but did not renew the lease of {} in time, so it had to stop: the "
+             "store, its disk or this machine was overloaded.",
              e.from);
      }},
 
@@ -205,14 +208,14 @@ constexpr Row kCauses[] = {
      [](const Evidence& e) { return decided(e.old, {"lock-lost", "another-leads"}) && !crashed(e); },
      [](const Evidence& e) {
          return fmt::format(
-             "The lock of {} was gone from the store although the store answered: somebody deleted it, or "
-             "the store lost it.",
+             "The leader lock of {} disappeared although the store was reachable: it was deleted, or the "
+             "store lost it.",
              e.from);
      }},
 
     {"start-too-slow", [](const Evidence& e) { return decided(e.old, {"start-took-too-long"}) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("PostgreSQL of {} crashed and did not come up within primary_start_timeout.",
+         return fmt::format("PostgreSQL on {} crashed and did not start within primary_start_timeout.",
                             e.from);
      }},
 
@@ -222,15 +225,15 @@ constexpr Row kCauses[] = {
      },
      [](const Evidence& e) {
          return fmt::format(
-             "A single process of PostgreSQL on {} crashed or was killed, which ends all sessions. It was "
-             "started again in place.",
+             "A PostgreSQL process on {} crashed or was killed, which terminates all sessions. PostgreSQL "
+             "was restarted in place.",
              e.from);
      }},
 
     {"postgres-crashed", [](const Evidence& e) { return crashed(e) != nullptr; },
      [](const Evidence& e) {
-         return fmt::format("PostgreSQL of {} ended without being told to{}.{}", e.from, failed_start(e),
-                            e.from == e.to ? " It was started again in place." : "");
+         return fmt::format("PostgreSQL on {} exited unexpectedly{}.{}", e.from, failed_start(e),
+                            e.from == e.to ? " It was restarted in place." : "");
      }},
 
     {"killed", [](const Evidence& e) { return noted(e.old, kStarted) != nullptr; }, machine_or_processes},
@@ -242,16 +245,16 @@ constexpr Row kCauses[] = {
     {"stopped-in-order", [](const Evidence& e) { return planned(e) != nullptr; },
      [](const Evidence& e) {
          return fmt::format(
-             "{} had announced that it would stop (its agent was told to end, or its disk was full). Its own "
-             "notes are missing.",
+             "{} had announced that it would stop (its agent was shut down, or its disk was full). Its own "
+             "event history is unavailable.",
              e.from);
      }},
 
     {"gone", [](const Evidence& e) { return e.silent; },
      [](const Evidence& e) {
          return fmt::format(
-             "{} did not renew its lease any more. Its own notes are missing, so nobody knows whether it was "
-             "dead or cut off.",
+             "{} stopped renewing its lease. Its own event history is unavailable, so it is unknown whether "
+             "it was down or cut off.",
              e.from);
      }},
 
@@ -259,17 +262,17 @@ constexpr Row kCauses[] = {
      [](const Evidence& e) {
          constexpr std::size_t kDate = std::string_view("2026-01-31T").size(), kTime = 8;
          return fmt::format(
-             "A single process of PostgreSQL on {} crashed or was killed at {}. PostgreSQL then ended all "
-             "sessions and recovered by itself.",
+             "A PostgreSQL process on {} crashed or was killed at {}. PostgreSQL then terminated all "
+             "sessions and recovered automatically.",
              e.from, text_in(session_crashed(e)->fields, "sessions").substr(kDate, kTime));
      }},
 
     {"did-not-answer", [](const Evidence& e) { return e.from == e.to; },
-     [](const Evidence& e) { return fmt::format("PostgreSQL of {} did not answer for a moment.", e.from); }},
+     [](const Evidence& e) { return fmt::format("PostgreSQL on {} was briefly unresponsive.", e.from); }},
 
     {"unknown", [](const Evidence&) { return true; },
      [](const Evidence& e) {
-         return fmt::format("The notes of the members do not tell why {} did not go on.", e.from);
+         return fmt::format("The members' event history does not show why {} stopped serving.", e.from);
      }},
 };
 

@@ -180,7 +180,7 @@ const Note* known_as_primary(const Window& window) {
 std::vector<Phase> phases(const Window& window, WallTime end, const std::string& cause) {
     const std::string& to = window.now.member;
     const WallTime at = window.now.time;
-    if (window.from == to) return {{"return", "until PostgreSQL took writes again", at - end}};
+    if (window.from == to) return {{"return", "until PostgreSQL accepted writes again", at - end}};
     const Note* free = window.first(kLeader, to, window.since, frees_the_lock);
     const Note* missed = free ? nullptr : window.first(kDecision, to, window.since, replaces_a_silent_leader);
     const Note* noticed = free ? free : missed;
@@ -193,14 +193,14 @@ std::vector<Phase> phases(const Window& window, WallTime end, const std::string&
     const bool planned = cause == "switchover" || cause == "disk-full" || cause == "agent-stopped";
     const std::tuple<const char*, std::string, const Note*> steps[] = {
         {"notice",
-         missed    ? "until it was sure that nobody heard " + window.from + " any more"
-         : planned ? window.from + " stopped in order and released the lock"
-                   : "until the lease of " + window.from + " had run out or was given up",
+         missed    ? "until it was confirmed that no member could reach " + window.from + " any more"
+         : planned ? window.from + " shut down cleanly and released the lock"
+                   : "until the lease of " + window.from + " expired or was released",
          noticed},
-        {"choose", "the others asked each other, and " + to + " took the lock", taken},
-        {"fence", "until " + window.from + " could acknowledge no write any more", fenced},
-        {"promote", "PostgreSQL of " + to + " became a primary and took writes", &window.now},
-        {"route", "later poolers and Services knew where to lead clients", known_as_primary(window)}};
+        {"choose", "the other members compared positions, and " + to + " acquired the lock", taken},
+        {"fence", "until " + window.from + " could no longer acknowledge writes", fenced},
+        {"promote", "PostgreSQL on " + to + " was promoted and accepted writes", &window.now},
+        {"route", "later, poolers and Services routed clients to it", known_as_primary(window)}};
     std::vector<Phase> all;
     WallTime last = end;
     for (const auto& [name, text, note] : steps) {
@@ -213,8 +213,8 @@ std::vector<Phase> phases(const Window& window, WallTime end, const std::string&
 }
 
 std::string compare(const JsonObject& answer, std::int64_t own, const std::string& to) {
-    if (!flag_in(answer, "answers")) return "did not answer";
-    if (flag_in(answer, "primary")) return "still ran as a primary";
+    if (!flag_in(answer, "answers")) return "did not respond";
+    if (flag_in(answer, "primary")) return "was still running as a primary";
     const std::int64_t missing = own - number_in(answer, "position");
     if (missing == 0) return "had the same WAL as " + to;
     constexpr std::int64_t kKilobyte = 1024;

@@ -28,24 +28,26 @@ std::string in_words(const JsonObject& note) {
                       error = text("error");
     if (what == kDecision) return fmt::format("decided: {} ({})", text("text"), text("rule"));
     if (what == kStarted)
-        return flag("booted") ? "was started with its machine"
-                              : "was started: the agent keeps notes from here on";
-    if (what == kAwoke) return fmt::format("had not run for {} s", number_in(note, "seconds"));
+        return flag("booted") ? "started after a boot of its machine"
+                              : "started: the event history begins here";
+    if (what == kAwoke) return fmt::format("was suspended for {} s", number_in(note, "seconds"));
     if (what == kLeader)
-        return leader.empty() ? "sees that nobody has the lock" : "sees that " + leader + " has the lock";
+        return leader.empty() ? "sees that no member holds the lock"
+                              : "sees that " + leader + " holds the lock";
     if (what == kServes && flag("after_crash"))
-        return "takes writes again, after a process of PostgreSQL had crashed";
-    if (what == kServes && flag("restored")) return "takes writes, with restored data";
-    if (what == kServes) return flag("serves") ? "takes writes" : "takes no writes";
-    if (what == kKnown) return "is known to all as the primary";
+        return "accepts writes again after a PostgreSQL process crashed";
+    if (what == kServes && flag("restored")) return "accepts writes, with restored data";
+    if (what == kServes) return flag("serves") ? "accepts writes" : "does not accept writes";
+    if (what == kKnown) return "is published as the primary";
     if (what == kPlanned)
-        return fmt::format("sees that {} is about to stop, {}", leader,
-                           text("why") == "request" ? "as an operator has asked" : "by its own decision");
-    if (what == kStreams) return from.empty() ? "receives no WAL" : "receives WAL from " + from;
-    if (what == kPostgres) return "sees that PostgreSQL here is " + text("state");
-    if (what == kStore) return flag("answers") ? "hears the store" : "does not hear the store any more";
+        return fmt::format(
+            "sees that {} is about to stop, {}", leader,
+            text("why") == "request" ? "at an administrator's request" : "by its own decision");
+    if (what == kStreams) return from.empty() ? "is not receiving WAL" : "receives WAL from " + from;
+    if (what == kPostgres) return "sees that its PostgreSQL is " + text("state");
+    if (what == kStore) return flag("answers") ? "can reach the store" : "can no longer reach the store";
     if (what == kOperation)
-        return fmt::format("has ended the operation {} of the rule {}{}", text("operation"), text("rule"),
+        return fmt::format("finished operation {} of rule {}{}", text("operation"), text("rule"),
                            error.empty() ? "" : ", which failed: " + error);
     return what;
 }

@@ -39,7 +39,7 @@ Status pem_in(const JsonObject& object, const std::string& key, const std::strin
     if (!file.empty() && !file.starts_with('/')) file = directory + "/" + file;
     if (coded.empty()) return {};
     auto decoded = base64_decode(coded);
-    if (!decoded) return fail(ErrorCode::invalid, fmt::format("\"{}-data\" is no base64", key));
+    if (!decoded) return fail(ErrorCode::invalid, fmt::format("\"{}-data\" is not valid base64", key));
     data = std::move(*decoded);
     return {};
 }
@@ -47,10 +47,9 @@ Status pem_in(const JsonObject& object, const std::string& key, const std::strin
 Status read_user(const JsonObject& user, const std::string& directory, Access& access) {
     for (const char* key : {"exec", "auth-provider"})
         if (user.contains(key))
-            return fail(ErrorCode::invalid,
-                        fmt::format("its user gets credentials by \"{}\", which is not supported; use a "
-                                    "certificate or a token",
-                                    key));
+            return fail(ErrorCode::invalid, fmt::format("its user gets credentials from \"{}\", which is not "
+                                                        "supported; use a certificate or a token",
+                                                        key));
     PGHERD_CHECK(pem_in(user, "client-certificate", directory, access.tls.cert_file, access.tls.cert_data));
     PGHERD_CHECK(pem_in(user, "client-key", directory, access.tls.key_file, access.tls.key_data));
     access.token = text_in(user, "token");
@@ -63,7 +62,7 @@ Status read_user(const JsonObject& user, const std::string& directory, Access& a
 Result<Access> from_kubeconfig(const JsonObject& document, const std::string& directory,
                                std::string context) {
     if (context.empty()) context = text_in(document, "current-context");
-    if (context.empty()) return fail(ErrorCode::invalid, "it has no current-context; name one");
+    if (context.empty()) return fail(ErrorCode::invalid, "it has no current-context; specify a context");
     PGHERD_TRY(const JsonObject* chosen, entry(document, "contexts", "context", context));
     PGHERD_TRY(const JsonObject* cluster,
                entry(document, "clusters", "cluster", text_in(*chosen, "cluster")));
@@ -124,7 +123,7 @@ Result<Access> read_kubeconfig(const std::string& text, const std::string& sourc
                                const std::string& directory, const std::string& context) {
     PGHERD_TRY(const Json document, parse_yaml(text, source));
     if (!document.is_object())
-        return fail(ErrorCode::invalid, fmt::format("cannot use {}: it is no kubeconfig", source));
+        return fail(ErrorCode::invalid, fmt::format("cannot use {}: it is not a kubeconfig", source));
     auto access = from_kubeconfig(document.get_object(), directory, context);
     if (!access) return std::unexpected(with_context(access.error(), fmt::format("cannot use {}", source)));
     return access;

@@ -134,7 +134,7 @@ bool Api::temporary(int status) const {
 Error Api::refusal(const Request& request, const HttpClientResponse& response) const {
     std::string why = failure_message(response.body);
     const std::string place = request.path.substr(0, request.path.find('?'));
-    std::string message = fmt::format("Kubernetes answers {} to {} {}{}{}", response.status, request.method,
+    std::string message = fmt::format("Kubernetes returned {} for {} {}{}{}", response.status, request.method,
                                       place, why.empty() ? "" : ": ", why);
     switch (response.status) {
         case 401:
@@ -189,7 +189,7 @@ asio::awaitable<Result<JsonObject>> Api::call(Request request, Instant deadline)
             Result<JsonObject> body = parse_json_object(response->body);
             if (body) co_return body;
             progress.note({ErrorCode::unavailable,
-                           "cannot understand the Kubernetes API: " + body.error().message,
+                           "invalid response from the Kubernetes API: " + body.error().message,
                            Certainty::maybe_done});
         } else {
             const Error error = refusal(request, *response);

@@ -17,7 +17,7 @@ std::map<std::string, std::string> texts_in(const JsonObject& object, std::strin
 }
 
 Error not_understood(std::string_view what) {
-    return {ErrorCode::unavailable, fmt::format("cannot understand the Kubernetes API: {}", what)};
+    return {ErrorCode::unavailable, fmt::format("invalid response from the Kubernetes API: {}", what)};
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ Result<ObjectList> parse_list(const JsonObject& json) {
     const Json* items = json.if_contains("items");
     if (!items || !items->is_array()) return list;  // null when it is empty
     for (const Json& item : items->get_array()) {
-        if (!item.is_object()) return std::unexpected(not_understood("a list of what are no objects"));
+        if (!item.is_object()) return std::unexpected(not_understood("a list whose items are not objects"));
         PGHERD_TRY(Object object, parse_object(item.get_object()));
         list.objects.push_back(std::move(object));
     }

@@ -113,7 +113,8 @@ void Stream::follow() {
 // Each line is one event. Who handles one may end the stream.
 void Stream::take(std::string_view chunk) {
     line_ += chunk;
-    if (line_.size() > kLongestLine) return trouble({ErrorCode::invalid, "Kubernetes sent an endless line"});
+    if (line_.size() > kLongestLine)
+        return trouble({ErrorCode::invalid, "Kubernetes sent a line that is too long"});
     std::string text = std::move(line_);
     line_.clear();
     std::size_t begin = 0;

@@ -15,7 +15,7 @@ bool PeerIdentity::may_be(const PeerIdentity& other) const {
 }
 
 std::string to_string(const PeerIdentity& identity) {
-    std::string text = fmt::format("\"{}\" of the cluster \"{}\"", identity.name.text(), identity.scope);
+    std::string text = fmt::format("\"{}\" of cluster \"{}\"", identity.name.text(), identity.scope);
     if (identity.system_id != SystemId()) text += fmt::format(" (system id {})", identity.system_id.value());
     return text;
 }

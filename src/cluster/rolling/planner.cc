@@ -75,7 +75,7 @@ Step change(const Member& member, const Member& leader, const Facts& facts) {
     if (member.need == Need::removal) return step(Action::remove, "remove " + member.name);
     const std::string attempt = attempt_of(member, leader);
     if (facts.attempts.contains(attempt))
-        return step(Action::stuck, fmt::format("{} was restarted {}, and still needs a restart{}",
+        return step(Action::stuck, fmt::format("{} was restarted {}, but still needs a restart{}",
                                                member.name, purpose_of(member),
                                                std::ranges::any_of(member.pending, lowers_shared_limit)
                                                    ? "; a standby cannot have a lower value than its primary"
@@ -147,7 +147,7 @@ std::optional<Step> stop_at_refused_value(const Facts& facts, const Member& lead
         for (const auto& [name, why] : member.refused)
             if (leader.pending.contains(name))
                 return Step{.action = Action::stuck,
-                            .text = fmt::format("{} runs without {}: {}", member.name, name, why)};
+                            .text = fmt::format("{} is running without {}: {}", member.name, name, why)};
     return std::nullopt;
 }
 

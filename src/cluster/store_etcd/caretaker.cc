@@ -58,7 +58,7 @@ void Caretaker::see(const Room& room) {
     std::string warning;
     if (room.nearly_full() && (!revision || !compaction_failure_.empty()))
         warning = fmt::format(
-            "The database of {} has reached {:.0f} % of its quota, and no member can take over once it is "
+            "The database of {} has reached {:.0f} % of its quota, and failover is not possible once it is "
             "full: run etcd with --auto-compaction-retention or a larger --quota-backend-bytes{}.",
             gateway_.describe(), 100 * room.used / room.quota, compaction_failure_);
     ask_for_alarms(std::move(warning));
@@ -74,8 +74,7 @@ void Caretaker::compact(std::int64_t revision) {
                 answer ? "" : fmt::format(" (pgherd cannot compact it: {})", answer.error().message);
             if (answer)
                 log_.info("store-compacted",
-                          fmt::format("etcd was filling up, so its history before revision {} is "
-                                      "discarded",
+                          fmt::format("etcd was filling up, so its history before revision {} was compacted",
                                       revision));
         }));
 }
@@ -86,9 +85,10 @@ void Caretaker::ask_for_alarms(std::string otherwise) {
         const bool full = answer && std::ranges::any_of(list_in(*answer, "alarms"), [](const Json& alarm) {
                               return alarm.is_object() && text_in(alarm.get_object(), "alarm") == "NOSPACE";
                           });
-        tell(full ? fmt::format("The database of {} is full (alarm NOSPACE), so no member can take over: {}.",
-                                gateway_.describe(), kMakeRoom)
-                  : otherwise);
+        tell(full
+                 ? fmt::format("The database of {} is full (alarm NOSPACE), so failover is not possible: {}.",
+                               gateway_.describe(), kMakeRoom)
+                 : otherwise);
     };
     gateway_.call("/maintenance/alarm", R"({"action":"GET"})", Repeat::reading, clock_.now() + kCareLimit,
                   scope_.bind(std::move(answered)));

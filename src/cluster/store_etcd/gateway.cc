@@ -94,7 +94,7 @@ void Gateway::get(std::string path, Instant deadline, Done<std::string> done, st
                       done = std::move(done)](Result<HttpClientResponse> response) mutable {
         if (response && response->status == 200) return done(std::move(response->body));
         if (response)
-            return done(fail(fmt::format("etcd answers {}{}", response->status, gist(response->body))));
+            return done(fail(fmt::format("etcd returned {}{}", response->status, gist(response->body))));
         leave(endpoint);
         if (tried + 1 == endpoints_.size()) return done(std::unexpected(std::move(response).error()));
         get(std::move(path), deadline, std::move(done), tried + 1);
@@ -105,7 +105,7 @@ void Gateway::get(std::string path, Instant deadline, Done<std::string> done, st
 void Gateway::attempt(CallPtr call) {
     const Instant now = loop_.clock().now();
     if (now >= call->deadline) {
-        if (call->tried == 0) call->note({ErrorCode::timeout, "cannot ask etcd: the deadline has passed"});
+        if (call->tried == 0) call->note({ErrorCode::timeout, "cannot query etcd: the deadline has passed"});
         return call->done(std::unexpected(call->error));
     }
     if (must_log_in() && !call->is_login) return log_in(std::move(call));
@@ -164,7 +164,7 @@ void Gateway::answered(CallPtr call, std::size_t endpoint, Result<HttpClientResp
     Result<JsonObject> body = parse_json_object(response->body);
     if (!body) {
         Error error =
-            with_context(body.error(), "cannot understand etcd at " + to_string(endpoints_[endpoint]));
+            with_context(body.error(), "invalid response from etcd at " + to_string(endpoints_[endpoint]));
         error.code = ErrorCode::unavailable;
         error.certainty = Certainty::maybe_done;
         return failed(std::move(call), endpoint, std::move(error));
@@ -180,7 +180,7 @@ void Gateway::refused(CallPtr call, std::size_t endpoint, const HttpClientRespon
     const std::string where = to_string(endpoints_[endpoint]);
     if (!failure) {
         Error error{ErrorCode::unavailable,
-                    fmt::format("etcd at {} answers {}{}", where, response.status, gist(response.body)),
+                    fmt::format("etcd at {} returned {}{}", where, response.status, gist(response.body)),
                     Certainty::maybe_done};
         return failed(std::move(call), endpoint, std::move(error));
     }
@@ -210,8 +210,8 @@ void Gateway::probe_version(CallPtr call) {
             return attempt(call);
         }
         failed(call, endpoint,
-               {ErrorCode::unavailable,
-                fmt::format("{} is no etcd with a JSON gateway", to_string(endpoints_[endpoint]))});
+               {ErrorCode::unavailable, fmt::format("{} is not an etcd server with a JSON gateway",
+                                                    to_string(endpoints_[endpoint]))});
     };
     client_.request("GET", url(endpoint, "/version"), {}, {}, call->deadline, std::move(on_answer));
 }

@@ -48,8 +48,7 @@ Revision revision_of(const JsonObject& message) {
 
 // The answer is not etcd's, so nobody knows what was done.
 std::unexpected<Error> no_revision() {
-    return fail(ErrorCode::unavailable, "cannot understand etcd: an answer without a revision",
-                Certainty::maybe_done);
+    return fail(ErrorCode::unavailable, "invalid response from etcd: no revision", Certainty::maybe_done);
 }
 
 JsonObject compare_for(const Swap& swap, const std::string& key) {
@@ -164,7 +163,7 @@ Result<Snapshot> parse_range(const JsonObject& message, const std::string& prefi
     if (!kvs || !kvs->is_array()) return snapshot;
     for (const Json& entry : kvs->get_array()) {
         if (!entry.is_object())
-            return fail(ErrorCode::invalid, "cannot understand etcd: a record that is no object");
+            return fail(ErrorCode::invalid, "invalid response from etcd: a record is not an object");
         PGHERD_TRY(KeyValue record, parse_key_value(entry.get_object(), prefix));
         snapshot.records.emplace(std::move(record.key), std::move(record.record));
     }
@@ -175,23 +174,23 @@ Result<Revision> parse_txn(const JsonObject& message, const std::string& key) {
     if (revision_of(message) == Revision()) return no_revision();
     if (!flag_in(message, "succeeded"))
         return fail(ErrorCode::conflict,
-                    fmt::format("cannot write \"{}\": it was changed by somebody else", key));
+                    fmt::format("cannot write \"{}\": it was modified concurrently", key));
     return revision_of(message);
 }
 
 Result<LeaseId> parse_grant(const JsonObject& message) {
     const LeaseId lease(number_in(message, "ID"));
     if (lease == LeaseId())
-        return fail(ErrorCode::failed, "cannot get a lease from etcd: " + text_in(message, "error"));
+        return fail(ErrorCode::failed, "cannot acquire a lease from etcd: " + text_in(message, "error"));
     return lease;
 }
 
 Result<Duration> parse_keep_alive(const JsonObject& message) {
     const JsonObject* result = object_in(message, "result");
     // Only etcd itself may say that a lease has ended.
-    if (!result) return fail(ErrorCode::unavailable, "cannot understand etcd: an answer without a result");
+    if (!result) return fail(ErrorCode::unavailable, "invalid response from etcd: no result");
     const std::int64_t seconds = number_in(*result, "TTL");
-    if (seconds <= 0) return fail(ErrorCode::not_found, "cannot keep the lease: it has ended");
+    if (seconds <= 0) return fail(ErrorCode::not_found, "cannot renew the lease: it has expired");
     return Duration(std::chrono::seconds(seconds));
 }
 
@@ -200,7 +199,8 @@ Result<bool> apply_watch_line(std::string_view line, const std::string& prefix, 
     if (const JsonObject* error = object_in(object, "error"))
         return std::unexpected(judge(failure_in(*error)).error);
     const JsonObject* result = object_in(object, "result");
-    if (!result) return fail(ErrorCode::invalid, "cannot understand etcd: a watch answer without a result");
+    if (!result)
+        return fail(ErrorCode::invalid, "invalid response from etcd: a watch response has no result");
     if (flag_in(*result, "canceled"))
         return fail(ErrorCode::unavailable,
                     fmt::format("etcd ended the watch: {}", text_in(*result, "cancel_reason")));
@@ -208,7 +208,7 @@ Result<bool> apply_watch_line(std::string_view line, const std::string& prefix, 
     if (!events || !events->is_array()) return false;
     for (const Json& event : events->get_array()) {
         if (!event.is_object())
-            return fail(ErrorCode::invalid, "cannot understand etcd: an event that is no object");
+            return fail(ErrorCode::invalid, "invalid response from etcd: an event is not an object");
         PGHERD_CHECK(apply_event(event.get_object(), prefix, snapshot));
     }
     return !events->get_array().empty();

@@ -114,19 +114,19 @@ void EtcdStore::swap(Swap swap, Instant deadline, Done<Revision> done) {
 
 // A lease whose grant was lost runs out by itself, so asking twice is harmless.
 void EtcdStore::grant(Duration ttl, Instant deadline, Done<LeaseId> done) {
-    write<LeaseId>("/lease/grant", grant_message(ttl), Repeat::harmless, deadline, "cannot get a lease",
+    write<LeaseId>("/lease/grant", grant_message(ttl), Repeat::harmless, deadline, "cannot acquire a lease",
                    parse_grant, std::move(done));
 }
 
 void EtcdStore::keep(LeaseId lease, Instant deadline, Done<Duration> done) {
     write<Duration>("/lease/keepalive", lease_message(lease), Repeat::harmless, deadline,
-                    "cannot keep the lease", parse_keep_alive, std::move(done));
+                    "cannot renew the lease", parse_keep_alive, std::move(done));
 }
 
 void EtcdStore::revoke(LeaseId lease, Instant deadline, Done<void> done) {
     const auto parse = [](const JsonObject&) { return Status{}; };
     // This path exists in 3.3 and in later versions.
-    write<void>("/kv/lease/revoke", lease_message(lease), Repeat::never, deadline, "cannot end the lease",
+    write<void>("/kv/lease/revoke", lease_message(lease), Repeat::never, deadline, "cannot revoke the lease",
                 parse, std::move(done));
 }
 
@@ -134,7 +134,7 @@ void EtcdStore::revoke(LeaseId lease, Instant deadline, Done<void> done) {
 
 Result<std::unique_ptr<Store>> open_etcd_store(EventLoop& loop, const StoreConfig& config,
                                                std::string key_prefix) {
-    if (config.endpoints.empty()) return fail(ErrorCode::invalid, "cannot use etcd: no host is given");
+    if (config.endpoints.empty()) return fail(ErrorCode::invalid, "cannot use etcd: no host is specified");
     if (config.https) PGHERD_CHECK(client_tls(config.tls));
     return std::make_unique<EtcdStore>(loop, config, std::move(key_prefix));
 }

@@ -61,7 +61,7 @@ void Watcher::loaded(Result<JsonObject> answer, Revision before) {
     follow();
     const auto alive = shared_from_this();
     if (other_history)
-        report(fail(ErrorCode::conflict, fmt::format("etcd has gone back from revision {} to {}",
+        report(fail(ErrorCode::conflict, fmt::format("etcd was rolled back from revision {} to {}",
                                                      before.value(), last_->revision.value())));
     if (news && !ended()) report(last_);
 }
@@ -84,7 +84,8 @@ void Watcher::follow() {
 // Each line is one answer; what arrived together is reported together.
 void Watcher::take(std::string_view chunk) {
     line_ += chunk;
-    if (line_.size() > kLongestLine) return trouble({ErrorCode::invalid, "etcd sent an endless line"});
+    if (line_.size() > kLongestLine)
+        return trouble({ErrorCode::invalid, "etcd sent a line that is too long"});
     if (chunk.find('\n') == std::string_view::npos) return;
     auto next = std::make_shared<Snapshot>(*last_);
     bool changed = false;

@@ -25,7 +25,7 @@ const Item* lock_in(const CachedObject* known) {
 }
 
 std::unexpected<Error> lock_taken() {
-    return fail(ErrorCode::not_found, "the leader's lock was taken by another member");
+    return fail(ErrorCode::not_found, "the leader lock was taken by another member");
 }
 
 }  // namespace

@@ -156,7 +156,7 @@ asio::awaitable<Result<Kind>> KubeStore::kind_of(const std::string& key, Instant
     if (*pod == self_) {
         if (own_pod_.empty()) own_pod_ = known->object.uid;
         if (own_pod_ != known->object.uid)
-            co_return fail(ErrorCode::denied, fmt::format("the pod \"{}\" is another one now", *pod));
+            co_return fail(ErrorCode::denied, fmt::format("pod \"{}\" has been replaced", *pod));
     }
     co_return Kind::pod;
 }
@@ -203,7 +203,7 @@ asio::awaitable<void> KubeStore::mark_unready(std::string member) {
     const JsonObject condition{{"type", "Ready"},
                                {"status", "False"},
                                {"reason", "LeaderReplaced"},
-                               {"message", "No member heard this leader any more"}};
+                               {"message", "No member was receiving heartbeats from this leader"}};
     const JsonObject patch{{"status", JsonObject{{"conditions", boost::json::array{condition}}}}};
     static_cast<void>(co_await api_.call(
         {.method = "PATCH",
@@ -250,9 +250,10 @@ asio::awaitable<Result<std::optional<Draft>>> KubeStore::judge(const Swap& swap,
                             std::min(record->modified, watches_.cluster().revision()) == revision->modified));
     if (const auto* value = std::get_if<IfValue>(&swap.expect))
         holds = record && record->value == value->value;
-    if (!holds) co_return fail(ErrorCode::conflict, "it was changed by somebody else");
+    if (!holds) co_return fail(ErrorCode::conflict, "it was modified concurrently");
     if (!swap.value && !record) co_return std::nullopt;
-    if (kind == Kind::pod && !base) co_return fail(ErrorCode::unavailable, "the pod of this member is gone");
+    if (kind == Kind::pod && !base)
+        co_return fail(ErrorCode::unavailable, "this member's pod no longer exists");
 
     const Field field =
         kind == Kind::pod ? Layout::fields_of_pod(base->object.name).front() : layout_.field_of(swap.key);
@@ -285,7 +286,7 @@ asio::awaitable<Result<Revision>> KubeStore::write(Swap swap, Instant deadline) 
     if (swap.value && swap.lease != LeaseId()) {
         const auto lives = co_await leases_.lives(swap.lease, deadline);
         if (!lives) co_return std::unexpected(lives.error());
-        if (!*lives) co_return fail(ErrorCode::not_found, "the lease has ended");
+        if (!*lives) co_return fail(ErrorCode::not_found, "the lease has expired");
     }
     const auto kind = co_await kind_of(swap.key, deadline);
     if (!kind) co_return std::unexpected(kind.error());
@@ -324,12 +325,12 @@ void KubeStore::swap(Swap swap, Instant deadline, Done<Revision> done) {
 
 void KubeStore::grant(Duration ttl, Instant deadline, Done<LeaseId> done) {
     auto work = [this, ttl, deadline] { return leases_.grant(ttl, deadline); };
-    run<LeaseId>("cannot get a lease", std::move(work), std::move(done));
+    run<LeaseId>("cannot acquire a lease", std::move(work), std::move(done));
 }
 
 void KubeStore::keep(LeaseId lease, Instant deadline, Done<Duration> done) {
     auto work = [this, lease, deadline] { return leases_.keep(lease, deadline); };
-    run<Duration>("cannot keep the lease", std::move(work), std::move(done));
+    run<Duration>("cannot renew the lease", std::move(work), std::move(done));
 }
 
 asio::awaitable<Status> KubeStore::end_lease(LeaseId lease, Instant deadline) {
@@ -347,7 +348,7 @@ asio::awaitable<Status> KubeStore::end_lease(LeaseId lease, Instant deadline) {
 
 void KubeStore::revoke(LeaseId lease, Instant deadline, Done<void> done) {
     auto work = [this, lease, deadline] { return end_lease(lease, deadline); };
-    run<void>("cannot end the lease", std::move(work), std::move(done));
+    run<void>("cannot revoke the lease", std::move(work), std::move(done));
 }
 
 }  // namespace
@@ -373,7 +374,7 @@ Result<std::set<std::string>> find_kube_clusters(EventLoop& loop, const Kubernet
     };
     spawn(loop, ask(api, path, loop.clock().now() + patience, answer));
     loop.run_until([&] { return answer->has_value(); }, patience + std::chrono::seconds(1));
-    if (!*answer) return fail(ErrorCode::timeout, fmt::format("{} does not answer", api.describe()));
+    if (!*answer) return fail(ErrorCode::timeout, fmt::format("{} is not responding", api.describe()));
     if (!**answer) return std::unexpected((*answer)->error());
     PGHERD_TRY(const ObjectList list, parse_list(***answer));
     std::set<std::string> names;

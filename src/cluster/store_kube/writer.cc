@@ -163,7 +163,7 @@ asio::awaitable<Result<CachedObjectPtr>> Writer::change(Kind kind, std::string o
             stale = false;
         }
         if (const auto other = base ? layout_.other_cluster(base->object.labels) : std::nullopt)
-            co_return fail(ErrorCode::invalid, fmt::format("{} \"{}\" belongs to the cluster \"{}\"",
+            co_return fail(ErrorCode::invalid, fmt::format("{} \"{}\" belongs to cluster \"{}\"",
                                                            collection(kind), object, *other));
         if (lost) {
             const Outcome outcome = outcome_of(write, lost->version, lost->write, base.get());

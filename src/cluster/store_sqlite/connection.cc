@@ -126,7 +126,9 @@ Status Connection::use_log() {
     unlock_writers();
     if (!mode) return std::unexpected(std::move(mode).error());
     if (*mode != "wal")
-        return fail(ErrorCode::unavailable, "this file system cannot hold a write-ahead log (network?)");
+        return fail(
+            ErrorCode::unavailable,
+            "this file system does not support SQLite's write-ahead log (is it a network file system?)");
     PGHERD_CHECK(pragma("PRAGMA journal_size_limit = 4194304"));
     return run("PRAGMA synchronous = FULL");
 }
@@ -134,7 +136,7 @@ Status Connection::use_log() {
 Status Connection::still_there() const {
     struct stat file{};
     if (stat(path_.c_str(), &file) != 0)
-        return fail(ErrorCode::unavailable, fmt::format("the file is gone: {}", errno_text(errno)));
+        return fail(ErrorCode::unavailable, fmt::format("the file no longer exists: {}", errno_text(errno)));
     if (file.st_ino != inode_ || file.st_dev != device_)
         return fail(ErrorCode::unavailable, "the file was replaced by another one; restart the program");
     return {};

@@ -29,12 +29,12 @@ std::int64_t count(Instant instant) {
 }
 
 std::unexpected<Error> too_late() {
-    return fail(ErrorCode::timeout, "the deadline passed before it was done");
+    return fail(ErrorCode::timeout, "the deadline passed before it completed");
 }
 
 Status expect(const Swap& swap, const std::optional<Record>& found) {
     const auto lost = [&](std::string why) -> Status { return fail(ErrorCode::conflict, std::move(why)); };
-    if (std::holds_alternative<IfAbsent>(swap.expect) && found) return lost("it exists");
+    if (std::holds_alternative<IfAbsent>(swap.expect) && found) return lost("it already exists");
     if (const auto* expected = std::get_if<IfRevision>(&swap.expect)) {
         const Revision actual = found ? found->modified : Revision{};
         if (actual != expected->modified)
@@ -43,7 +43,7 @@ Status expect(const Swap& swap, const std::optional<Record>& found) {
     }
     if (const auto* expected = std::get_if<IfValue>(&swap.expect)) {
         if (!found) return lost("it does not exist");
-        if (found->value != expected->value) return lost("it has another value");
+        if (found->value != expected->value) return lost("it has a different value");
     }
     return {};
 }
@@ -71,13 +71,13 @@ Status Database::refuse_foreign_file() {
     PGHERD_TRY(const std::string tables, connection_.pragma("SELECT count(*) FROM sqlite_schema"));
     PGHERD_TRY(const std::string application, connection_.pragma("PRAGMA application_id"));
     if (application != kApplication && (application != "0" || tables != "0"))
-        return fail(ErrorCode::invalid, "the file is a database of another program");
+        return fail(ErrorCode::invalid, "the database file belongs to another program");
     PGHERD_TRY(const std::string version, connection_.pragma("PRAGMA user_version"));
     PGHERD_TRY(const std::int64_t format, parse_int(version));
     if (format > kFormat)
-        return fail(
-            ErrorCode::invalid,
-            fmt::format("the file was made by a newer pgherd (format {}, known is {})", format, kFormat));
+        return fail(ErrorCode::invalid,
+                    fmt::format("the file was created by a newer pgherd (format {}, supported: {})", format,
+                                kFormat));
     return {};
 }
 
@@ -247,7 +247,7 @@ Result<Revision> Database::swap(Call& call, const Swap& swap) {
         if (swap.lease != LeaseId{}) {
             PGHERD_TRY(const bool exists, lease_exists(swap.lease));
             if (!exists)
-                return fail(ErrorCode::not_found, fmt::format("lease {} has ended", swap.lease.value()));
+                return fail(ErrorCode::not_found, fmt::format("lease {} has expired", swap.lease.value()));
         }
         PGHERD_TRY(const Revision next, raise_revision());
         const Revision created = found ? found->created : next;
@@ -288,7 +288,7 @@ Result<Duration> Database::keep(Call& call, LeaseId lease) {
             if (row.bind(lease.value()).next()) ttl = row.number(0);
             if (row.code() != SQLITE_OK) return std::unexpected(connection_.error(row.code()));
         }
-        if (ttl == 0) return fail(ErrorCode::not_found, "it has ended");
+        if (ttl == 0) return fail(ErrorCode::not_found, "it has expired");
         PGHERD_CHECK(connection_.run(connection_.sql("UPDATE lease SET expires_boottime_ns = ? WHERE id = ?")
                                          .bind(count(now) + ttl)
                                          .bind(lease.value())));
@@ -299,7 +299,7 @@ Result<Duration> Database::keep(Call& call, LeaseId lease) {
 Status Database::revoke(Call& call, LeaseId lease) {
     return write<void>(call, true, [&](Instant) -> Status {
         PGHERD_TRY(const bool exists, lease_exists(lease));
-        if (!exists) return fail(ErrorCode::not_found, "it has ended");
+        if (!exists) return fail(ErrorCode::not_found, "it has expired");
         return delete_lease(lease.value());
     });
 }

@@ -112,7 +112,7 @@ void SqliteStore::keep(LeaseId lease, Instant deadline, Done<Duration> done) {
 }
 
 void SqliteStore::revoke(LeaseId lease, Instant deadline, Done<void> done) {
-    call<void>(fmt::format("cannot end lease {}", lease.value()), deadline, std::move(done),
+    call<void>(fmt::format("cannot revoke lease {}", lease.value()), deadline, std::move(done),
                [lease](Database& database, Call& call) { return database.revoke(call, lease); });
 }
 

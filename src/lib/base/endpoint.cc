@@ -10,7 +10,8 @@ namespace {
 Result<std::uint16_t> parse_port(std::string_view text) {
     auto port = parse_uint(text);
     if (!port || *port == 0 || *port > 65535)
-        return fail(ErrorCode::invalid, fmt::format("\"{}\" is no port (expected 1 to 65535)", text));
+        return fail(ErrorCode::invalid,
+                    fmt::format("\"{}\" is not a valid port (expected 1 to 65535)", text));
     return std::uint16_t(*port);
 }
 
@@ -30,7 +31,7 @@ Result<Endpoint> parse_endpoint(std::string_view text, std::uint16_t default_por
         auto close = text.find(']');
         auto rest = close == std::string_view::npos ? "x" : text.substr(close + 1);
         if (!rest.empty() && rest.front() != ':')
-            return fail(ErrorCode::invalid, fmt::format("\"{}\" is no [address]:port", text));
+            return fail(ErrorCode::invalid, fmt::format("\"{}\" is not a valid [address]:port", text));
         host = text.substr(1, close - 1);
         has_port = !rest.empty();
         if (has_port) port = rest.substr(1);

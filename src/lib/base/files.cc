@@ -63,7 +63,7 @@ Result<std::string> read_file(const std::string& path, std::string_view what, st
         text.append(piece, static_cast<std::size_t>(got));
         if (text.size() > limit)
             return fail(ErrorCode::invalid,
-                        fmt::format("cannot {} {}: it has more than {} bytes", verb, path, limit));
+                        fmt::format("cannot {} {}: it is larger than {} bytes", verb, path, limit));
     }
 }
 

@@ -13,7 +13,7 @@ std::string to_string(Lsn lsn) {
 Result<Lsn> parse_lsn(std::string_view text) {
     auto bad = [&] {
         return fail(ErrorCode::invalid,
-                    fmt::format("\"{}\" is no WAL position (expected X/Y, hexadecimal)", text));
+                    fmt::format("\"{}\" is not a valid LSN (expected X/Y, hexadecimal)", text));
     };
     auto slash = text.find('/');
     if (slash == std::string_view::npos) return bad();

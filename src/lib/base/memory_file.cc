@@ -14,7 +14,7 @@ namespace pgherd {
 Result<Descriptor> memory_file(std::string_view content) {
     Descriptor file(::memfd_create("pgherd", MFD_CLOEXEC));
     if (!file || !write_all(file.get(), content) || ::lseek(file.get(), 0, SEEK_SET) != 0)
-        return fail(fmt::format("cannot make a file in memory: {}", std::strerror(errno)));
+        return fail(fmt::format("cannot create an in-memory file: {}", std::strerror(errno)));
     return file;
 }
 

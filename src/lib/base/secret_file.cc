@@ -13,11 +13,11 @@ constexpr std::size_t kLargestSecretFile = std::size_t{1} << 20U;
 
 std::string doubt_about(std::string_view secret, std::string_view rest) {
     if (trim(secret) != secret)
-        return fmt::format("{} with a space or a tab, which counts as a part of the secret",
+        return fmt::format("{} with a space or a tab, which is treated as part of the secret",
                            trim(secret.substr(0, 1)).empty() ? "begins" : "ends");
     if (const auto name = find_invisible_character(secret))
-        return fmt::format("has {}, which counts as a part of the secret", *name);
-    return trim(rest).empty() ? "" : "has more than one line, and only the first one counts";
+        return fmt::format("contains {}, which is treated as part of the secret", *name);
+    return trim(rest).empty() ? "" : "has more than one line, and only the first is used";
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ Result<SecretFile> read_secret_file(const std::string& path, std::string_view wh
                     .exact_line = exact.substr(0, exact.find('\n'))};
     if (file.secret.empty()) return invalid(fmt::format("the first line of {} is empty", path));
     if (file.secret.contains('\0'))
-        return invalid(fmt::format("{} {} has a zero byte; save it as text in UTF-8", what, path));
+        return invalid(fmt::format("{} {} contains a zero byte; save it as UTF-8 text", what, path));
     if (const std::string doubt = doubt_about(file.secret, text.substr(file.secret.size())); !doubt.empty())
         file.warning = fmt::format("{} {} {}", what, path, doubt);
     return file;

@@ -53,10 +53,10 @@ constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnop
 }  // namespace
 
 Result<std::int64_t> parse_int(std::string_view text) {
-    return parse_number<std::int64_t>(text, "a whole number");
+    return parse_number<std::int64_t>(text, "an integer");
 }
 Result<std::uint64_t> parse_uint(std::string_view text) {
-    return parse_number<std::uint64_t>(text, "a whole number of 0 or more");
+    return parse_number<std::uint64_t>(text, "a non-negative integer");
 }
 
 Result<std::int64_t> parse_bytes(std::string_view text) {

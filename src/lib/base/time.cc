@@ -77,9 +77,10 @@ std::string to_iso_with_blank(WallTime time) {
 Result<WallTime> parse_iso(std::string_view text) {
     std::string_view rest = trim(text);
     auto bad = [&](std::string_view why) {
-        return fail(ErrorCode::invalid,
-                    fmt::format("\"{}\" is no time: {} (expected for instance 2026-01-31T23:59:00+00:00)",
-                                text, why));
+        return fail(
+            ErrorCode::invalid,
+            fmt::format("\"{}\" is not a valid time: {} (expected for example 2026-01-31T23:59:00+00:00)",
+                        text, why));
     };
     int y = take_digits(rest, 4);
     bool dashes = take(rest, '-');
@@ -87,21 +88,21 @@ Result<WallTime> parse_iso(std::string_view text) {
     dashes = dashes && take(rest, '-');
     int d = take_digits(rest, 2);
     year_month_day date{year(y), month(unsigned(mo)), day(unsigned(d))};
-    if (!dashes || y < 0 || mo < 0 || d < 0 || !date.ok()) return bad("the date cannot be read");
+    if (!dashes || y < 0 || mo < 0 || d < 0 || !date.ok()) return bad("the date is invalid");
     if (!take(rest, 'T') && !take(rest, ' ')) return bad("the time of day is missing");
     int h = take_digits(rest, 2);
     bool colons = take(rest, ':');
     int mi = take_digits(rest, 2);
     int s = take(rest, ':') ? take_digits(rest, 2) : 0;
     if (!colons || h < 0 || h > 23 || mi < 0 || mi > 59 || s < 0 || s > 59)
-        return bad("the time of day cannot be read");
+        return bad("the time of day is invalid");
     microseconds fraction{0};
     if (take(rest, '.'))
         for (int scale = 100000; !rest.empty() && rest.front() >= '0' && rest.front() <= '9'; scale /= 10)
             fraction += microseconds(scale * take_digits(rest, 1));
     auto zone = take_zone(rest);
     if (!zone) return bad("the time zone is missing");
-    if (!rest.empty()) return bad("there is something behind it");
+    if (!rest.empty()) return bad("it has trailing characters");
     return WallTime(sys_days(date).time_since_epoch() + hours(h) + minutes(mi) + seconds(s) + fraction -
                     *zone);
 }

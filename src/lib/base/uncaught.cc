@@ -9,17 +9,17 @@ namespace pgherd {
 namespace {
 
 void print(const char* what) {
-    std::fprintf(stderr, "pgherd: bug: an exception that nobody expects: %s\n", what);
+    std::fprintf(stderr, "pgherd: bug: unexpected exception: %s\n", what);
 }
 
 [[noreturn]] void report() {
     try {
         if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
-        std::fputs("pgherd: bug: the program was told to terminate\n", stderr);
+        std::fputs("pgherd: bug: std::terminate was called\n", stderr);
     } catch (const std::exception& error) {
         print(error.what());
     } catch (...) {
-        print("it has no text");
+        print("no message");
     }
     std::abort();
 }

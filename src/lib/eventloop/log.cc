@@ -90,9 +90,9 @@ void LogWriter::write(const LogEvent& event) {
     const auto now = std::chrono::floor<std::chrono::milliseconds>(wall_now());
     std::string line = format_log_line(event, name_, format_, now.time_since_epoch().count());
     if (lost_ > 0)
-        line = format_log_line({LogLevel::warning, "lines-lost",
-                                fmt::format("{} lines before this were not taken", lost_)},
-                               name_, format_, now.time_since_epoch().count()) +
+        line = format_log_line(
+                   {LogLevel::warning, "lines-lost", fmt::format("{} earlier log lines were dropped", lost_)},
+                   name_, format_, now.time_since_epoch().count()) +
                line;
     lost_ = write_line(descriptor_, line) ? 0 : lost_ + 1;
 }

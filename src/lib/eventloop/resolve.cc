@@ -42,18 +42,17 @@ Async<std::vector<tcp::endpoint>> resolve(std::string host, std::uint16_t port, 
         lookup->resolver.async_resolve(host, std::to_string(port), tcp::resolver::numeric_service,
                                        std::move(on_found));
     } catch (const boost::system::system_error& failed) {  // the first lookup starts a thread
-        co_return fail(ErrorCode::unavailable,
-                       std::string("the host name cannot be looked up: ") + failed.what());
+        co_return fail(ErrorCode::unavailable, std::string("cannot resolve the host name: ") + failed.what());
     }
     co_await lookup->ended.wait(deadline);
 
     if (!lookup->outcome) {
         // A lookup that still waits behind others is dropped, so that no name server is asked for nothing.
         lookup->resolver.cancel();
-        co_return fail(ErrorCode::timeout, "the host name is not resolved in time");
+        co_return fail(ErrorCode::timeout, "timed out resolving the host name");
     }
     if (*lookup->outcome)
-        co_return fail(ErrorCode::unavailable, "the host name is unknown: " + lookup->outcome->message());
+        co_return fail(ErrorCode::unavailable, "unknown host name: " + lookup->outcome->message());
     co_return std::move(lookup->found);
 }
 

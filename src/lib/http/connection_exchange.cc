@@ -72,7 +72,7 @@ bool answers_without_body(std::string_view method, int status) {
 }
 
 std::unexpected<Error> has_gone() {
-    return fail(ErrorCode::unavailable, "the client has gone");
+    return fail(ErrorCode::unavailable, "the client disconnected");
 }
 
 }  // namespace
@@ -265,7 +265,7 @@ Status ConnectionExchange::sent(const Transferred& what) {
 }
 
 asio::awaitable<Status> ConnectionExchange::answer(HttpResponse response) {
-    if (answer_ != Answer::none) co_return fail("the request was answered already");
+    if (answer_ != Answer::none) co_return fail("the response was already sent");
     answer_ = Answer::begun;
     keep_alive_ = keep_alive_ && rest_is_small();
     const std::string head = response_head(response, method_, Length::known, keep_alive_);
@@ -279,7 +279,7 @@ asio::awaitable<Status> ConnectionExchange::answer(HttpResponse response) {
 }
 
 asio::awaitable<Status> ConnectionExchange::begin(HttpResponse response) {
-    if (answer_ != Answer::none) co_return fail("the request was answered already");
+    if (answer_ != Answer::none) co_return fail("the response was already sent");
     answer_ = Answer::begun;
     in_chunks_ = parser_.get().version() >= 11;
     without_body_ = answers_without_body(method_, response.status);
@@ -290,7 +290,7 @@ asio::awaitable<Status> ConnectionExchange::begin(HttpResponse response) {
 }
 
 asio::awaitable<Status> ConnectionExchange::write(std::string_view piece) {
-    if (answer_ != Answer::begun) co_return fail("the answer was not begun");
+    if (answer_ != Answer::begun) co_return fail("the response has not been started");
     if (piece.empty() || without_body_) co_return Status{};
     if (!in_chunks_) co_return co_await send({}, piece);
     const std::string head = fmt::format("{:x}\r\n", piece.size());
@@ -317,7 +317,7 @@ asio::awaitable<Status> ConnectionExchange::wait_writable() {
 }
 
 asio::awaitable<Status> ConnectionExchange::finish() {
-    if (answer_ != Answer::begun) co_return fail("the answer was not begun");
+    if (answer_ != Answer::begun) co_return fail("the response has not been started");
     Status done;
     if (in_chunks_ && !without_body_) unsent_ += "0\r\n\r\n";
     if (!unsent_.empty()) done = co_await send(unsent_, {});
@@ -327,9 +327,9 @@ asio::awaitable<Status> ConnectionExchange::finish() {
 }
 
 asio::awaitable<Result<std::unique_ptr<WebSocket>>> ConnectionExchange::upgrade(WebSocketOptions options) {
-    if (answer_ != Answer::none) co_return fail("the request was answered already");
+    if (answer_ != Answer::none) co_return fail("the response was already sent");
     if (!asks_for_web_socket(request_) || connection_->transport().tls() || connection_->input().size() > 0)
-        co_return fail(ErrorCode::invalid, "this is no websocket request");
+        co_return fail(ErrorCode::invalid, "not a websocket request");
     if (!usable()) co_return has_gone();
     answer_ = Answer::upgraded;
     Result<std::unique_ptr<WebSocket>> socket =

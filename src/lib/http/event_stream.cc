@@ -14,7 +14,7 @@ asio::awaitable<void> EventStream::serve(std::shared_ptr<ServerExchange> exchang
     std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
     if (readers_.size() >= options_.max_readers + (privileged ? options_.reserved : 0)) {
         co_await exchange->answer(
-            {503, "too many readers of events\n", "text/plain", {{"Retry-After", "10"}}});
+            {503, "too many event stream clients\n", "text/plain", {{"Retry-After", "10"}}});
         co_return;
     }
     const auto news = std::make_shared<Wakeup>(co_await asio::this_coro::executor);

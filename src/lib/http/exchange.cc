@@ -194,9 +194,9 @@ std::string Exchange::peer() const {
 
 asio::awaitable<Status> Exchange::connect_to_path() {
     const std::string path = over_unix() ? pool_->options.unix_socket : *path_of_held_socket(url_.host);
-    if (url_.tls) co_return fail(ErrorCode::invalid, "https is not spoken over a unix socket");
+    if (url_.tls) co_return fail(ErrorCode::invalid, "https is not supported over a unix socket");
     if (path.size() >= sizeof(sockaddr_un::sun_path))
-        co_return fail(ErrorCode::invalid, "the path of the socket is too long");
+        co_return fail(ErrorCode::invalid, "the socket path is too long");
     co_return co_await connect_to(asio::local::stream_protocol::endpoint(path));
 }
 
@@ -237,9 +237,9 @@ Status Exchange::failure(const Error& why) const {
     if (timed_out_)
         return fail(
             ErrorCode::timeout,
-            fmt::format("no answer from {} to {} within {}", peer(), what, to_text(deadline_ - started_)),
+            fmt::format("no response from {} to {} within {}", peer(), what, to_text(deadline_ - started_)),
             certainty);
-    return fail(why.code, fmt::format("no answer from {} to {}: {}", peer(), what, why.message), certainty);
+    return fail(why.code, fmt::format("no response from {} to {}: {}", peer(), what, why.message), certainty);
 }
 
 asio::awaitable<Status> Exchange::send() {
@@ -303,7 +303,7 @@ asio::awaitable<Status> Exchange::receive_into(Parser& parser) {
         // The bytes that are not parsed yet belong to a head or to the line before a chunk; the parser bounds
         // only the head.
         if (input_.size() > kMaxHead)
-            co_return failure({ErrorCode::unavailable, "the answer has an endless line"});
+            co_return failure({ErrorCode::unavailable, "a line in the response is too long"});
         if (on_chunk && parser.is_header_done()) hand_over_chunk(parser);
         if (abandoned_) co_return fail(ErrorCode::cancelled, "cancelled", Certainty::maybe_done);
     }

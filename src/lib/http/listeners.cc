@@ -89,10 +89,10 @@ bool somebody_answers(const std::string& path) {
 Result<StreamAcceptor> listen_on_path(asio::io_context& context, const std::string& path, unsigned mode) {
     if (path.size() >= sizeof(sockaddr_un::sun_path))
         return fail(ErrorCode::invalid,
-                    fmt::format("the path has more than {} characters", sizeof(sockaddr_un::sun_path) - 1));
+                    fmt::format("the path is longer than {} characters", sizeof(sockaddr_un::sun_path) - 1));
     struct stat there{};
     if (::lstat(path.c_str(), &there) == 0) {
-        if (!S_ISSOCK(there.st_mode)) return fail(ErrorCode::conflict, "there is a file that is no socket");
+        if (!S_ISSOCK(there.st_mode)) return fail(ErrorCode::conflict, "the file exists and is not a socket");
         if (somebody_answers(path))
             return fail(ErrorCode::conflict, fmt::format("socket \"{}\" already in use", path));
         ::unlink(path.c_str());

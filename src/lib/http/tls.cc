@@ -74,7 +74,8 @@ Result<TlsContext> server_tls(const TlsFiles& files, const std::string& verify_c
     PGHERD_CHECK(own_certificate(*context, files));
     if (!files.ciphers.empty() &&
         SSL_CTX_set_cipher_list(context->native_handle(), files.ciphers.c_str()) != 1)
-        return fail(ErrorCode::invalid, fmt::format("OpenSSL has none of the ciphers \"{}\"", files.ciphers));
+        return fail(ErrorCode::invalid,
+                    fmt::format("OpenSSL supports none of the ciphers \"{}\"", files.ciphers));
     if (verify_client != "none" && verify_client != "optional" && verify_client != "required")
         return fail(ErrorCode::invalid,
                     fmt::format("cannot use verify_client \"{}\": it must be none, optional or required",
@@ -85,7 +86,7 @@ Result<TlsContext> server_tls(const TlsFiles& files, const std::string& verify_c
     constexpr unsigned char kSessions[] = "pgherd";
     SSL_CTX_set_session_id_context(context->native_handle(), kSessions, sizeof kSessions - 1);
     if (files.ca_file.empty())
-        return fail(ErrorCode::invalid, "cannot verify client certificates: no CA file is given");
+        return fail(ErrorCode::invalid, "cannot verify client certificates: no CA file is specified");
     PGHERD_CHECK(authorities(*context, files));
     error_code error;
     context->set_verify_mode(

@@ -59,7 +59,7 @@ asio::awaitable<Status> Transport::handshake(ssl::stream_base::handshake_type ty
     const long verified = SSL_get_verify_result(stream_->native_handle());
     if (verified != X509_V_OK)
         co_return fail(ErrorCode::denied,
-                       std::string("certificate refused: ") + X509_verify_cert_error_string(verified));
+                       std::string("certificate rejected: ") + X509_verify_cert_error_string(verified));
     co_return fail(ErrorCode::unavailable, "TLS handshake failed: " + tls_reason(error));
 }
 

@@ -43,7 +43,7 @@ Result<Url> parse_url(std::string_view text) {
     url.tls = scheme == "https";
     url.port = url.tls ? 443 : 80;
     rest.remove_prefix(scheme_end + 3);
-    if (!printable(rest)) return wrong("it contains blanks or control characters");
+    if (!printable(rest)) return wrong("it contains spaces or control characters");
 
     const std::size_t path = std::min(rest.find_first_of("/?#"), rest.size());
     std::string_view authority = rest.substr(0, path);
@@ -51,7 +51,7 @@ Result<Url> parse_url(std::string_view text) {
         rest.substr(path, rest.find('#') == std::string_view::npos ? rest.npos : rest.find('#') - path);
     if (!url.target.starts_with('/')) url.target.insert(0, "/");
     if (authority.find('@') != std::string_view::npos)
-        return fail(ErrorCode::invalid, "cannot use a URL that has a user and a password in it");
+        return fail(ErrorCode::invalid, "cannot use a URL that contains a user name and password");
 
     std::string_view port;
     if (authority.starts_with('[')) {
@@ -64,11 +64,11 @@ Result<Url> parse_url(std::string_view text) {
         url.host = authority.substr(0, colon);
         port = authority.substr(colon);
     }
-    if (url.host.empty()) return wrong("it names no host");
+    if (url.host.empty()) return wrong("the host is missing");
     if (port.empty()) return url;
     const auto number = parse_uint(port.substr(1));
     if (port.front() != ':' || !number || *number == 0 || *number > 65535)
-        return wrong("the port must be 1 to 65535");
+        return wrong("the port must be between 1 and 65535");
     url.port = static_cast<std::uint16_t>(*number);
     return url;
 }

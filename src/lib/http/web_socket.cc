@@ -98,7 +98,7 @@ class Busy {
 };
 
 std::unexpected<Error> broken(error_code error) {
-    return fail(ErrorCode::unavailable, "the websocket broke: " + in_words(error));
+    return fail(ErrorCode::unavailable, "websocket failed: " + in_words(error));
 }
 
 // A pong, which is sent by the side that reads, waits for a message that is being written.
@@ -128,7 +128,7 @@ asio::awaitable<Status> say_goodbye(SharedParts parts, std::string_view why) {
 
 asio::awaitable<std::unexpected<Error>> refuse(SharedParts parts, std::string_view why, std::string text) {
     (void)co_await say_goodbye(std::move(parts), why);
-    co_return fail(ErrorCode::invalid, "the websocket broke: " + text);
+    co_return fail(ErrorCode::invalid, "websocket failed: " + text);
 }
 
 // Reads until so many bytes are there.
@@ -156,7 +156,7 @@ asio::awaitable<Result<Frame>> read_frame(SharedParts parts) {
     const bool control = frame.kind >= Kind::close;
     if ((byte(0) & 0x70) != 0 || masked == (parts->random != nullptr) ||
         (control && (!frame.last || size > kLongestOfControl)))
-        co_return co_await refuse(parts, kWrongProtocol, "a frame is against the protocol");
+        co_return co_await refuse(parts, kWrongProtocol, "a frame violates the protocol");
     if (size > kLongestOfControl) {
         const std::size_t end = at + (size == 126 ? 2 : 8);
         PGHERD_CO_CHECK(co_await need(*parts, end));
@@ -193,12 +193,12 @@ asio::awaitable<Result<WebSocket::Message>> read_message(SharedParts parts) {
             co_return fail(ErrorCode::cancelled, "the peer closed the websocket");
         }
         if (frame.kind > Kind::binary || (frame.kind == Kind::more) != kind.has_value())
-            co_return co_await refuse(parts, kWrongProtocol, "a frame does not fit the one before");
+            co_return co_await refuse(parts, kWrongProtocol, "a frame is out of sequence");
         if (!kind) kind = frame.kind;
         parts->message += frame.data;
         if (!frame.last) continue;
         if (*kind == Kind::text && !is_utf8(parts->message))
-            co_return co_await refuse(parts, kWrongProtocol, "a text is no UTF-8");
+            co_return co_await refuse(parts, kWrongProtocol, "a text message is not valid UTF-8");
         co_return WebSocket::Message{*kind == Kind::text, parts->message};
     }
 }
@@ -266,7 +266,7 @@ asio::awaitable<Result<std::unique_ptr<WebSocket>>> accept_web_socket(Transport&
         accept_value(request.headers.at("sec-websocket-key")) + "\r\n\r\n";
     const Transferred sent = co_await transport.write(head, {});
     if (sent.error)
-        co_return fail(ErrorCode::unavailable, "cannot become a websocket: " + in_words(sent.error));
+        co_return fail(ErrorCode::unavailable, "cannot upgrade to a websocket: " + in_words(sent.error));
     co_return make_web_socket(transport, std::move(owner), nullptr, options, {});
 }
 
@@ -291,7 +291,7 @@ asio::awaitable<Result<WebSocketAnswer>> open_web_socket(EventLoop& loop, std::s
     PGHERD_CO_TRY(HttpClientResponse answer, co_await exchange.run());
     if (answer.status != 101) co_return WebSocketAnswer{nullptr, std::move(answer)};
     if (answer.headers["sec-websocket-accept"] != accept_value(key))
-        co_return fail(ErrorCode::unavailable, "the server does not understand websockets");
+        co_return fail(ErrorCode::unavailable, "the server does not support websockets");
     std::string unread = exchange.unread();
     const std::shared_ptr<Transport> transport = exchange.take_transport();
     co_return WebSocketAnswer{

@@ -16,7 +16,7 @@ namespace pgherd {
 namespace {
 
 constexpr std::size_t kMostMistakes = 200;
-constexpr const char* kCutShort = "further mistakes are not listed";
+constexpr const char* kCutShort = "further errors are not listed";
 
 // YAML 1.1 also writes whole numbers as 1_000 and 0x1F. They arrive as texts, because a name may look so.
 std::optional<std::int64_t> other_yaml_integer(std::string_view text) {
@@ -171,7 +171,7 @@ void Section::read(std::string_view key, std::string& target) const {
     const Json* value = find(key);
     if (!value) return;
     auto text = scalar_text(*value);
-    if (!text) return mistake(key, fmt::format("expected a text, got {}", describe(*value)));
+    if (!text) return mistake(key, fmt::format("expected a string, got {}", describe(*value)));
     target = std::move(*text);
 }
 
@@ -187,7 +187,7 @@ void Section::read(std::string_view key, std::int64_t& target) const {
     const Json* value = find(key);
     if (!value) return;
     auto number = scalar_int(*value);
-    if (!number) return mistake(key, fmt::format("expected a whole number, got {}", describe(*value)));
+    if (!number) return mistake(key, fmt::format("expected an integer, got {}", describe(*value)));
     target = *number;
 }
 
@@ -237,7 +237,7 @@ void Section::read(std::string_view key, std::vector<std::string>& target) const
         auto text = scalar_text(item);
         if (!text) {
             auto element = fmt::format("{}[{}]", key, list.size());
-            return mistake(element, fmt::format("expected a text, got {}", describe(item)));
+            return mistake(element, fmt::format("expected a string, got {}", describe(item)));
         }
         list.push_back(std::move(*text));
     }
@@ -251,7 +251,7 @@ void Section::read(std::string_view key, std::map<std::string, std::string>& tar
         auto text = scalar_text(value);
         if (!text) {
             inner.mistake(std::string_view(name),
-                          fmt::format("expected a text or a number, got {}", describe(value)));
+                          fmt::format("expected a string or a number, got {}", describe(value)));
             continue;
         }
         target[std::string(name)] = std::move(*text);

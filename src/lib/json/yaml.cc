@@ -34,8 +34,8 @@ class Entries {
         const std::size_t first = pairs_.size();
         for (const YamlNode::Pair& pair : mapping.pairs) {
             if (!pair.key->is_scalar())
-                throw Refused(*pair.key, pair.key->is_null() ? "a key must be a text; put it in quotes"
-                                                             : "a key must be a text");
+                throw Refused(*pair.key, pair.key->is_null() ? "a key must be a string; put it in quotes"
+                                                             : "a key must be a string");
             if (pair.key->is_merge_key()) continue;
             const auto [found, fresh] = positions_.emplace(pair.key->text, pairs_.size());
             if (fresh)
@@ -50,7 +50,7 @@ class Entries {
     // "<<: *defaults" and "<<: [*a, *b]": of a list, the first one that has a key counts.
     void merge(const YamlNode& node) {
         if (node.is_mapping()) return add(node);
-        if (!node.is_list()) throw Refused(node, "\"<<\" needs a mapping");
+        if (!node.is_list()) throw Refused(node, "\"<<\" requires a mapping");
         for (const YamlNode* item : node.items) merge(*item);
     }
 
@@ -115,7 +115,7 @@ class Converter {
 std::string explained(const std::string& what) {
     for (auto word : {"illegal map value", "end of map not found", "end of sequence not found",
                       "illegal block entry", "block sequence"})
-        if (what.find(word) != std::string::npos) return what + " (is the indentation right?)";
+        if (what.find(word) != std::string::npos) return what + " (check the indentation)";
     return what;
 }
 

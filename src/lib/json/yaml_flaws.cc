@@ -25,15 +25,16 @@ std::optional<YamlError> find_in_lines(std::string_view yaml, int first, auto fi
 }  // namespace
 
 std::optional<std::string> flaw_of_scalar(const YamlNode& scalar) {
-    if (!is_utf8(scalar.text)) return "this line is not in UTF-8; save the file in that encoding";
+    if (!is_utf8(scalar.text)) return "this line is not valid UTF-8; save the file in that encoding";
     if (scalar.tag.size() > 1 && scalar.tag.starts_with('!'))
-        return "a word that begins with \"!\" is a tag to YAML, and is lost; put the value in quotes";
+        return "YAML treats a word that begins with \"!\" as a tag, and drops it; put the value in quotes";
     if (!scalar.is_plain()) return std::nullopt;
     if (const auto name = find_invisible_character(scalar.text))
-        return fmt::format("this line has {}; replace it, or put the text in quotes if it is meant", *name);
+        return fmt::format("this line contains {}; replace it, or quote the text if it is intended", *name);
     for (const std::string_view quote : {"\u201c", "\u201d", "\u201e", "\u2018", "\u2019"})
         if (scalar.text.starts_with(quote))
-            return fmt::format("the typographic quote {} does not quote in YAML; write \" or '", quote);
+            return fmt::format("the typographic quote {} is not a quote character in YAML; use \" or '",
+                               quote);
     return std::nullopt;
 }
 
@@ -43,10 +44,10 @@ std::vector<YamlError> repeated_keys(const YamlNode& mapping) {
     for (const auto& [key, value] : mapping.pairs) {
         if (!key->is_scalar() || key->is_merge_key()) continue;
         if (const auto [first, fresh] = lines.emplace(key->text, key->line); !fresh)
-            flaws.push_back({.line = key->line,
-                             .what = fmt::format("duplicate key \"{}\": it is in line {} too, and that value "
-                                                 "is lost; join the two",
-                                                 visible(key->text), first->second)});
+            flaws.push_back(
+                {.line = key->line,
+                 .what = fmt::format("duplicate key \"{}\": it overrides the value on line {}; merge the two",
+                                     visible(key->text), first->second)});
     }
     return flaws;
 }
@@ -55,7 +56,7 @@ std::optional<std::string> flaw_of_key_without_colon(const YamlNode& mapping) {
     const std::size_t count = mapping.pairs.size();
     if (count > 1 && mapping.pairs[count - 2].value->is_scalar())
         return fmt::format(
-            "between braces, the value of \"{}\" ends at its first comma; quote a value that has commas",
+            "inside braces, the value of \"{}\" ends at the first comma; quote a value that contains commas",
             visible(mapping.pairs[count - 2].key->text));
     const YamlNode& key = *mapping.pairs.back().key;
     if (key.is_plain() && key.text.find_first_of(":=") != std::string::npos)
@@ -66,7 +67,7 @@ std::optional<std::string> flaw_of_key_without_colon(const YamlNode& mapping) {
 std::optional<YamlError> control_character_in(std::string_view yaml) {
     return find_in_lines(yaml, 1, [](std::string_view line) -> std::optional<std::string> {
         const auto name = find_control_character(line, "\t");
-        return name ? std::optional(fmt::format("this line has {}; remove it", *name)) : std::nullopt;
+        return name ? std::optional(fmt::format("this line contains {}; remove it", *name)) : std::nullopt;
     });
 }
 
@@ -75,7 +76,7 @@ std::optional<YamlError> tab_indented_line(std::string_view yaml) {
         const std::size_t text = line.find_first_not_of(" \t");
         if (text == std::string_view::npos || line[text] == '#' || line.find('\t') > text)
             return std::nullopt;
-        return "indented with a tab; YAML wants blanks";
+        return "indented with a tab; YAML requires spaces";
     });
 }
 

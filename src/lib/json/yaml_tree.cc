@@ -234,7 +234,7 @@ YamlError with_cause(YamlError error, std::string_view text) {
     if (auto tab = tab_indented_line(text)) return std::move(*tab);
     if (const auto invisible = invisible_character_near(text, error.line))
         return {.line = invisible->line,
-                .what = fmt::format("this line has {}; replace it with a space", invisible->what)};
+                .what = fmt::format("this line contains {}; replace it with a space", invisible->what)};
     if (auto control = control_character_in(text)) return std::move(*control);
     // From 0.8 on yaml-cpp appends the name, which may be the rest of a password.
     if (error.what.starts_with(UNKNOWN_ANCHOR)) error.what = kUnknownAnchor;
@@ -264,7 +264,7 @@ std::optional<YamlError> unclosed_yaml_quote(std::string_view yaml, std::size_t 
     if (!text || text->find_first_of("\"'") == std::string::npos) return std::nullopt;
     auto tree = build_tree(text->substr(0, text->find_last_not_of(" \t\n") + 1), most_documents);
     if (tree || tree.error().what != YAML::ErrorMsg::EOF_IN_SCALAR) return std::nullopt;
-    tree.error().what = "a quote is never closed";
+    tree.error().what = "unterminated quoted string";
     return std::move(tree.error());
 }
 

@@ -24,10 +24,10 @@ bool unblock(int descriptor) {
 
 Result<Pipe> make_pipe(OurEnd our_end, int size) {
     std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return cannot("make a pipe");
+    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return cannot("create a pipe");
     const bool reads = our_end == OurEnd::reads;
     Pipe pipe{Descriptor(ends[reads ? 0 : 1]), Descriptor(ends[reads ? 1 : 0])};
-    if (!unblock(pipe.ours.get())) return cannot("make a pipe");
+    if (!unblock(pipe.ours.get())) return cannot("create a pipe");
     if (size > 0) ::fcntl(pipe.ours.get(), F_SETPIPE_SZ, size);
     return pipe;
 }

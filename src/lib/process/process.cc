@@ -51,7 +51,7 @@ void Processes::Core::reap() {
 }
 
 Status Processes::Core::send(int pid, int target, int number) const {
-    if (!children.contains(pid)) return fail(ErrorCode::not_found, fmt::format("process {} has ended", pid));
+    if (!children.contains(pid)) return fail(ErrorCode::not_found, fmt::format("process {} has exited", pid));
     if (::kill(target, number) != 0)
         return fail(fmt::format("cannot send signal {} to process {}: {}", number, pid,
                                 std::generic_category().message(errno)));

@@ -119,8 +119,8 @@ std::unexpected<Error> cannot(const Plan& plan, int error) {
         return fail(ErrorCode::invalid,
                     fmt::format("cannot change to directory {}: {}", plan.directory, reason(error)));
     if (plan.step == Step::user)
-        return fail(ErrorCode::denied, fmt::format("cannot become user {} with group {}: {}", plan.user->uid,
-                                                   plan.user->gid, reason(error)));
+        return fail(ErrorCode::denied, fmt::format("cannot switch to user {} and group {}: {}",
+                                                   plan.user->uid, plan.user->gid, reason(error)));
     return fail(fmt::format("cannot run {}: {}", plan.program, reason(error)));
 }
 

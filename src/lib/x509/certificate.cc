@@ -35,7 +35,7 @@ std::unexpected<Error> refused(std::string_view what) {
     const unsigned long code = ERR_peek_last_error();
     const char* reason = code ? ERR_reason_error_string(code) : nullptr;
     ERR_clear_error();
-    return fail(fmt::format("cannot {}: {}", what, reason ? reason : "OpenSSL does not say why"));
+    return fail(fmt::format("cannot {}: {}", what, reason ? reason : "no error reported by OpenSSL"));
 }
 
 Bio reading(std::string_view text) {
@@ -187,7 +187,7 @@ Result<std::vector<Certificate>> read_certificates(std::string_view pem, const s
     const bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     if (!at_end) return refused("read the certificates in " + source);
     ERR_clear_error();
-    if (certificates.empty()) return invalid(fmt::format("there is no certificate in {}", source));
+    if (certificates.empty()) return invalid(fmt::format("no certificate found in {}", source));
     return certificates;
 }
 
@@ -210,7 +210,7 @@ Result<std::string> make_key() {
     const Bio pem(BIO_new(BIO_s_mem()));
     if (!key ||
         PEM_write_bio_PKCS8PrivateKey(pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) != 1)
-        return refused("make a private key");
+        return refused("generate a private key");
     return text_of(pem);
 }
 
@@ -237,7 +237,7 @@ Result<std::string> as_trust_anchor(const Certificate& authority) {
     const bool done = parsed && X509_add1_trust_object(parsed.get(), OBJ_nid2obj(NID_server_auth)) == 1 &&
                       X509_add1_trust_object(parsed.get(), OBJ_nid2obj(NID_client_auth)) == 1 &&
                       PEM_write_bio_X509_AUX(pem.get(), parsed.get()) == 1;
-    if (!done) return refused("make a trust anchor");
+    if (!done) return refused("create a trust anchor");
     return text_of(pem);
 }
 
@@ -250,7 +250,7 @@ Result<Certificate> make_authority(const std::string& name, care::Validity valid
                       "critical,CA:TRUE,pathlen:0") &&
         add_extension(certificate.get(), certificate.get(), NID_key_usage, "critical,keyCertSign,cRLSign") &&
         end(certificate.get(), certificate.get(), own.get());
-    if (!done) return refused(fmt::format("make the certificate authority \"{}\"", name));
+    if (!done) return refused(fmt::format("create the CA \"{}\"", name));
     return describe(certificate.get());
 }
 
@@ -271,7 +271,7 @@ Result<Certificate> sign(const std::vector<std::string>& names, care::Validity v
         add_extension(certificate.get(), issuer.get(), NID_key_usage, "critical,digitalSignature") &&
         add_extension(certificate.get(), issuer.get(), NID_ext_key_usage, "serverAuth,clientAuth") &&
         add_names(certificate.get(), names, addresses) && end(certificate.get(), issuer.get(), signing.get());
-    if (!done) return refused(fmt::format("make a certificate for {}", join(names, ", ")));
+    if (!done) return refused(fmt::format("create a certificate for {}", join(names, ", ")));
     return describe(certificate.get());
 }
 
@@ -279,7 +279,7 @@ Result<std::string> make_request(const std::vector<std::string>& names, const st
     const Key own = parse_key(key);
     // A certificate that is never signed has the shape already.
     const X509Ptr shape = own ? begin(names.front(), {}, own.get()) : nullptr;
-    if (!shape || !add_names(shape.get(), names)) return refused("make a certificate request");
+    if (!shape || !add_names(shape.get(), names)) return refused("create a certificate request");
     const std::unique_ptr<X509_REQ, Freed<X509_REQ_free>> request(
         X509_to_X509_REQ(shape.get(), nullptr, nullptr));
     const Bio pem(BIO_new(BIO_s_mem()));
@@ -289,7 +289,7 @@ Result<std::string> make_request(const std::vector<std::string>& names, const st
             request.get(), const_cast<STACK_OF(X509_EXTENSION)*>(X509_get0_extensions(shape.get()))) == 1 &&
         X509_REQ_sign(request.get(), own.get(), EVP_sha256()) > 0 &&
         PEM_write_bio_X509_REQ(pem.get(), request.get()) == 1;
-    if (!done) return refused("make a certificate request");
+    if (!done) return refused("create a certificate request");
     return text_of(pem);
 }
 

@@ -176,9 +176,9 @@ Result<WallTime> tend_member(const MemberFiles& files, const AuthorityFiles& aut
     if (member.renewal(authorities, names, lifetimes.member, now) <= now) {
         const auto signer = authorities.signer();
         if (!signer)
-            return fail(
-                fmt::format("cannot renew {}: the authority's key {} is not here, or the authority runs out",
-                            files.certificate, authority.key));
+            return fail(fmt::format(
+                "cannot renew {}: the CA key {} is missing, or the CA certificate is about to expire",
+                files.certificate, authority.key));
         PGHERD_CHECK(member.renew(*signer, names, lifetimes.member, now));
     }
     return std::min(again, member.renewal(authorities, names, lifetimes.member, now));

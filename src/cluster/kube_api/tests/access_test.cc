@@ -53,7 +53,7 @@ TEST(Kubeconfig, SaysWhatIsWrongWithIt) {
               "cannot use config: its user gets credentials by \"exec\", which is not supported; use a "
               "certificate or "
               "a token");
-    EXPECT_EQ(read_kubeconfig("[]", "f", "/", "").error().message, "cannot use f: it is no kubeconfig");
+    EXPECT_EQ(read_kubeconfig("[]", "f", "/", "").error().message, "cannot use f: it is not a kubeconfig");
     EXPECT_EQ(find_access({.kubeconfig = "/nonexistent"}, {}).error().message,
               "cannot use the Kubernetes API: cannot read /nonexistent: No such file or directory");
 }

@@ -314,7 +314,7 @@ TEST(AgentConfig, CanComeFromVariablesAlone) {
     EXPECT_EQ(load_agent_config("", {{"PATRONI_CONFIGURATION", "name: [a]"}, {"PATRONI_SCOPE", "x"}})
                   .error()
                   .message,
-              "PATRONI_CONFIGURATION:1: key \"name\": expected a text, got a list");
+              "PATRONI_CONFIGURATION:1: key \"name\": expected a string, got a list");
 }
 
 TEST(AgentConfig, IsReadFromAFile) {

@@ -132,7 +132,7 @@ TEST(DynamicConfig, NamesTheKeyOfAMistake) {
     EXPECT_EQ(mistake(R"({"postgresql":[]})"),
               "key \"postgresql\": expected a section (a mapping), got a list");
     EXPECT_EQ(mistake(R"({"postgresql":{"parameters":{"a":[1]}}})"),
-              "key \"postgresql.parameters.a\": expected a text or a number, got a list");
+              "key \"postgresql.parameters.a\": expected a string or a number, got a list");
     EXPECT_EQ(mistake(R"({"postgresql":{"pg_hba":"x"}})"),
               "key \"postgresql.pg_hba\": expected a list, got \"x\"");
     EXPECT_EQ(mistake(R"({"slots":{"a":{"type":"logical"}}})"),

@@ -99,7 +99,7 @@ TEST(SpecAsWritten, WithThousandsOfMistakesGetsAShortAnswer) {
     for (int number = 0; number < 2000; ++number) yaml += fmt::format("key{}: 1\n", number);
     const std::string message = read_cluster_document(yaml, "shop.yml").error().message;
     EXPECT_LT(message.size(), 50'000U);
-    EXPECT_TRUE(message.ends_with("further mistakes are not listed"));
+    EXPECT_TRUE(message.ends_with("further errors are not listed"));
 }
 
 }  // namespace

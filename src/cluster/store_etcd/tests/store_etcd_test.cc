@@ -141,7 +141,7 @@ TEST_F(EtcdStoreTest, AWatchTellsThatEtcdHasLostItsData) {
     server.lose_data();
     server.start();
     ASSERT_TRUE(run_until([&] { return told.size() == 3; }));
-    EXPECT_EQ(told, (std::vector<std::string>{"1 records", "etcd has gone back from revision 2 to 1",
+    EXPECT_EQ(told, (std::vector<std::string>{"1 records", "etcd was rolled back from revision 2 to 1",
                                               "0 records"}));
 }
 
@@ -161,7 +161,7 @@ TEST_F(EtcdStoreTest, AWatchTellsThatEtcdIsBehindWhatOnlyAReadHasShown) {
     server.lose_data();
     server.start();
     ASSERT_TRUE(run_until([&] { return told != "read"; }));
-    EXPECT_EQ(told, "etcd has gone back from revision 2 to 1");
+    EXPECT_EQ(told, "etcd was rolled back from revision 2 to 1");
 }
 
 TEST_F(EtcdStoreTest, AWatchMovesAwayFromAnEndpointThatFailsAWrite) {

@@ -54,7 +54,7 @@ TEST(Files, AreReadUpToALimit) {
     EXPECT_EQ(read_file(dir.file("a"), {}, 5).value(), "12345");
     const auto large = read_file(dir.file("a"), {}, 4);
     EXPECT_EQ(large.error().code, ErrorCode::invalid);
-    EXPECT_EQ(large.error().message, "cannot read " + dir.file("a") + ": it has more than 4 bytes");
+    EXPECT_EQ(large.error().message, "cannot read " + dir.file("a") + ": it is larger than 4 bytes");
 }
 
 TEST(Files, AreReplacedWithTheirModeAndLeaveNothingBeside) {

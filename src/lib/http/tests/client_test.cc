@@ -123,7 +123,7 @@ TEST_F(HttpClientTest, SaysThatNobodyAnswersInTime) {
     EXPECT_EQ(answer.error().code, ErrorCode::timeout);
     EXPECT_TRUE(answer.error().maybe_done());
     EXPECT_TRUE(answer.error().message.starts_with(
-        fmt::format("no answer from 127.0.0.1:{} to POST /slow within ", server_->port())))
+        fmt::format("no response from 127.0.0.1:{} to POST /slow within ", server_->port())))
         << answer.error().message;
 }
 

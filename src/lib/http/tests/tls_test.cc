@@ -48,7 +48,7 @@ TEST_F(TlsTest, AClientRefusesAStrangerAndAWrongName) {
     ASSERT_FALSE(stranger);
     EXPECT_EQ(stranger.error().code, ErrorCode::denied);
     EXPECT_FALSE(stranger.error().maybe_done());
-    EXPECT_NE(stranger.error().message.find("certificate refused: "), std::string::npos)
+    EXPECT_NE(stranger.error().message.find("certificate rejected: "), std::string::npos)
         << stranger.error().message;
     const auto wrong_name = ask(trusting(certificates().ca), "127.0.0.2");
     EXPECT_FALSE(wrong_name);

@@ -50,7 +50,8 @@ TEST(YamlTree, NamesThePlaceOfAMistake) {
 }
 
 TEST(YamlTree, FindsAQuoteThatIsNeverClosed) {
-    EXPECT_EQ(unclosed_yaml_quote("a: 'b\nc: d\n", 1).value_or(YamlError{}).what, "a quote is never closed");
+    EXPECT_EQ(unclosed_yaml_quote("a: 'b\nc: d\n", 1).value_or(YamlError{}).what,
+              "unterminated quoted string");
     EXPECT_FALSE(unclosed_yaml_quote("a: 'b'\n", 1));
 }
 

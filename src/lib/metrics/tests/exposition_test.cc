@@ -17,7 +17,7 @@ TEST(Exposition, HasOneHeadForEachFamily) {
               "# HELP pgherd_decisions_total How often each rule became the one that decides.\n"
               "# TYPE pgherd_decisions_total counter\n"
               "pgherd_decisions_total{rule=\"x\"} 1\npgherd_decisions_total{rule=\"y\",more=\"z\"} 2\n"
-              "# HELP pgherd_leader 1 if this member holds the leader lock and its time has not run out.\n"
+              "# HELP pgherd_leader 1 if this member holds the leader lock and its lease has not expired.\n"
               "# TYPE pgherd_leader gauge\npgherd_leader 1\n# said\n");
 }
 

@@ -141,7 +141,7 @@ TEST_F(CertificateFiles, AnAuthorityWhoseKeyWasTakenAwayIsNotReplaced) {
     tend("a", at(1));
     const auto late = tend_member(member("a"), authority_, kNames, kLifetimes, at(9));
     ASSERT_FALSE(late);
-    EXPECT_NE(late.error().message.find("the authority's key"), std::string::npos) << late.error().message;
+    EXPECT_NE(late.error().message.find("the CA key"), std::string::npos) << late.error().message;
     EXPECT_FALSE(std::filesystem::exists(authority_.key));
 }
 
