@@ -9,7 +9,7 @@ groups:
     expr: sum by (scope) ((patroni_primary + patroni_standby_leader) * patroni_postgres_running) == 0
     for: 30s
     labels: {severity: critical}
-    annotations: {summary: "Nobody takes writes in {{ $labels.scope }}."}
+    annotations: {summary: "{{ $labels.scope }} has no running primary."}
   - alert: PgherdNoWrites
     expr: max by (scope) (pgherd_cluster_problems{kind="no_writes"}) > 0
     for: 1m
@@ -19,32 +19,32 @@ groups:
     expr: max by (scope) (pgherd_cluster_problems{kind=~"member_down|member_gone"}) > 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "A member of {{ $labels.scope }} is missing or serves no clients."}
+    annotations: {summary: "A member of {{ $labels.scope }} is missing or is not serving clients."}
   - alert: PgherdNoSuccessor
     expr: max by (scope) (pgherd_cluster_problems{kind="no_successor"}) > 0
     for: 2m
     labels: {severity: critical}
-    annotations: {summary: "No member of {{ $labels.scope }} could take over from the leader."}
+    annotations: {summary: "No member of {{ $labels.scope }} can take over from the leader."}
   - alert: PgherdSeveralPrimaries
     expr: sum by (scope) (patroni_primary and on (scope, name) patroni_postgres_running == 1) > 1
     for: 30s
     labels: {severity: critical}
-    annotations: {summary: "{{ $value }} members of {{ $labels.scope }} run as a primary."}
+    annotations: {summary: "{{ $value }} members of {{ $labels.scope }} are running as a primary."}
   - alert: PgherdMemberGone
     expr: max by (scope, name) (last_over_time(patroni_version[1d])) unless max by (scope, name) (patroni_version)
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "Nothing is heard of {{ $labels.name }} of {{ $labels.scope }} any more."}
+    annotations: {summary: "Member {{ $labels.name }} of {{ $labels.scope }} has stopped reporting metrics."}
   - alert: PgherdPostgresDown
     expr: patroni_postgres_running == 0
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "PostgreSQL of {{ $labels.name }} does not run or does not answer."}
+    annotations: {summary: "PostgreSQL on {{ $labels.name }} is down or not responding."}
   - alert: PgherdNeedsOperator
     expr: pgherd_needs_operator == 1
     for: 1m
     labels: {severity: critical}
-    annotations: {summary: "{{ $labels.name }} needs an administrator."}
+    annotations: {summary: "{{ $labels.name }} requires manual intervention."}
   - alert: PgherdLeaderFlaps
     expr: changes(max by (scope) (patroni_postgres_timeline)[1h:30s]) >= 3
     labels: {severity: warning}
@@ -53,17 +53,17 @@ groups:
     expr: pgherd_store_reachable == 0
     for: 1m
     labels: {severity: critical}
-    annotations: {summary: "{{ $labels.name }} does not reach the store."}
+    annotations: {summary: "{{ $labels.name }} cannot reach the store."}
   - alert: PgherdPaused
     expr: max by (scope) (patroni_is_paused) == 1
     for: 2h
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.scope }} has been paused for hours: nobody takes over if the primary fails."}
+    annotations: {summary: "{{ $labels.scope }} has been paused for hours: automatic failover is disabled."}
   - alert: PgherdRestartPending
     expr: patroni_pending_restart == 1
     for: 1d
     labels: {severity: warning}
-    annotations: {summary: "Settings or new programs of {{ $labels.name }} have waited for a restart since yesterday."}
+    annotations: {summary: "{{ $labels.name }} has had a restart pending for a day, for changed settings or new binaries."}
 
 - name: pgherd-replication
   rules:
@@ -71,12 +71,12 @@ groups:
     expr: patroni_replica == 1 and patroni_postgres_running == 1 and patroni_postgres_streaming == 0 and patroni_postgres_in_archive_recovery == 0
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.name }} gets no WAL."}
+    annotations: {summary: "{{ $labels.name }} is not receiving WAL."}
   - alert: PgherdReplayStandsStill
     expr: max by (scope) (pgherd_cluster_problems{kind="replay"}) > 0
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "A standby of {{ $labels.scope }} does not replay the WAL that it has."}
+    annotations: {summary: "A standby of {{ $labels.scope }} is not replaying the WAL that it has received."}
   - alert: PgherdStandbyLagsBytes
     expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () (patroni_xlog_replayed_location and patroni_replica == 1) > 256 * 1024 ^ 2
     for: 5m
@@ -86,12 +86,12 @@ groups:
     expr: pg_replication_lag_seconds > 60
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "{{ $labels.instance }} shows the data of {{ $value | humanizeDuration }} ago."}
+    annotations: {summary: "{{ $labels.instance }} is serving data that is {{ $value | humanizeDuration }} old."}
   - alert: PgherdNoSynchronousStandby
     expr: max by (scope) (pgherd_synchronous_mode) == 1 and sum by (scope) (patroni_sync_standby + patroni_quorum_standby) == 0 and max by (scope) (patroni_primary) == 1
     for: 1m
     labels: {severity: critical}
-    annotations: {summary: "No standby of {{ $labels.scope }} has every commit."}
+    annotations: {summary: "{{ $labels.scope }} has no synchronous standby."}
   - alert: PgherdOtherTimeline
     expr: (patroni_postgres_timeline > 0) < on (scope) group_left () max by (scope) (patroni_postgres_timeline)
     for: 5m
@@ -101,7 +101,7 @@ groups:
     expr: max by (scope, slot_name) (pg_replication_slots_pg_wal_lsn_diff) > on (scope) group_left () 0.1 * min by (scope) (pgherd_steward_disk_size_bytes{holds="wal"})
     for: 10m
     labels: {severity: warning}
-    annotations: {summary: "The slot {{ $labels.slot_name }} holds back {{ $value | humanize1024 }}B of WAL."}
+    annotations: {summary: "Replication slot {{ $labels.slot_name }} retains {{ $value | humanize1024 }}B of WAL."}
 
 - name: pgherd-server
   rules:
@@ -109,22 +109,22 @@ groups:
     expr: pgherd_steward_disk_free_bytes / pgherd_steward_disk_size_bytes < 0.1
     for: 5m
     labels: {severity: critical}
-    annotations: {summary: "{{ $value | humanizePercentage }} are left for {{ $labels.holds }} of {{ $labels.name }}."}
+    annotations: {summary: "The volume for {{ $labels.holds }} on {{ $labels.name }} has {{ $value | humanizePercentage }} free."}
   - alert: PgherdDiskFullSoon
     expr: pgherd_steward_disk_full_seconds < 86400
     for: 30m
     labels: {severity: warning}
-    annotations: {summary: "The volume with {{ $labels.holds }} of {{ $labels.name }} is full in {{ $value | humanizeDuration }} if it goes on like this."}
+    annotations: {summary: "The volume for {{ $labels.holds }} on {{ $labels.name }} will be full in {{ $value | humanizeDuration }} at the current rate."}
   - alert: PgherdTransactionIds
     expr: max by (scope, datname) (pg_database_wraparound_age_datfrozenxid_transactions) > 1e9
     for: 10m
     labels: {severity: critical}
-    annotations: {summary: "The database {{ $labels.datname }} has used half of its transaction ids without a VACUUM that freezes."}
+    annotations: {summary: "Database {{ $labels.datname }} is halfway to transaction ID wraparound, and needs a VACUUM to freeze old rows."}
   - alert: PgherdMultixactIds
     expr: max by (scope, datname) (pg_database_multixact_age) > 1e9
     for: 10m
     labels: {severity: critical}
-    annotations: {summary: "The database {{ $labels.datname }} has used half of its multixact ids without a VACUUM that freezes."}
+    annotations: {summary: "Database {{ $labels.datname }} is halfway to multixact ID wraparound, and needs a VACUUM to freeze old rows."}
   - alert: PgherdLongTransaction
     expr: max by (scope, instance, datname) (pg_stat_activity_max_tx_duration{state!="idle"}) > 3600
     for: 1m
@@ -134,11 +134,11 @@ groups:
     expr: sum by (scope, instance) (pg_stat_activity_count) > 0.85 * max by (scope, instance) (pg_settings_max_connections)
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "{{ $value }} connections to {{ $labels.instance }}: soon it takes no more."}
+    annotations: {summary: "{{ $labels.instance }} has {{ $value }} connections, close to max_connections."}
   - alert: PgherdChecksumFailure
     expr: max by (scope, instance, datname) (pg_stat_database_checksum_failures) > 0
     labels: {severity: critical}
-    annotations: {summary: "{{ $labels.instance }} has read damaged pages of {{ $labels.datname }}."}
+    annotations: {summary: "{{ $labels.instance }} has detected checksum failures in {{ $labels.datname }}."}
   - alert: PgherdCollationsChanged
     expr: pgherd_steward_collations_changed > 0
     for: 5m
@@ -148,7 +148,7 @@ groups:
     expr: pg_up == 0
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "The exporter at {{ $labels.instance }} does not reach PostgreSQL."}
+    annotations: {summary: "The exporter at {{ $labels.instance }} cannot reach PostgreSQL."}
 
 - name: pgherd-care
   rules:
@@ -156,12 +156,12 @@ groups:
     expr: max by (scope, instance, database) (pgbouncer_pools_client_maxwait_seconds) > 5
     for: 1m
     labels: {severity: warning}
-    annotations: {summary: "Clients of {{ $labels.database }} wait {{ $value | humanizeDuration }} for a connection."}
+    annotations: {summary: "Clients of {{ $labels.database }} have been waiting {{ $value | humanizeDuration }} for a connection."}
   - alert: PgherdPoolerFull
     expr: sum by (scope, instance) (pgbouncer_pools_client_active_connections + pgbouncer_pools_client_waiting_connections) > 0.9 * max by (scope, instance) (pgbouncer_config_max_client_connections)
     for: 2m
     labels: {severity: warning}
-    annotations: {summary: "The pooler at {{ $labels.instance }} has {{ $value }} clients and soon takes no more."}
+    annotations: {summary: "The pooler at {{ $labels.instance }} has {{ $value }} clients, close to its limit."}
   - alert: PgherdArchivingFails
     expr: increase(pg_stat_archiver_failed_count[10m]) > 0 and increase(pg_stat_archiver_archived_count[10m]) == 0
     for: 5m
@@ -171,7 +171,7 @@ groups:
     expr: max by (scope) (pgherd_steward_backup_archive_behind_seconds) > 900
     for: 5m
     labels: {severity: warning}
-    annotations: {summary: "WAL of {{ $labels.scope }} has waited {{ $value | humanizeDuration }} for the archive."}
+    annotations: {summary: "WAL of {{ $labels.scope }} has been waiting {{ $value | humanizeDuration }} to be archived."}
   - alert: PgherdBackupsFail
     expr: max by (scope, duty) (pgherd_steward_duty_failures{duty=~"backup|verify"}) > 0
     for: 1m
@@ -191,7 +191,7 @@ groups:
     expr: pgherd_steward_certificate_expiry_timestamp_seconds - time() < 7 * 86400
     for: 1h
     labels: {severity: warning}
-    annotations: {summary: "The certificate ({{ $labels.certificate }}) of {{ $labels.name }} runs out in {{ $value | humanizeDuration }}."}
+    annotations: {summary: "The certificate ({{ $labels.certificate }}) of {{ $labels.name }} expires in {{ $value | humanizeDuration }}."}
   - alert: PgherdStewardSilent
     expr: pgherd_steward_silent_seconds > 40
     for: 1m
@@ -201,4 +201,4 @@ groups:
     expr: pgherd_steward_duty_failures >= 3
     for: 10m
     labels: {severity: warning}
-    annotations: {summary: "The steward of {{ $labels.name }} fails at {{ $labels.duty }}."}
+    annotations: {summary: "The steward of {{ $labels.name }} keeps failing its {{ $labels.duty }} duty."}

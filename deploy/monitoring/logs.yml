@@ -7,24 +7,24 @@ groups:
   - alert: PgherdLogPanic
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "PANIC:  |severity\\W+PANIC" [5m])) > 0'
     labels: {severity: critical}
-    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} has ended with a PANIC.", do: "Read the line: it names a damaged file, a full or a broken disk. Another member takes over."}
+    annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} has exited with a PANIC.", do: "Read the log line: it points to a corrupt file, or a full or failed disk. Another member takes over."}
   - alert: PgherdLogCorruption
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "invalid page in block|could not read block|missing chunk number|page verification failed|unexpected data beyond EOF" [5m])) > 0'
     labels: {severity: critical}
-    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} has found damaged data.", do: "See PgherdChecksumFailure in docs/operate/alerts.md."}
+    annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} has detected corrupt data.", do: "See PgherdChecksumFailure in docs/operate/alerts.md."}
   - alert: PgherdLogOutOfMemory
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "(ERROR:  |postgres: |text\\W+)out of memory|was terminated by signal 9" [5m])) > 0'
     labels: {severity: critical}
-    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} has no memory left, or the kernel has killed a session.", do: "Lower work_mem or the number of clients, or give the machine more memory."}
+    annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} is out of memory, or the kernel has killed a session.", do: "Lower work_mem or the number of clients, or give the machine more memory."}
   - alert: PgherdLogFailedLogins
     expr: 'sum by (scope) (count_over_time({scope=~".+"} |~ "(FATAL:  |postgres: |text\\W+)(password authentication failed|no pg_hba.conf entry)" [5m])) > 20'
     labels: {severity: warning}
-    annotations: {summary: "{{ $value }} logins to {{ $labels.scope }} were refused within five minutes.", do: "A client has an old password, or somebody guesses one. The lines say who and from where."}
+    annotations: {summary: "{{ $value }} logins to {{ $labels.scope }} were rejected within five minutes.", do: "A client is using an old password, or someone is guessing passwords. The log lines show the user and the address."}
   - alert: PgherdLogCheckpointsTooFrequent
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "checkpoints are occurring too frequently" [30m])) > 3'
     labels: {severity: warning}
-    annotations: {summary: "PostgreSQL of {{ $labels.pebble_service }} writes checkpoints too often.", do: "Raise max_wal_size."}
+    annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} is running checkpoints too frequently.", do: "Raise max_wal_size."}
   - alert: PgherdLogGuardFenced
     expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "guard-fenced" [5m])) > 0'
     labels: {severity: warning}
-    annotations: {summary: "The guard of {{ $labels.pebble_service }} has ended a primary whose lease had run out.", do: "`pgherd ctl why` says why it could not be renewed."}
+    annotations: {summary: "The guard of {{ $labels.pebble_service }} has terminated a primary whose lease expired.", do: "`pgherd ctl why` shows why the lease could not be renewed."}
