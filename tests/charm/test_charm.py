@@ -73,7 +73,7 @@ def test_an_application_does_not_get_a_role_that_somebody_has_made_by_hand(charm
     as_operator(charm, "create role dba login password 'own'")
     charm.juju.relate("database:22", "diary", {"database": "diary", "requested-entity-secret": charm.juju.put_secret("other", {"entity-name": "dba"})})
     charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:22")
-    charm.until("the complaint", lambda: '"dba" exists already' in charm.juju.status("pgherd/0")[1])
+    charm.until("the complaint", lambda: '"dba" already exists' in charm.juju.status("pgherd/0")[1])
     assert "secret-user" not in charm.juju.data("database:22")
     charm.juju.unrelate("database:22")
     charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:22")

@@ -151,7 +151,7 @@ def test_the_cluster_hears_of_a_repository_when_the_primary_has_its_keys(charm):
         charm.hook(unit, "s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:6")
     container = charm.containers[primary]
     charm.until("the steward's file for pgBackRest", lambda: "s3-bucket=b" in container.run(["cat", "/var/lib/postgresql/steward/pgbackrest.conf"]).stdout, 30)
-    assert "cannot use the repository" not in container.story()
+    assert "cannot use repository" not in container.story()
     charm.juju.unrelate("s3-parameters:6")
     charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")
 
@@ -193,7 +193,7 @@ def test_the_statuses_tell_of_missing_members_and_of_a_missing_primary_and_heal_
 
     def shows(unit, *status):
         charm.until(f"{unit} to show {status}", lambda: charm.juju.status(unit) == status)
-    commits_wait = f"Commits on {primary.replace('/', '-')} wait for synchronous standbys that do not confirm them. Bring a standby back."
+    commits_wait = f"Commits on {primary.replace('/', '-')} are waiting for synchronous standbys that do not acknowledge them. Bring a standby back online."
     for unit, status in ((first, ("active", "Primary (degraded)")), (second, ("waiting", commits_wait))):
         charm.containers[unit].ask_pebble("stop", "postgresql")
         shows(unit, "waiting", "awaiting for cluster to start")

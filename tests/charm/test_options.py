@@ -20,13 +20,13 @@ CHOSEN = {"experimental_max_connections": 120, "memory_shared_buffers": 4096, "s
 # What a person's session needs under these options.
 PATIENT = "options=" + quote(r"-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c default_transaction_isolation=read\ committed")
 OPTIONS = yaml.safe_load(subprocess.run([DISPATCH, "config"], stdout=subprocess.PIPE, check=True).stdout)["options"]
-PARAMETERS = {name: found[1] for name, option in OPTIONS.items() if (found := re.match(r"PostgreSQL's parameter (\S+)\.( |$)", option["description"]))}
+PARAMETERS = {name: found[1] for name, option in OPTIONS.items() if (found := re.match(r"The PostgreSQL parameter (\S+)\.( |$)", option["description"]))}
 # These plugins need packages that the image does not have.
 NOT_IN_THE_IMAGE = {"address_standardizer", "address_standardizer_data_us", "bool_plperl", "debversion", "hll", "hypopg", "icu_ext", "ip4r", "jsonb_plperl",
                     "orafce", "pg_similarity", "plperl", "plpython3u", "pltcl", "postgis", "postgis_raster", "postgis_tiger_geocoder", "postgis_topology",
                     "prefix", "rdkit", "tds_fdw", "timescaledb", "vector"}
 PLUGINS = {name: found[1].split() for name, option in OPTIONS.items()
-           if (found := re.match(r"Databases of relations have the extension (.+)\.$", option["description"]))
+           if (found := re.match(r"Enables the extension (.+) in the databases of relations\.$", option["description"]))
            and name.removeprefix("plugin_").removesuffix("_enable") not in NOT_IN_THE_IMAGE}
 
 

@@ -207,7 +207,7 @@ def test_a_chain_without_its_root_is_completed_by_received_certificates(charm, p
 def test_an_authority_that_refuses_to_sign_shows_in_the_status(charm, partners):
     authority = partners.relate("certificates:20", "vault", "IntermediateAuthority", {"name": "strict", "refusal": "no such domain"})
     authority.answer()
-    assert status(charm) == ("blocked", "vault does not sign this unit's certificate: no such domain")
+    assert status(charm) == ("blocked", "vault did not sign this unit's certificate: no such domain")
     authority.leave()
     assert status(charm) == ACTIVE
 

@@ -37,7 +37,7 @@ def major(charm):
 
 
 def test_a_version_that_the_image_lacks_is_named(charm):
-    assert "parameter to" in charm.juju.action(LEADER, "upgrade")[1]
+    assert "`to` parameter" in charm.juju.action(LEADER, "upgrade")[1]
     ask_for(charm, 18)
     assert charm.juju.status(LEADER) == ("blocked", "The image has no PostgreSQL 18: refresh with a postgresql-image that has it")
     settings = charm.containers[LEADER].run(["cat", "/run/pgherd/charm/conf.d/cluster.yml"]).stdout
@@ -51,7 +51,7 @@ def test_with_both_versions_the_option_upgrades_nothing_and_a_rehearsal_neither(
         container.run(["sh", "-ec", script, f"{container.folder}/more", os.path.dirname(programs.postgres_bin(18)), "/usr/lib/postgresql"],
                       check=True)
     charm.everywhere("update-status")
-    assert charm.juju.status(LEADER) == ("blocked", "The option postgres is 18, and the cluster runs 15: run the action `upgrade`")
+    assert charm.juju.status(LEADER) == ("blocked", "The postgres option is 18, but the cluster runs 15: run the `upgrade` action")
     # conda-forge's PostgreSQL has no pgaudit.
     assert "pgaudit" in charm.juju.action(LEADER, "upgrade", check=True)[1]
     charm.juju.change(config={**charm.juju.state["config"], "plugin_audit_enable": False})
@@ -81,4 +81,4 @@ def test_the_action_upgrades_the_cluster_and_tells_how_far_it_is(charm):
     versions = [words[0] for unit, tool, words in charm.juju.log() if tool == "application-version-set" and unit == LEADER]
     assert versions[-1].startswith("18.")
     ask_for(charm, 15)
-    assert charm.juju.status(LEADER) == ("blocked", "The option postgres is 15, and the cluster runs 18: set it to 18")
+    assert charm.juju.status(LEADER) == ("blocked", "The postgres option is 15, but the cluster runs 18: set it to 18")

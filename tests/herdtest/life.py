@@ -227,7 +227,7 @@ class Life:
         self.herd.sql("select count(*) from writes", "checkpoint")
         table = self.herd.data(self.herd.sql("select pg_relation_filepath('writes')"))
         before = hashlib.sha256(table.read_bytes()).digest()
-        assert "is good" in self.herd.ctl("verify")
+        assert "verified; the test restore took" in self.herd.ctl("verify")
         assert hashlib.sha256(table.read_bytes()).digest() == before
 
     # --- the end

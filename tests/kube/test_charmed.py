@@ -61,7 +61,7 @@ def test_backups_begin_without_a_complaint(charm):
         charm.hook(unit, "s3-parameters-relation-changed", JUJU_RELATION_ID="s3-parameters:6")
     try:
         charm.until("the complaint", lambda: any(text.startswith("backup: ") for _, text in charm.statuses()))
-        assert not [words for _, _, words in charm.juju.log() if "cannot use the repository" in str(words)], charm.story()
+        assert not [words for _, _, words in charm.juju.log() if "cannot use repository" in str(words)], charm.story()
     finally:
         charm.juju.unrelate("s3-parameters:6")
         charm.everywhere("s3-parameters-relation-broken", JUJU_RELATION_ID="s3-parameters:6")

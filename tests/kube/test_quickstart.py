@@ -123,7 +123,7 @@ def test_the_plugin_shows_the_cluster_and_switches_over(pg, plugin):
     leader = pg.wait_whole()
     rows = json.loads(plugin.run("list", "-f", "json")[0])
     assert {row["Member"]: row["Host"] for row in rows} == {name: pod["status"]["podIP"] for name, pod in pg.pods().items()}
-    assert "there is: pg" in plugin.run("list", "shop", code=3)[1]
+    assert "available clusters: pg" in plugin.run("list", "shop", code=3)[1]
     lines = plugin.run("logs", "pg", leader, "-s", "postgres", "--lines", "3")[0].splitlines()
     assert [line.split(" | ")[0] for line in lines] == [f"{leader} postgres"] * 3
     plugin.run("switchover", "pg", "--force")
@@ -247,7 +247,7 @@ def test_members_come_and_go(pg):
             pg.wait_service()
 
     scale(5)
-    copied_from = [line for name in ("pg-3", "pg-4") for line in pg.kubectl("logs", name).splitlines() if "rule=clone" in line and "copied from" in line]
+    copied_from = [line for name in ("pg-3", "pg-4") for line in pg.kubectl("logs", name).splitlines() if "rule=clone" in line and "Cloning the data from" in line]
     leader = pg.wait_leader()
     assert len(copied_from) >= 2 and not [line for line in copied_from if f"from {leader}." in line], copied_from
     claims = {name: pg.kubectl("get", "pvc", f"data-{name}", "--output=jsonpath={.metadata.uid}") for name in ("pg-0", "pg-1")}

@@ -17,7 +17,7 @@ LINES = {
     'FATAL:  password authentication failed for user "shop"': "PgherdLogFailedLogins",
     'FATAL:  no pg_hba.conf entry for host "10.0.0.9", user "shop", database "shop", no encryption': "PgherdLogFailedLogins",
     "LOG:  checkpoints are occurring too frequently (9 seconds apart)": "PgherdLogCheckpointsTooFrequent",
-    "2026-12-18 16:37:59.383 UTC [a] ERROR guard-fenced: the guard has ended the primary, because its lease had run out": "PgherdLogGuardFenced",
+    "2026-12-18 16:37:59.383 UTC [a] ERROR guard-fenced: the guard terminated the primary because its lease expired": "PgherdLogGuardFenced",
     # The same from log files of PostgreSQL's own, as the steward passes them on.
     '{"time":"2026-12-18T16:37:59.383Z","level":"error","name":"a postgres","event":"postgres","text":"could not write","severity":"PANIC"}': "PgherdLogPanic",
     '2026-12-18 16:37:59.383 UTC [a postgres] ERROR postgres: could not write severity=PANIC pid=7': "PgherdLogPanic",

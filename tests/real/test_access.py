@@ -19,6 +19,6 @@ def test_without_credentials_the_members_own_machine_may_change_something_and_no
         here, elsewhere = (subprocess.run(host.command(reload), capture_output=True, text=True, timeout=60)
                            for host in (member.host, cluster.client))
         assert here.returncode == 0, here.stderr
-        assert elsewhere.returncode == 1 and "only this machine may change something" in elsewhere.stderr
+        assert elsewhere.returncode == 1 and "changes are accepted only from this machine" in elsewhere.stderr
     finally:
         cluster.close()

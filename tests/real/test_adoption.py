@@ -76,7 +76,7 @@ def test_debians_instance_becomes_a_cluster_that_keeps_its_data_settings_and_rul
     logs = db1.run(f"{CTL} logs --lines all")
     labels = {line.split("|")[0].strip() for line in logs.stdout.splitlines()}
     assert labels == {"db1 agent", "db1 postgres", "db1 steward", "db1 pooler", "db2 agent"}
-    assert "Of db2, only the agent's log" in logs.stderr
+    assert "Only the agent's log of db2" in logs.stderr
     site.etcd.stop()
     assert "db1 postgres" in db1.run(f"{CTL} logs db1 --service postgres").stdout
 
@@ -85,7 +85,7 @@ def test_debians_instance_becomes_a_cluster_that_keeps_its_data_settings_and_rul
 def test_a_broken_member_and_a_lost_machine_are_replaced(site):
     db1, db2 = follow_the_guide(site)
     broken, lost = blocks_of("docs/operate/members.md")
-    assert "Run this on its machine" in db2.run(broken, check=False).stderr
+    assert "Run this command on its machine" in db2.run(broken, check=False).stderr
     db1.run("rm /var/lib/pgherd/data/global/pg_control")
     db1.run(broken)
     db1.run("test -d /var/lib/pgherd/data.failed/base")
@@ -117,4 +117,4 @@ def test_an_instance_of_initdb_is_adopted_where_it_is(site):
     wait_for("the report of the replaced password", lambda: "another password" in db1.run(f"{CTL} status", check=False).stdout)
     db1.run(f"{CTL} reload --force")
     wait_for("a good status", lambda: db1.run(f"{CTL} status"))
-    assert "runs it already" in db1.run(adopt, check=False).stderr
+    assert "already managed by pgherd or Patroni" in db1.run(adopt, check=False).stderr

@@ -98,7 +98,7 @@ def test_the_new_version_is_verified_restored_and_cloned_from_its_own_backups(re
         herd.sql("insert into notes values ('c')")
         moment = herd.now()
         herd.sql("insert into notes values ('d')")
-        assert "is good" in herd.ctl("verify")
+        assert "verified; the test restore took" in herd.ctl("verify")
         herd.ctl("switchover", "--force")
         herd.wait_healthy()
         herd.restore(moment)
@@ -124,7 +124,7 @@ def test_a_repository_that_was_away_gets_the_old_versions_last_wal_when_it_is_ba
         written = json.loads(seal.read_text())
         seal.write_text(json.dumps({**written, "home": "elsewhere"}))
         repository.chmod(0o755)
-        assert "stanza-upgrade` as PostgreSQL's user" in trouble(herd, "backup", "may be those of another copy")
+        assert "stanza-upgrade` as the PostgreSQL user" in trouble(herd, "backup", "may be those of another copy")
         seal.write_text(json.dumps({**written, "home": "/gone" + written["home"]}))
         herd.wait_backed_up()
         assert stanza(repository) == ["15-1", "18-2"] and not list(herd.data().parent.glob("data.unarchived-*"))
@@ -187,7 +187,7 @@ def test_a_new_cluster_says_which_version_its_moment_needs(repository):
                                                       "postgresql": {"data_dir": str(folder / "data")},
                                                       "bootstrap": {"dcs": {"pgherd": {"backup": {"origin": origin}}}}}))
             refused = pgherd("first-data", str(folder), check=False)
-            assert refused.returncode == 1 and "write `postgres: 15`" in refused.stderr, refused
+            assert refused.returncode == 1 and "set `postgres: 15`" in refused.stderr, refused
             assert not list(folder.glob("data*"))
 
 
@@ -271,7 +271,7 @@ def test_a_spec_with_a_newer_version_is_trouble_and_one_with_the_former_version_
         upgrade(herd)
         finished(herd)
         ask_for(15)
-        wait_for("the hint", lambda: "write `postgres: 18`" in herd.duty("upgrade")["text"])
+        wait_for("the hint", lambda: "set `postgres: 18`" in herd.duty("upgrade")["text"])
         assert finished(herd)["state"] == "well"
 
 

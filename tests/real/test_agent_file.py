@@ -61,7 +61,7 @@ def test_a_cluster_of_debian_is_left_untouched_until_it_can_keep_its_settings(si
 
     with edited(member) as config:
         config["bootstrap"]["dcs"]["postgresql"]["parameters"] = {"max_connections": 150}
-    assert "start.conf says auto" in agent(member, "--validate-config").stdout
+    assert "start.conf is set to auto" in agent(member, "--validate-config").stdout
     member.start()
     single.wait_leader()
     ask = ["psql", "-XAt", single.dsn(), "-c", "show work_mem", "-c", "show max_connections", "-c", "show transaction_read_only"]
@@ -91,7 +91,7 @@ def test_a_misspelt_key_fails_the_check_but_does_not_stop_an_agent(single):
         config["postgresql"]["parameters"]["max_connections"] = 200
     done = agent(member, "--validate-config")
     assert done.returncode == 1 and 'did you mean "synchronous_mode"?' in done.stderr, done
-    assert "max_connections has no effect" in done.stdout and "is good" not in done.stdout
+    assert "max_connections has no effect" in done.stdout and "is valid" not in done.stdout
     member.start()
     single.wait_leader()
 

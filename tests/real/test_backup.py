@@ -121,7 +121,7 @@ def test_a_standby_gets_removed_wal_from_the_repository(herd):
 @pytest.mark.journey
 def test_the_newest_backup_is_proved_beside_a_standby(herd):
     herd.wait_healthy()
-    assert "is good; restoring it took" in herd.ctl("verify")
+    assert "verified; the test restore took" in herd.ctl("verify")
     proved = [backup for backup in herd.shown() if backup["Verified"]]
     assert len(proved) == 1 and proved[0]["Outcome"].startswith("good, restored in"), proved
 
@@ -151,7 +151,7 @@ def test_wal_that_cannot_be_read_is_not_taken_for_the_end(herd):
     wait_for("the WAL is archived", lambda: glob.glob(archive), 30)
     file, = glob.glob(archive)
     os.chmod(file, 0)
-    with pytest.raises(AssertionError, match="could not be verified: .*could not restore file .*pgBackRest"):
+    with pytest.raises(AssertionError, match="verification of backup .* failed: .*could not restore file .*pgBackRest"):
         herd.ctl("verify")
     os.chmod(file, 0o640)
 
@@ -286,7 +286,7 @@ def test_a_restore_stands_when_its_leader_is_lost_before_anybody_has_followed(he
             for brain in brains:
                 processes.send(brain, signal.SIGCONT)
             wait_for("nobody takes over with the data from before the restore", lambda: all(
-                "from before the restore" in herd.seen_by(name).get("needs_operator", "") for name in others), 60)
+                "predates the restore" in herd.seen_by(name).get("needs_operator", "") for name in others), 60)
     finally:
         for brain in brains:
             processes.send(brain, signal.SIGCONT)
@@ -301,10 +301,10 @@ def main(count):
         herd.ctl("backup")
         times = restore_to_random_moments(herd, count)
         # Which byte it is decides whether pgBackRest notices the damage while it decompresses the file, or by its checksum.
-        with damaged(herd, herd.shown()[-1]["Backup"]), pytest.raises(AssertionError, match="could not be verified: .*(checksum|zst error)"):
+        with damaged(herd, herd.shown()[-1]["Backup"]), pytest.raises(AssertionError, match="verification of backup .* failed: .*(checksum|zst error)"):
             herd.ctl("verify")
         print("a damaged backup was found:", herd.ctl("backups").splitlines()[-2])
-        assert "is good" in herd.ctl("verify")
+        assert "verified; the test restore took" in herd.ctl("verify")
     finally:
         herd.close()
     for what, seconds in zip(("the first write", "three members"), zip(*times)):

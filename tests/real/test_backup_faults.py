@@ -79,7 +79,7 @@ def test_a_full_repository_is_named_and_stops_nothing(place):
         for name in ("one", "two", "three"):
             session.value(f"create table written_to_{name} (n int); select pg_switch_wal()")
         herd.configure(pgherd__backup__keep="20d")  # the steward looks at a changed configuration at once, and else every minute
-        wait_for("the steward says what waits, and why", lambda: re.search("WAL wait for the repository.*: .+", herd.ctl("backups")), 90)
+        wait_for("the steward says what waits, and why", lambda: re.search("WAL is waiting to be archived.*: .+", herd.ctl("backups")), 90)
         session.value("select pg_switch_wal()")
     wait_for("the archive has everything", lambda: archived(herd), 120)
 
@@ -172,7 +172,7 @@ def test_a_repository_that_is_away_keeps_neither_wal_nor_backups_from_the_other(
         herd.wait_backed_up()
         away.chmod(0)
         herd.sql("create table t (n int)", *["insert into t values (1); select pg_switch_wal()"] * 3)
-        wait_for("the trouble", lambda: "WAL wait for the repository" in herd.duty()["text"])
+        wait_for("the trouble", lambda: "WAL is waiting to be archived" in herd.duty()["text"])
         assert "is complete; repository 1 cannot be used" in herd.ctl("backup")
         missed = wal_in(repository) - wal_in(away)
         assert len(missed) > 3

@@ -35,7 +35,7 @@ def refuses(herd, why):
     asked = herd.try_ctl("backup")
     assert asked.returncode != 0 and why in asked.stderr and "another `path`" in asked.stderr, asked
     status = wait_for("the status tells of it", lambda: (done := herd.try_ctl("status")).returncode != 0 and done)
-    assert why in status.stdout and "can be restored" not in status.stdout
+    assert why in status.stdout and "recoverable from" not in status.stdout
     assert herd.shown() == []
     assert herd.try_ctl("verify").returncode != 0
 

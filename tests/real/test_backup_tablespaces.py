@@ -72,7 +72,7 @@ def herd():
 
 def test_a_verification_and_a_new_cluster_leave_the_live_tablespaces_alone(herd):
     before = files(herd)
-    assert "is good" in herd.ctl("verify")
+    assert "verified; the test restore took" in herd.ctl("verify")
     assert files(herd) == before
     assert not list(pathlib.Path(herd.directory).glob("*/data.verifying*"))
 
@@ -102,5 +102,5 @@ def test_a_restore_has_tablespaces_of_its_own_that_can_be_backed_up_and_restored
     herd.restore("latest")
     assert rows(herd) == each("old 10")
     herd.ctl("backup", "--type", "full")
-    assert "is good" in herd.ctl("verify")
+    assert "verified; the test restore took" in herd.ctl("verify")
     assert files(herd) == before

@@ -78,7 +78,7 @@ def test_wal_that_the_repository_has_lost_is_archived_again_or_a_new_backup_clos
         archived(repository, lost)[0].unlink()
         wait_for("a new backup", lambda: herd.look() or len(herd.shown()) == 2, every=1)
         assert herd.wait_backed_up().window()[0] > begins
-        assert f"the WAL file {lost} is missing" in herd.ctl("backups")
+        assert f"WAL file {lost} is missing" in herd.ctl("backups")
         with pytest.raises(AssertionError, match=f"the WAL file {lost} is missing"):
             herd.ctl("restore", "--force", "--to", inside)
     with heir(repository, "latest") as new:
@@ -91,9 +91,9 @@ def test_a_verification_uses_the_repository_alone_and_finds_wal_that_ends_too_ea
         files = [note(herd, switch=True) for _ in range(3)]
         since = time.time()
         wait_for("the window has it", lambda: herd.look() or herd.window()[1] > since, every=1)
-        assert "is good" in herd.ctl("verify")
+        assert "verified; the test restore took" in herd.ctl("verify")
         archived(repository, files[1])[0].write_bytes(archived(repository, files[0])[0].read_bytes())
-        with pytest.raises(AssertionError, match="could not be verified: the recovery ended at .*damaged"):
+        with pytest.raises(AssertionError, match="verification of backup .* failed: the recovery ended at .*damaged"):
             herd.ctl("verify")
         assert herd.try_ctl("status").returncode != 0
 
@@ -120,7 +120,7 @@ def test_a_name_with_a_line_break_is_refused_and_costs_no_earlier_backup(reposit
         assert "line break" in herd.try_ctl("status").stdout and len(herd.shown()) == 1
         herd.sql(re.search(r"ALTER DATABASE .* RENAME TO", refusal.stderr).group() + " ab")
         herd.ctl("backup")
-        assert "is good" in herd.wait_backed_up().ctl("verify")
+        assert "verified; the test restore took" in herd.wait_backed_up().ctl("verify")
 
 
 def test_a_backup_whose_manifest_cannot_be_read_does_not_count(repository):
@@ -146,7 +146,7 @@ def test_the_newest_backup_is_verified_each_week_by_default(repository):
 def test_an_archive_command_of_the_users_own_is_named_and_no_repository_is_made():
     with cluster(parameters={"archive_mode": "on", "archive_command": "true secret"}) as herd:
         refusal = herd.try_ctl("backup")
-        assert refusal.returncode != 0 and "another archive_command" in refusal.stderr and "secret" not in refusal.stderr
+        assert refusal.returncode != 0 and "archive_command is overridden" in refusal.stderr and "secret" not in refusal.stderr
         herd.ctl("status")
 
 

@@ -136,7 +136,7 @@ def test_a_database_that_cannot_be_read_hides_no_other(herd):
         session.value("begin; lock pg_catalog.pg_range; select 1")  # The owner's VACUUM FULL takes this lock.
         kill(herd.stewards())
         text = wait_for_the_complaint(herd)["text"]
-        assert 'in database "shop"' in text and 'not known whether collations have changed in "busy"' in text
+        assert 'in database "shop"' in text and 'Could not check collation versions in "busy"' in text
     wait_for("the other one", lambda: 'in database "busy"' in herd.duty("collations")["text"])
 
 

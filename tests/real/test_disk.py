@@ -54,10 +54,10 @@ def test_without_room_anywhere_the_primary_stays_and_goes_on_with_the_room(clust
         member.fill_disk()
     wait_for("the standbys to notice it", lambda: all(member.status()["room"] < 32 << 20 for member in standbys), 30)
     leader.fill_disk()
-    wait_for("the leader to ask for an operator", lambda: "room" in leader.status().get("needs_operator", ""), 30)
+    wait_for("the leader to ask for an operator", lambda: "almost full" in leader.status().get("needs_operator", ""), 30)
     told = subprocess.run(cluster.ctl("status", "--format", "json"), capture_output=True, text=True, timeout=60)
     why = [row["Text"] for row in json.loads(told.stdout) if (row["Member"], row.get("Duty")) == (leader.name, "agent")]
-    assert told.returncode != 0 and "room" in why[0], told
+    assert told.returncode != 0 and "almost full" in why[0], told
     time.sleep(2 * cluster.dcs["ttl"])  # longer than a lease: no loop of promotions may have begun
     assert timeline(cluster) == 1
     for member in cluster.members:

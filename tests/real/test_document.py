@@ -57,7 +57,7 @@ def herd(place):
 
 
 def test_check_says_what_is_wrong_and_up_does_not_begin_with_it(place):
-    assert run(place, "check", "shop.yml").stdout == "shop.yml: good\n"
+    assert run(place, "check", "shop.yml").stdout == "shop.yml: valid\n"
     write(place, "wrong.yml", "name: shop\nmemebrs: 3\nparameters:\n  work_mem: a lot\n  shared_bufers: 1GB\n  port: 5433\n")
     for words in [["check", "wrong.yml"], ["up", "wrong.yml", "--dir", "other"]]:
         done = run(place, *words, check=False)
@@ -132,10 +132,10 @@ def test_members_restart_by_themselves_when_a_parameter_needs_it(place, herd):
 def test_a_document_of_another_cluster_is_refused(place, herd):
     write(place, "other.yml", "name: other\n")
     refused = run(place, "ctl", "apply", "other.yml", "--dir", "herd", "--force", check=False)
-    assert refused.returncode == 2 and 'describes the cluster "other"' in refused.stderr
+    assert refused.returncode == 2 and 'describes cluster "other"' in refused.stderr
     run(place, "down", "--dir", "herd")
     refused = run(place, "up", "other.yml", "--dir", "herd", check=False)
-    assert refused.returncode == 1 and 'has the cluster "shop" already' in refused.stderr
+    assert refused.returncode == 1 and 'already holds cluster "shop"' in refused.stderr
 
 
 @pytest.mark.parametrize("page", ["operate/backups", "operate/databases-and-users", "operate/pooling", "reference/cluster-spec"])

@@ -123,7 +123,7 @@ def test_a_pause_that_ends_while_the_primary_has_no_agent_makes_no_second_primar
     assert leader.process.wait(30) == 0
     standbys[0].request("PATCH", "/config", {"pause": False})
     wait_for("a call for an administrator",
-             lambda: all("The pause has ended" in member.status().get("needs_operator", "") for member in standbys), 30)
+             lambda: all("The cluster was resumed" in member.status().get("needs_operator", "") for member in standbys), 30)
     assert [member.sql("select pg_is_in_recovery()::text") for member in standbys] == ["true", "true"]
     leader.start()
     cluster.wait_healthy()

@@ -54,7 +54,7 @@ def test_validation_refuses_a_repeated_key_in_an_agents_file(tmp_path):
     assert "ends with a space" in pgherd("agent", "--validate-config", "a.yml", cwd=tmp_path).stderr
     (tmp_path / "a.yml").write_text(AGENT + "scope: c\n")
     done = pgherd("agent", "--validate-config", "a.yml", cwd=tmp_path, check=False)
-    assert done.returncode == 1 and 'a.yml:6: duplicate key "scope": it is in line 1 too' in done.stderr
+    assert done.returncode == 1 and 'a.yml:6: duplicate key "scope": it overrides the value on line 1' in done.stderr
 
 
 @pytest.fixture(scope="module")

@@ -84,7 +84,7 @@ def test_up_warns_of_a_pooler_without_prepared_statements(herd):
     with herd.connect("member-1") as connection:
         connection.request("GET", "/steward")
         kept = json.load(connection.getresponse())["pooler"].get("prepared_statements")
-    assert ("direct connection" in herd.said) == (kept is False)
+    assert ("prepared statements" in herd.said) == (kept is False)
 
 
 def test_readers_without_credentials_leave_room_for_the_steward_and_for_members(herd):
@@ -192,7 +192,7 @@ def test_a_certificate_in_the_files_of_postgresql_stays_and_so_does_the_version_
     with open(os.path.join(herd.directory, "member-1", "data", "PG_VERSION")) as file:
         other = 16 if int(file.read()) == 15 else 15
     refused = pgherd("up", "--detach", "--dir", herd.directory, herd.document(postgres=other), check=False)
-    assert refused.returncode == 1 and "the cluster's data is of PostgreSQL" in refused.stderr
+    assert refused.returncode == 1 and "the cluster's data is from PostgreSQL" in refused.stderr
     newer = tmp_path / "99" / "bin"
     newer.mkdir(parents=True)
     for program in "postgres", "initdb":

@@ -104,11 +104,11 @@ def test_after_the_leading_member_was_killed_somebody_is_promoted_and_it_rejoins
 
 
 @pytest.mark.parametrize("words, code, named", [
-    ("nonsense", 2, '"nonsense"; `pgherd help`'), ("up --nonsense", 2, '"--nonsense"; see `pgherd up --help`'),
-    ("ctl", 2, "no command is given; see `pgherd ctl --help`"), ("ctl nonsense", 2, '"nonsense"; see `pgherd ctl --help`'),
-    ("ctl list --nonsense", 2, '"--nonsense"; see `pgherd ctl list --help`'), ("ctl list a b", 2, '"b" is one word too many'),
+    ("nonsense", 2, '"nonsense"; see `pgherd help`'), ("up --nonsense", 2, '"--nonsense"; see `pgherd up --help`'),
+    ("ctl", 2, "no command specified; see `pgherd ctl --help`"), ("ctl nonsense", 2, '"nonsense"; see `pgherd ctl --help`'),
+    ("ctl list --nonsense", 2, '"--nonsense"; see `pgherd ctl list --help`'), ("ctl list a b", 2, 'unexpected argument "b"'),
     ("ctl list --dir /nonexistent", 3, "/nonexistent/cluster.json: No such file or directory"),
-    ("agent a.yml b.yml", 2, '"b.yml" is one word too many; see `pgherd agent --help`'), ("agent", 1, "no configuration file was given")])
+    ("agent a.yml b.yml", 2, 'unexpected argument "b.yml"; see `pgherd agent --help`'), ("agent", 1, "no configuration file specified")])
 def test_mistakes_are_named_and_say_where_to_look(words, code, named):
     done = run(*words.split(), check=False)
     assert (done.returncode, done.stdout) == (code, "") and named in done.stderr, done.stderr

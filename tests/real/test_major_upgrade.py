@@ -143,7 +143,7 @@ def test_no_member_is_replaced_while_an_upgrade_is_under_way(herd):
         with attempt(herd, programs.postgres_bin(NEW), "--check") as rehearsal:
             wait_for("the rehearsal", lambda: sql(herd, "SELECT pid FROM pg_locks WHERE NOT granted", leader), 120)
             replacement = pgherd("ctl", "--dir", herd.directory, "replace", standby, "--force", check=False)
-            assert "a major upgrade is under way" in replacement.stderr
+            assert "a major upgrade is in progress" in replacement.stderr
             session.value("COMMIT; SELECT 1")
             passed, said = rehearsal.finish()
     assert passed, said
@@ -157,7 +157,7 @@ def test_readers_wait_and_a_restart_is_refused_until_a_cancelled_upgrade_has_gon
     with Gate(os.path.join(herd.directory, leader, "data"), "linked") as gate, readers(herd) as answers, attempt(herd, gated) as upgrading:
         gate.wait()
         restart = pgherd("ctl", "--dir", herd.directory, "restart", leader, "--force", check=False)
-        assert "Not during a major upgrade" in restart.stdout + restart.stderr
+        assert "Not allowed during a major upgrade" in restart.stdout + restart.stderr
         herd.ctl("upgrade", "--cancel")
         assert not upgrading.finish()[0]
     assert set(answers) == {FORMER}
@@ -174,7 +174,7 @@ def test_an_upgrade_under_writes_loses_nothing_and_copies_no_table(herd):
     writer = herd.writes(herd.dsn("pooler_port"), patience="10min")
 
     with readers(herd) as answers:
-        assert "is done" in upgrade(herd, "--force").stdout
+        assert "is complete" in upgrade(herd, "--force").stdout
 
     assert set(answers) == {FORMER, NEW}
     writer.wait_for_a_write()
@@ -193,7 +193,7 @@ def test_users_parameters_and_sequences_carry_over(herd):
     assert herd.psql(as_anna, settings) == "7MB|regress|88MB"
     assert int(sql(herd, "SELECT nextval('orders_id_seq')")) > 5000
     assert sql(herd, "SELECT n FROM cache") == "1"
-    wait_for("a good status", lambda: f"to {NEW} is done" in herd.ctl("status"), 120)
+    wait_for("a good status", lambda: f"to {NEW} is complete" in herd.ctl("status"), 120)
 
 
 def test_every_member_is_sound(herd):

@@ -144,7 +144,7 @@ def wait_for_status(site, *texts, well=False):
 
 def wait_for_the_end(site, **how):
     """Gives the version that `ctl status` names."""
-    return NEW if "is done" in wait_for_status(site, f"to {NEW} is done", f"the cluster stays on {FORMER}", **how) else FORMER
+    return NEW if f"to {NEW} is complete" in wait_for_status(site, f"to {NEW} is complete", f"the cluster stays on {FORMER}", **how) else FORMER
 
 
 def postmaster(data):
@@ -266,7 +266,7 @@ def interrupt(held, _):
 
 def no_start(held, name):
     held.gates[name].fail()
-    assert "cannot start PostgreSQL" in wait_for_status(held.site, "was given up")
+    assert "cannot start PostgreSQL" in wait_for_status(held.site, "was aborted")
 
 
 def helpers(held, _):

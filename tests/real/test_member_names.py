@@ -78,7 +78,7 @@ def test_a_stranger_that_copies_the_very_name_of_a_standby_is_reported_and_not_c
     name = leader.sql("select min(application_name) from pg_stat_replication")
     with stranger(leader, name, tmp_path):
         wait_for("the name to leave the set", lambda: name not in leader.sql("show synchronous_standby_names"), 10)
-        assert "no member" in leader.status()["needs_operator"]
+        assert "not a member" in leader.status()["needs_operator"]
         wait_for("the standby to hear of it", lambda: voters(cluster) == 1, 10)
     wait_for("the trouble to end", lambda: "needs_operator" not in leader.status(), 10)
 

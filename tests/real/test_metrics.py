@@ -221,7 +221,7 @@ def test_exporters_ask_for_tls_and_a_password_if_they_are_told_to(herd, targets)
     files = glob.glob(os.path.join(herd.directory, "**", "exporter-web.yml"), recursive=True)
     assert files and {os.stat(file).st_mode & 0o777 for file in files} == {0o600}, "the verifier is not for everybody"
     assert all(status(target) == 200 for target in targets["agents"]), "the agents understand both"
-    wait_for("probes that work without the password", lambda: not re.search("waits for P|fail", herd.ctl("status")))
+    wait_for("probes that work without the password", lambda: not re.search("waiting for P|are unavailable|fail", herd.ctl("status")))
     herd.ctl("edit-config", "--force", "--set", "pgherd.monitoring.password=$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW")
     for target in targets["postgresql"] + targets["pgbouncer"]:
         wait_for(f"the new password at {target}", lambda: status(target, login="prometheus:secret") == 200, 60)

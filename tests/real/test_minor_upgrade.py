@@ -77,7 +77,7 @@ def test_new_programs_wait_for_the_command_which_needs_one_switchover(herd):
     wait_for("the list to show it", lambda: [row.get("Pending restart reason") for row in herd.members().values()] == [shown] * 3)
     assert herd.seen_by(leader)["pending_restart_reason"] == REASON
     assert f'patroni_pending_restart{{scope="shop",name="{leader}"}} 1\n' in herd.get("metrics")
-    assert f"PostgreSQL {EARLIER} is running, and {LATER} is installed" in wait_for("a cluster that is well", lambda: herd.ctl("status"))
+    assert f"PostgreSQL {EARLIER} is running, but {LATER} is installed" in wait_for("a cluster that is well", lambda: herd.ctl("status"))
     steps = herd.ctl("upgrade", "--check").splitlines()[1:]
     assert [step.split()[0] for step in steps] == ["restart", "restart", "switch"] and f"for {leader} " in steps[-1]
     assert herd.try_ctl("upgrade").returncode != 0, "nobody has answered the question"
@@ -125,7 +125,7 @@ def test_programs_that_do_not_start_cost_one_standby_and_no_primary(herd):
     wait_for("all members to notice", lambda: len(herd.pending()) == 3)
 
     stopped = herd.try_ctl("upgrade", "--force")
-    assert stopped.returncode == 1 and "the upgrade has stopped, because it could not restart" in stopped.stderr
+    assert stopped.returncode == 1 and "the upgrade stopped because it could not restart" in stopped.stderr
     untouched = [name for name, pid in before.items() if os.path.exists(f"/proc/{pid}")]
     assert leader in untouched and len(untouched) == 2
 

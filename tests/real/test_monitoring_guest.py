@@ -90,8 +90,8 @@ def monitored(members=1, **parameters):
         herd.begin(members=members, monitoring=True, databases={"shop": {"owner": "shop"}}, users={"shop": {"rights": ["createdb"]}},
                    parameters={"fsync": "off", "log_line_prefix": "<%u> ", "shared_preload_libraries": "pg_stat_statements", **parameters})
         wait_for("a table", lambda: herd.sql("create table t as select 1 as a", database="shop") == "")
-        wait_for("probes that work", lambda: len(re.findall("PostgreSQL's metrics at", status := herd.ctl("status"))) == members
-                 and "waits for PostgreSQL" not in status)
+        wait_for("probes that work", lambda: len(re.findall("PostgreSQL metrics at", status := herd.ctl("status"))) == members
+                 and "waiting for PostgreSQL" not in status)
         yield herd
     finally:
         herd.close()

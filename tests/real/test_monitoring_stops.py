@@ -99,19 +99,19 @@ def restarted_with(option):
 
 
 def both(words):
-    return f"PostgreSQL's metrics at \\S+ fail: .*{words}.*PgBouncer's at \\S+ fail: .*{words}"
+    return f"PostgreSQL metrics at \\S+ are unavailable: .*{words}.*PgBouncer metrics at \\S+ are unavailable: .*{words}"
 
 
 WAYS = {
-    "both crash": (both_crash, both("does not run"), "oldest"),
-    "both hang": (both_hang, both("does not answer"), "oldest"),
-    "ports taken": (ports_taken(200), both("another program has the port"), "oldest"),
+    "both crash": (both_crash, both("is not running"), "oldest"),
+    "both hang": (both_hang, both("is not responding"), "oldest"),
+    "ports taken": (ports_taken(200), both("in use by another program"), "oldest"),
     "ports answer 500": (ports_taken(500), both("HTTP status 500"), None),
     "logins refused": (logins_refused, "pg_up is 0.*not permitted to log in.*pgbouncer_up is 0", "newest"),
     "pg_up is 0": (server_out_of_reach, "pg_up is 0.*too many connections", None),
-    "postgres_exporter crashes": (restarted_with("--no-such-option"), "exporter fails: it has ended with exit code", "newest"),
-    "postgres_exporter hangs": (lambda herd, ends: freeze(postgres_exporter(herd), ends), "exporter fails: no answer", "oldest"),
-    "postgres_exporter answers 500": (restarted_with("--extend.query-path={}/clash.yml"), "exporter fails: .*status 500", "newest"),
+    "postgres_exporter crashes": (restarted_with("--no-such-option"), "exporter failed: exited with exit code", "newest"),
+    "postgres_exporter hangs": (lambda herd, ends: freeze(postgres_exporter(herd), ends), "exporter failed: no response", "oldest"),
+    "postgres_exporter answers 500": (restarted_with("--extend.query-path={}/clash.yml"), "exporter failed: .*status 500", "newest"),
 }
 CASES = [(way, end) for way, (_, _, short) in WAYS.items() for end in programs.ENDS if soaks.LONG or end == short]
 
@@ -142,7 +142,7 @@ def seen():
         clusters = {case: monitored_cluster(ends, case[1]) for case in CASES}
         began, seen = {}, {}
         for herd in clusters.values():
-            wait_for("good probes", lambda herd=herd: re.fullmatch(r"[\w' ]+ at \S+, PgBouncer's at \S+", herd.duty("metrics")["text"]))
+            wait_for("good probes", lambda herd=herd: re.fullmatch(r"PostgreSQL metrics at \S+, PgBouncer metrics at \S+", herd.duty("metrics")["text"]))
         for case, herd in clusters.items():
             began[case] = time.monotonic()
             WAYS[case[0]][0](herd, ends)

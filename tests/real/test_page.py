@@ -38,14 +38,14 @@ def browser():
 
 def look(browser, member):
     browser.open(f"http://{member.host.address}:{member.rest_port}/ui")
-    wait_for("the page to know the cluster", lambda: "takes writes" in browser.text("#headline"), 20)
+    wait_for("the page to know the cluster", lambda: "accepts writes" in browser.text("#headline"), 20)
 
 
 def test_a_failover_is_seen_as_it_happens(cluster, browser):
     old = cluster.wait_healthy()
     writer = cluster.writes()
     look(browser, cluster.standbys()[0])
-    assert browser.text("#headline") == f"{old.name} takes writes."
+    assert browser.text("#headline") == f"{old.name} accepts writes."
     assert browser.bytes < 60_000, "all that was transferred"
     browser.run("window.notReloaded = true")
     # While its requests are held, only the stream of events can tell the page.
@@ -53,14 +53,14 @@ def test_a_failover_is_seen_as_it_happens(cluster, browser):
                 "  window.fetch = (...request) => held.then(() => send(...request)); }")
     old.kill_all()
     new = cluster.wait_leader(other_than=old)
-    wait_for("the page to tell who took over", lambda: browser.text("#headline") == f"{new.name} takes writes.", 10)
+    wait_for("the page to tell who took over", lambda: browser.text("#headline") == f"{new.name} accepts writes.", 10)
     browser.run("release()")
     wait_for("the page to tell why", lambda: f"{new.name} took over from {old.name}" in browser.text("#changes"), 10)
     assert browser.run("window.notReloaded") is True
     old.start()
     cluster.wait_healthy()
     wait_for("the page to show that all is well", lambda: browser.run("document.querySelector('#state').dataset.mood") == "good", 10)
-    wait_for("the page to know more, as the old primary is back", lambda: f"PostgreSQL of {old.name} were killed" in browser.text("#changes"), 10)
+    wait_for("the page to know more, as the old primary is back", lambda: f"PostgreSQL on {old.name} were killed" in browser.text("#changes"), 10)
     writer.finish()
 
 
@@ -77,7 +77,7 @@ def test_dates_have_their_zone_and_versions_lag_and_the_connection_string_are_tr
     wait_for("the lag of both standbys", lambda: len(re.findall(r"lag \d", browser.text("#members"))) == 2, 20)
     dsn = f"{browser.text('#dsn')} user=postgres password={PASSWORDS['postgres']}"
     assert subprocess.check_output(["psql", "-XAtc", "show port", dsn], text=True).strip() == leader.sql("show port")
-    assert "no backups" in browser.text("#backups")
+    assert "Backups are disabled" in browser.text("#backups")
 
 
 @pytest.mark.long
@@ -113,13 +113,13 @@ def test_a_switchover_by_keyboard_needs_the_password(cluster, browser):
     fill = "(form => { form.user.value = 'rest'; form.password.value = %r; form.password.focus() })(document.querySelector('#ask form'))"
     browser.run(fill % "wrong")
     browser.press("Enter", "\r")
-    wait_for("the refusal", lambda: "wrong" in browser.text("#ask-result"), 10)
+    wait_for("the refusal", lambda: "Incorrect user name or password" in browser.text("#ask-result"), 10)
     assert cluster.leader() is old
     browser.errors.clear()  # Chromium itself reports the 401
     browser.run(fill % PASSWORDS["rest"])
     browser.press("Enter", "\r")
     new = cluster.wait_leader(other_than=old)
-    wait_for("the page to follow", lambda: browser.text("#headline") == f"{new.name} takes writes.", 10)
+    wait_for("the page to follow", lambda: browser.text("#headline") == f"{new.name} accepts writes.", 10)
     wait_for("the question to be gone", lambda: not browser.run("document.querySelector('#ask').open"), 10)
 
 
@@ -136,7 +136,7 @@ def test_a_problem_of_another_member_is_shown_until_it_is_over(cluster, browser)
     leader, standby = cluster.wait_healthy(), cluster.standbys()[0]
     look(browser, leader)
     standby.sql("select pg_wal_replay_pause()")
-    wait_for("the problem", lambda: f"Replay is paused on {standby.name}" in browser.text("#problems"), 20)
+    wait_for("the problem", lambda: f"WAL replay is paused on {standby.name}" in browser.text("#problems"), 20)
     assert browser.run("document.querySelector('#state').dataset.mood") == "busy"
     standby.sql("select pg_wal_replay_resume()")
     wait_for("its end", lambda: browser.run("document.querySelector('#attention').hidden"), 20)

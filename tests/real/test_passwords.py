@@ -80,7 +80,7 @@ def test_a_changed_secret_counts_everywhere_without_a_restart_or_a_refused_login
 
     # One standby hears of it first. It connects anew meanwhile, and still gets in.
     cluster.secrets[first.name].write(passwords(2))
-    wait_for("the standby to have read it", lambda: "read " in first.log() and "again" in first.log())
+    wait_for("the standby to have read it", lambda: "reload: reloaded " in first.log())
     first.sql("select pg_terminate_backend(pid) from pg_stat_activity where backend_type = 'walreceiver'")
     wait_for("it to stream again", lambda: cluster.healthy(), 60)
     assert accepts(primary, "replicator", "replicator-1", replication=True)

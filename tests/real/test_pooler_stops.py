@@ -56,7 +56,7 @@ def test_each_way_shows():
         began, seen = {}, {}
         for way, herd in herds.items():
             herd.wait_served()
-            wait_for("that all is well", lambda herd=herd: "not tried" not in herd.ctl("status"))
+            wait_for("that all is well", lambda herd=herd: "not checked yet" not in herd.ctl("status"))
             began[way] = time.monotonic()
             WAYS[way][0](herd, ends)
 

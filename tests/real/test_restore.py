@@ -96,7 +96,7 @@ def test_each_moment_and_label_that_is_printed_is_a_target(repository):
         herd.sql("create table notes as select 'a' as note")
         herd.configure(pgherd__backup=into(repository))
         [backup] = herd.wait_backed_up().shown()
-        since, until = re.search(r"since (\S+) can be restored, up to (\S+)", herd.ctl("backups")).groups()
+        since, until = re.search(r"recoverable from (\S+), up to (\S+)", herd.ctl("backups")).groups()
         time.sleep(1)
         berlin = subprocess.run(["date", "+%a %b %e %T %Y Europe/Berlin"], env={"TZ": "Europe/Berlin"}, check=True, capture_output=True,
                                 text=True).stdout
@@ -104,8 +104,8 @@ def test_each_moment_and_label_that_is_printed_is_a_target(repository):
         note(herd, "b")
         for target in (backup["Backup"], backup["Ended"], since, until, berlin):
             assert restored(herd, target) == "a", target
-        assert "clocks in Europe/Berlin were changed" in refusal(herd, "2025-10-26 02:30 Europe/Berlin")
-        assert "does not know the zone" in refusal(herd, "2025-10-26 02:30 Europe/Atlantis")
+        assert "clock change in time zone Europe/Berlin" in refusal(herd, "2025-10-26 02:30 Europe/Berlin")
+        assert "Europe/Atlantis is not recognized" in refusal(herd, "2025-10-26 02:30 Europe/Atlantis")
     with heir(repository, backup["Backup"]) as new:
         assert notes(new) == "a"
 
@@ -150,7 +150,7 @@ def test_what_the_configuration_would_remove_again_is_named(herd):
     herd.configure(pgherd__databases={"shop": absent, "never": absent}, pgherd__users__clerk=absent)
     there = "select count(*) from (select datname from pg_database union select rolname from pg_roles) a where datname in ('shop', 'clerk')"
     wait_for("they are removed", lambda: herd.sql(there) == "0")
-    assert "`absent: true` of databases.shop and users.clerk," in refusal(herd, "before")
+    assert "`absent: true` for databases.shop and users.clerk," in refusal(herd, "before")
     herd.configure(pgherd__databases__shop=None, pgherd__users__clerk=None)
     herd.ctl("restore", "--force", "--to", "before")
     assert herd.sql(there) == "2"
@@ -202,11 +202,11 @@ def nothing_is_left(herd):
 def test_a_cancelled_order_changes_nothing_and_leaves_no_server(herd, repository, words, by):
     with held_in_its_recovery(herd, repository, *words) as (command, _):
         if by == "cancel":
-            assert f"{words[0]} on member-1: it was cancelled" in herd.ctl("cancel")
+            assert f"{words[0]} on member-1: cancelled" in herd.ctl("cancel")
         else:
             command.send_signal(signal.SIGINT)
         said = command.communicate(timeout=60)[0]
-    assert command.returncode == 1 and "it was cancelled, and has changed nothing" in said, said
+    assert command.returncode == 1 and "cancelled; nothing was changed" in said, said
     nothing_is_left(herd)
     assert notes(herd) == "late"
 
@@ -217,7 +217,7 @@ def test_a_restore_outlives_its_steward(herd, repository):
         mend()
         kill(herd.stewards())
         said = command.communicate(timeout=120)[0]
-    assert command.returncode == 0 and "the cluster is back at early" in said, said
+    assert command.returncode == 0 and "the cluster was restored to early" in said, said
     assert not any(processes.alive(pid) for pid in first)
     nothing_is_left(herd)
     assert notes(herd) == ""
@@ -230,7 +230,7 @@ def test_a_restore_whose_steward_dies_in_the_takeover_is_done_once(herd):
     wait_for("the takeover", lambda: not processes.alive(postmaster), every=0.005)
     kill(herd.stewards())
     said = command.communicate(timeout=120)[0]
-    assert command.returncode == 0 and "the cluster is back at early" in said, said
+    assert command.returncode == 0 and "the cluster was restored to early" in said, said
     assert notes(herd) == "" and len(list(herd.data().parent.glob("data.before-*"))) == 1
 
 
@@ -240,7 +240,7 @@ def test_a_restore_does_not_go_on_when_the_cluster_is_started_again(herd, reposi
         herd.stop()
     herd.start()
     [order] = wait_for("its end", lambda: [order for order in herd.duty()["orders"].values() if order["state"] == "failed"])
-    assert "PostgreSQL was restarted" in order["text"]
+    assert "interrupted by a restart of PostgreSQL" in order["text"]
     herd.wait_backed_up()
     nothing_is_left(herd)
     assert notes(herd) == "late"
@@ -265,7 +265,7 @@ def test_the_scratch_server_is_like_the_real_one_whatever_owners_have_set(reposi
         spooled = pathlib.Path(herd.directory, "member-1/steward/pgbackrest/spool/archive/shop/marker")
         wait_for("the archiver's spool", spooled.parent.exists)
         spooled.touch()
-        assert "is good" in herd.ctl("verify")
+        assert "verified; the test restore took" in herd.ctl("verify")
         assert spooled.exists(), "the scratch instance has emptied the spool of the live one"
     with heir(repository, "latest", parameters=parameters) as new:
         assert new.sql("select gid from pg_prepared_xacts") == "open"

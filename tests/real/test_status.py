@@ -51,7 +51,7 @@ def test_a_new_primary_takes_writes_when_the_switchover_is_answered(cluster):
 def test_a_standby_that_does_not_replay_gets_no_readers(cluster):
     leader, standby = cluster.leader(), cluster.standbys()[0]
     standby.sql("select pg_wal_replay_pause()")
-    wait_for("the status to fail", lambda: f"Replay is paused on {standby.name}" in problems(cluster), 20)
+    wait_for("the status to fail", lambda: f"WAL replay is paused on {standby.name}" in problems(cluster), 20)
     assert [standby.request("GET", path)[0] for path in ("/replica", "/readiness", "/liveness")] == [503, 503, 200]
     wait_for("the leader to know", lambda: counted(leader, "replay") == 1, 20)
     standby.sql("select pg_wal_replay_resume()")
@@ -68,7 +68,7 @@ def test_what_alter_system_sets_is_noticed(cluster):
     for member, setting in ((leader, "default_transaction_read_only = on"), (standby, "primary_slot_name = 'nowhere'")):
         member.sql(f"alter system set {setting}")
         member.sql("select pg_reload_conf()")
-    wait_for("the status to fail", lambda: f"{leader.name} refuses writes" in problems(cluster), 20)
+    wait_for("the status to fail", lambda: f"{leader.name} rejects writes" in problems(cluster), 20)
     leader.sql("alter system reset all")
     leader.sql("select pg_reload_conf()")
     wait_for("the slot to be put right", lambda: standby.sql("show primary_slot_name") == standby.name, 20)
@@ -78,7 +78,7 @@ def test_commits_that_wait_for_connected_standbys_fail_the_status(cluster):
     leader = cluster.leader()
     with user_faults.senders_stopped(leader):
         assert not takes_writes(cluster, leader)
-        wait_for("the status to fail", lambda: f"Commits on {leader.name} wait" in problems(cluster), 20)
+        wait_for("the status to fail", lambda: f"Commits on {leader.name} are waiting" in problems(cluster), 20)
 
 
 def test_members_are_missed_after_their_leases_and_until_they_are_forgotten(cluster):
@@ -86,13 +86,13 @@ def test_members_are_missed_after_their_leases_and_until_they_are_forgotten(clus
     first.kill_all()
     assert problems(cluster)
     wait_for("its record to end", lambda: counted(leader, "member_gone") == 1, 30)
-    assert "is gone" in problems(cluster)
+    assert "is missing" in problems(cluster)
     leader.request("PATCH", "/config", {"member_slots_ttl": 0, "members": 3})
     wait_for("only the number to tell", lambda: "has 2 of its 3 members" in problems(cluster), 30)
     leader.request("PATCH", "/config", {"members": 2})
     wait_for("a whole cluster of two", lambda: not problems(cluster), 30)
     second.kill_all()
-    wait_for("the status to miss the last standby", lambda: "no standby follows" in problems(cluster), 30)
+    wait_for("the status to miss the last standby", lambda: "no standby is replicating" in problems(cluster), 30)
     wait_for("it to say that commits wait", lambda: "Commits on" in problems(cluster), 30)
     for member in (first, second):
         member.start()

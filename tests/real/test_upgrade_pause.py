@@ -56,7 +56,7 @@ def test_standbys_write_their_buffers_before_and_many_statistics_are_restored_af
         wait_for("the replay", lambda: herd.sql(f"select replay_lsn >= '{position}' from pg_stat_replication") == "t")
         standby, = set(herd.ports) - {herd.leader()}
         with upgraded_without_statistics(herd) as gate:
-            wait_for("the steward to wait", lambda: "waits for the agent" in herd.duty("upgrade")["text"])
+            wait_for("the steward to wait", lambda: "waiting for the agent" in herd.duty("upgrade")["text"])
             gate.open()
             wait_until_finished(herd)
         assert herd.sql(STATISTICS, database=DATABASE) == before

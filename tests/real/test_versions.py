@@ -140,7 +140,7 @@ def test_the_newest_pgbackrest_makes_a_backup_that_is_verified(herd):
     assert "is complete" in herd.ctl("backup")
     [catalog] = glob.glob(os.path.join(herd.directory, "**", "backup.info"), recursive=True)
     assert is_version("pgbackrest", "newest", re.search(r'backrest-version="(.*)"', pathlib.Path(catalog).read_text()).group(1))
-    assert "is good" in herd.ctl("verify")
+    assert "verified; the test restore took" in herd.ctl("verify")
 
 
 def test_a_restore_undoes_a_mistake(herd):

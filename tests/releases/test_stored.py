@@ -64,7 +64,7 @@ def test_the_backups_are_listed_verified_and_restored(facts, up):
     then = facts["up"]
     assert [backup["Type"] for backup in then["backups"]] == ["full", "incremental"]
     wait_for("the backups, and how their verification went", lambda: begins_with(up.json("backups"), then["backups"]))
-    assert f"the backup {then['backups'][-1]['Backup']} is good" in up.ctl("verify")
+    assert f"backup {then['backups'][-1]['Backup']} verified;" in up.ctl("verify")
     up.ctl("restore", "--force", "--to", RESTORE_POINT)
     assert up.sql(ROWS) == then["rows_at_restore_point"] != then["rows"]
 

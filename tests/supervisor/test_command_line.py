@@ -236,7 +236,7 @@ def test_a_layer_that_is_no_text_is_refused(daemon):
     path = daemon.path("layer.yaml")
     with open(path, "wb") as file:
         file.write(b"services: {a: {override: replace, command: 'echo \xff'}}")
-    assert daemon.run("add", "label", path, check=1).stderr == f"error: cannot use {path} as a layer: it is no UTF-8 text\n"
+    assert daemon.run("add", "label", path, check=1).stderr == f"error: cannot use {path} as a layer: it is not valid UTF-8\n"
 
 
 def test_without_a_supervisor_the_socket_is_named(make):

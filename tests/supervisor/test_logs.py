@@ -138,7 +138,7 @@ def test_log_files_that_cannot_be_kept_are_said(make):
     daemon = make("--log-dir", "/proc/nothing", start=False)
     daemon.start(wait=False)
     assert daemon.wait(10) == 1
-    assert "cannot keep log files in /proc/nothing: " in daemon.said("stderr")
+    assert "cannot write log files in /proc/nothing: " in daemon.said("stderr")
 
 
 def test_a_follower_that_reads_nothing_hurts_nobody(daemon):
