@@ -110,7 +110,7 @@ def test_without_a_name_the_database_is_called_as_its_user_and_with_trust_nobody
         address = kubectl("get", "pod", "open", "--output=jsonpath={.status.podIP}")
         return once_there(kubectl, f"host={address} user=kim", "select current_database(), current_user", where="open")
     assert wait_for("a login", names, 60, hint=lambda: kubectl("logs", "open")) == "kim|kim"
-    assert "trust lets everybody in" in kubectl("logs", "open")
+    assert "trust allows anyone" in kubectl("logs", "open")
 
 
 def test_the_password_counts_over_tcp_and_stays_out_of_sight(kubectl):

@@ -187,7 +187,7 @@ def test_data_of_a_version_that_the_image_lacks_is_left_alone(single):
 
 
 def test_asking_for_a_version_that_the_image_lacks_makes_no_cluster(single):
-    assert "`postgres: 18`, and this image has only PostgreSQL 15." in single.start("15", postgres=18).last_words()
+    assert "`postgres: 18`, but this image has only PostgreSQL 15." in single.start("15", postgres=18).last_words()
 
 
 def test_older_version_of_an_image_with_extensions_that_were_compiled_for_it(single):

@@ -184,7 +184,7 @@ def test_a_failover_needs_no_operator_and_gets_its_event_afterwards(pg, kube):
     operated.scale_operator(kube, 1)
     (told,) = wait_for("an Event", lambda: [text for text in pg.events("Failover") if text not in known], hint=pg.story)
     # The explanation depends on whether the lost member is back, and can tell its side.
-    assert re.fullmatch(rf"{pg.wait_leader()} has taken over from {leader}\. .*{leader}.* No member took writes for [\d.]+ s\.", told)
+    assert re.fullmatch(rf"{pg.wait_leader()} has taken over from {leader}\. .*{leader}.* Writes were unavailable for [\d.]+ s\.", told)
     pg.wait_reason("Ready")
 
 

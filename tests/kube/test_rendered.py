@@ -72,7 +72,7 @@ def test_a_changed_spec_takes_effect_and_leaves_alone_what_was_set_by_hand(pg):
 
 def test_the_job_stays_and_says_why_a_spec_is_not_at_work(pg):
     render(pg, MORE_USERS, ("work_mem: 16MB", "work_mme: 16MB"))
-    wait_for("the reason", lambda: "is not at work" in (log := job_logs(pg)) and "work_mme" in log, 120, hint=lambda: job_logs(pg))
+    wait_for("the reason", lambda: "is not applied" in (log := job_logs(pg)) and "work_mme" in log, 120, hint=lambda: job_logs(pg))
     assert pg.psql("show work_mem") == "32MB"
     render(pg, MORE_USERS)
     wait_until_applied(pg)

@@ -124,7 +124,7 @@ def test_a_repository_that_was_away_gets_the_old_versions_last_wal_when_it_is_ba
         written = json.loads(seal.read_text())
         seal.write_text(json.dumps({**written, "home": "elsewhere"}))
         repository.chmod(0o755)
-        assert "stanza-upgrade` as the PostgreSQL user" in trouble(herd, "backup", "may be those of another copy")
+        assert "stanza-upgrade` as the PostgreSQL user" in trouble(herd, "backup", "may belong to another copy")
         seal.write_text(json.dumps({**written, "home": "/gone" + written["home"]}))
         herd.wait_backed_up()
         assert stanza(repository) == ["15-1", "18-2"] and not list(herd.data().parent.glob("data.unarchived-*"))

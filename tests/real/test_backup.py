@@ -100,8 +100,8 @@ def test_the_first_backup_needs_no_configuration(herd):
 
 
 @pytest.mark.parametrize("moment, why", [
-    ("2001-01-01T00:00:00Z", "the earliest that can be restored is"), ("2100-01-01T00:00:00Z", "in the future"),
-    ("2026-01-01 10:00:00", "needs a zone"), ("no_such_point", 'there is no "no_such_point" in the archived WAL')])
+    ("2001-01-01T00:00:00Z", "the earliest recovery target is"), ("2100-01-01T00:00:00Z", "in the future"),
+    ("2026-01-01 10:00:00", "needs a time zone"), ("no_such_point", 'there is no "no_such_point" in the archived WAL')])
 @pytest.mark.journey
 def test_a_moment_that_is_not_there_is_refused_while_the_cluster_serves_on(herd, moment, why):
     started = value(herd, "select pg_postmaster_start_time()")

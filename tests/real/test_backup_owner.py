@@ -52,7 +52,7 @@ def test_a_cluster_made_anew_does_not_count_its_predecessors_backups_and_another
     original.purge()
     before = files(repository)
     with cluster(backup=into(repository)) as herd, backed_up.folder() as other:
-        refuses(herd, "belongs to another cluster of this name")
+        refuses(herd, "belongs to another cluster with the same name")
         assert files(repository) == before
         herd.configure(pgherd__backup__repositories__far__path=str(other))
         goes_on(herd, other, "intruder,later")
@@ -118,7 +118,7 @@ def test_a_successor_on_another_machine_waits_until_the_original_has_been_silent
         seal.write_text(json.dumps({**json.loads(seal.read_text()), "home": "elsewhere", "written": iso(time.time() - 100)}))
         successor.configure(pgherd__backup=into(repository))
         said = successor.ctl("backup")
-        assert "if that one stays silent" in said and "is complete" in said
+        assert "if there are no further writes" in said and "is complete" in said
         goes_on(successor, repository, "before,later")
 
 

@@ -79,7 +79,7 @@ def test_wal_that_the_repository_has_lost_is_archived_again_or_a_new_backup_clos
         wait_for("a new backup", lambda: herd.look() or len(herd.shown()) == 2, every=1)
         assert herd.wait_backed_up().window()[0] > begins
         assert f"WAL file {lost} is missing" in herd.ctl("backups")
-        with pytest.raises(AssertionError, match=f"the WAL file {lost} is missing"):
+        with pytest.raises(AssertionError, match=f"WAL file {lost} is missing"):
             herd.ctl("restore", "--force", "--to", inside)
     with heir(repository, "latest") as new:
         assert count(new) == 2
@@ -93,7 +93,7 @@ def test_a_verification_uses_the_repository_alone_and_finds_wal_that_ends_too_ea
         wait_for("the window has it", lambda: herd.look() or herd.window()[1] > since, every=1)
         assert "verified; the test restore took" in herd.ctl("verify")
         archived(repository, files[1])[0].write_bytes(archived(repository, files[0])[0].read_bytes())
-        with pytest.raises(AssertionError, match="verification of backup .* failed: the recovery ended at .*damaged"):
+        with pytest.raises(AssertionError, match="verification of backup .* failed: recovery ended at .*corrupt"):
             herd.ctl("verify")
         assert herd.try_ctl("status").returncode != 0
 

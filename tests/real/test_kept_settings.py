@@ -142,7 +142,7 @@ def test_the_status_says_when_a_file_of_the_user_keeps_restrictions_out(herd):
         file.write("local all all trust\n")
 
     def said():
-        return "need lines in it" in pgherd("ctl", "--dir", herd.directory, "status", check=False).stdout
+        return "need entries in it" in pgherd("ctl", "--dir", herd.directory, "status", check=False).stdout
     herd.configure(postgresql__parameters={"hba_file": own}, pgherd__users__f={"from": ["::1"]})
     try:
         wait_for("the warning", said, 30)

@@ -104,14 +104,14 @@ def test_nothing_begins_without_consent_or_with_a_wrong_version(herd):
 
 def test_the_rehearsal_refuses_a_slot_that_would_be_lost(herd):
     sql(herd, "SELECT pg_create_physical_replication_slot('barman')")
-    assert 'the physical slot "barman" cannot follow' in refusal(herd, "--force")
+    assert 'physical slot "barman" cannot follow' in refusal(herd, "--force")
     sql(herd, "SELECT pg_drop_replication_slot('barman')")
 
 
 def test_the_rehearsal_refuses_a_parameter_that_is_gone(herd):
     herd.configure(postgresql__parameters__vacuum_defer_cleanup_age=5)
     wait_for("the parameter", lambda: sql(herd, "SHOW vacuum_defer_cleanup_age") == "5")
-    assert f"PostgreSQL {NEW} refuses the parameter vacuum_defer_cleanup_age" in refusal(herd, "--force")
+    assert f"PostgreSQL {NEW} rejects parameter vacuum_defer_cleanup_age" in refusal(herd, "--force")
     herd.configure(postgresql__parameters__vacuum_defer_cleanup_age=None)
     for name in herd.ports:
         wait_for("the default", lambda name=name: sql(herd, "SHOW vacuum_defer_cleanup_age", name) == "0")
@@ -121,7 +121,7 @@ def test_the_rehearsal_refuses_a_view_that_pg_upgrades_own_check_lets_through(he
     sql(herd, "CREATE VIEW checkpoints AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
     said = refusal(herd, "--force")
     sql(herd, "DROP VIEW checkpoints")
-    assert "does not accept the schema" in said
+    assert "rejects the schema" in said
     assert "checkpoints_timed" in said
     wait_until_tidy(herd)
 
@@ -131,7 +131,7 @@ def test_the_rehearsal_asks_for_a_later_release_if_the_new_version_is_behind_the
               "WHERE attrelid = 'later'::regclass AND attnum = 1")  # as 15.20 does by itself
     said = refusal(herd, "--force")
     sql(herd, "DROP TABLE later")
-    assert f"Install the newest minor release of PostgreSQL {NEW}" in said
+    assert f"Install the latest minor release of PostgreSQL {NEW}" in said
     wait_until_tidy(herd)
 
 

@@ -155,7 +155,7 @@ def test_a_directory_of_the_new_version_in_a_tablespace_is_left_alone(spread):
     said = refusal(spread, 16)
     upgrades.wait_until_tidy([member.data_dir for member in spread.members])
     os.rmdir(foreign)
-    assert "PG_16_202307071 exists already" in said
+    assert "PG_16_202307071 already exists" in said
 
 
 def test_tablespaces_and_wal_stay_on_their_volumes(spread):
@@ -228,8 +228,8 @@ def test_logical_replication_of_15_is_refused(debian):
     member.sql("CREATE SUBSCRIPTION prices CONNECTION 'host=/nowhere' PUBLICATION prices WITH (connect = false, slot_name = NONE)")
     said = refusal(debian, 18)
     member.sql("SELECT pg_drop_replication_slot('audit'); DROP SUBSCRIPTION prices")
-    assert 'The logical slot "audit" would be lost' in said
-    assert 'The subscription "prices" would forget' in said
+    assert 'Logical slot "audit" would be lost' in said
+    assert 'Subscription "prices" would lose its replication state' in said
 
 
 @pytest.mark.parametrize("parameter", ["shared_preload_libraries", "session_preload_libraries"])
@@ -249,7 +249,7 @@ def test_a_parameter_that_is_gone_is_named_with_its_file(debian):
     file.write_text("\nforce_parallel_mode = off\n")
     said = refusal(debian, 18)
     file.unlink()
-    assert "refuses the parameter force_parallel_mode" in said
+    assert "rejects parameter force_parallel_mode" in said
     assert f"{file}:2" in said
 
 
@@ -288,7 +288,7 @@ def nearly_full(volume):
 
 def test_a_volume_for_wal_without_room_is_refused(debian):
     with nearly_full(debian["a"].wal):
-        assert "pg_wal has 8 MB left, and the upgrade needs 64 MB" in refusal(debian, 18)
+        assert "pg_wal has 8 MB free, but the upgrade needs 64 MB" in refusal(debian, 18)
 
 
 def test_a_volume_for_wal_that_fills_up_ends_the_upgrade_and_gets_its_room_back(debian):
@@ -363,7 +363,7 @@ def test_a_logical_slot_and_its_subscriber_are_carried_over():
         for member in publisher.members:
             wait_for(f"the slot on {member.name}", lambda member=member: member.sql(has_slot), 180)
         publisher.wait_healthy(180)
-        assert "none is connected" in refusal(publisher, 18)
+        assert "no consumer is connected" in refusal(publisher, 18)
         target.sql("CREATE TABLE orders (id int PRIMARY KEY, note text)")
         target.sql(f"CREATE SUBSCRIPTION orders CONNECTION '{publisher.dsn()} target_session_attrs=read-write' PUBLICATION orders"
                    " WITH (create_slot = false)", timeout=120)

@@ -77,7 +77,7 @@ def test_a_parameter_that_fails_only_at_the_start_costs_one_restart(cluster):
     wait_for("the restart to be pending", lambda: "shared_buffers" in
              primary.status().get("pending_restart_reason", {}), 30)
     status, answer = primary.request("POST", "/restart", {})
-    assert status == 503 and "former settings" in answer, answer
+    assert status == 503 and "previous settings" in answer, answer
     wait_for("the member to tell it", lambda: "shared_buffers" in primary.status().get("parameters_not_in_force", {}), 30)
     wait_for("the primary to run again", lambda: primary.status()["state"] == "running", 30)
     assert cluster.leader() is primary and primary.sql("select pg_postmaster_start_time()") != started

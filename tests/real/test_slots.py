@@ -266,7 +266,7 @@ def test_the_only_standby_of_a_strict_cluster_is_not_restarted_and_a_slot_that_i
         wait_for("the standby's trouble", lambda: "second" in trouble(standby), 30)
         leader.kill_all()
         assert cluster.wait_leader(other_than=leader) is standby
-        wait_for("the slot to be made anew", lambda: slot(standby, "second") and "made anew" in trouble(standby), 30)
+        wait_for("the slot to be made anew", lambda: slot(standby, "second") and "was re-created" in trouble(standby), 30)
         assert "second" in trouble(standby)
         assert "first" not in trouble(standby)
         standby.sql("SELECT pg_drop_replication_slot('second')")
