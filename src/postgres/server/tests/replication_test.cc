@@ -205,6 +205,17 @@ TEST_F(ReplicationTest, LeavesAnIncompleteDirectoryWhenACloneFails) {
     EXPECT_EQ(content(one.data_dir() + ".failed/letter.txt"), "dear");
 }
 
+TEST_F(ReplicationTest, ClonesWithoutItsSlotFromAServerThatSpeaksGerman) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    one.config().postgres.parameters["lc_messages"] = "C.UTF-8";  // which follows LANGUAGE
+    one.postgres().reconfigure(one.config());
+    ::setenv("LANGUAGE", "de", 1);
+    const Status made = one.bootstrap();
+    ::unsetenv("LANGUAGE");
+    ASSERT_DONE(made);
+    ASSERT_DONE(two.clone(one.upstream("missing")));
+}
+
 // Of a brain that was killed: pg_basebackup ends with it, and the part of it that receives WAL does not.
 // It keeps the slot, for which the standby would wait for ever.
 TEST_F(ReplicationTest, EndsWhatAnInterruptedCloneHasLeftRunning) {
