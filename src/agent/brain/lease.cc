@@ -246,7 +246,7 @@ void Lease::take(Expectation expect) {
                 renewed(valid_until_ - granted_ttl_, granted_ttl_);
                 last_sent_ = Instant{};  // the lease may end soon, so it is renewed at once
             } else if (result.error().code == ErrorCode::conflict) {
-                log_.info("lock-race-lost", "another member acquired it first");
+                log_.info("lock-race-lost", "another member acquired the leader lock first");
             } else if (result.error().code == ErrorCode::not_found) {
                 ended(id);
             } else {

@@ -190,7 +190,7 @@ Result<Duration> parse_keep_alive(const JsonObject& message) {
     // Only etcd itself may say that a lease has ended.
     if (!result) return fail(ErrorCode::unavailable, "invalid response from etcd: no result");
     const std::int64_t seconds = number_in(*result, "TTL");
-    if (seconds <= 0) return fail(ErrorCode::not_found, "cannot renew the lease: it has expired");
+    if (seconds <= 0) return fail(ErrorCode::not_found, "cannot keep the lease alive: it has expired");
     return Duration(std::chrono::seconds(seconds));
 }
 

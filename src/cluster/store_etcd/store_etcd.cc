@@ -120,7 +120,7 @@ void EtcdStore::grant(Duration ttl, Instant deadline, Done<LeaseId> done) {
 
 void EtcdStore::keep(LeaseId lease, Instant deadline, Done<Duration> done) {
     write<Duration>("/lease/keepalive", lease_message(lease), Repeat::harmless, deadline,
-                    "cannot renew the lease", parse_keep_alive, std::move(done));
+                    "cannot keep the lease alive", parse_keep_alive, std::move(done));
 }
 
 void EtcdStore::revoke(LeaseId lease, Instant deadline, Done<void> done) {

@@ -330,7 +330,7 @@ void KubeStore::grant(Duration ttl, Instant deadline, Done<LeaseId> done) {
 
 void KubeStore::keep(LeaseId lease, Instant deadline, Done<Duration> done) {
     auto work = [this, lease, deadline] { return leases_.keep(lease, deadline); };
-    run<Duration>("cannot renew the lease", std::move(work), std::move(done));
+    run<Duration>("cannot keep the lease alive", std::move(work), std::move(done));
 }
 
 asio::awaitable<Status> KubeStore::end_lease(LeaseId lease, Instant deadline) {

@@ -61,7 +61,7 @@ TEST(RestUpgrade, OnlyAWholeClusterOfPgherdBeginsOne) {
         {"c2 runs Patroni", [](ClusterView& view) { view.members[MemberName("c2")].build.reset(); }},
         {"c3 is not streaming",
          [](ClusterView& view) { view.members[MemberName("c3")].replication_state = ""; }},
-        {"c4 is gone", [](ClusterView& view) { view.sync.standbys = {MemberName("c4")}; }}};
+        {"c4 is missing", [](ClusterView& view) { view.sync.standbys = {MemberName("c4")}; }}};
     for (const auto& [words, change] : cases) EXPECT_TRUE(refusal(change).contains(words)) << words;
 }
 

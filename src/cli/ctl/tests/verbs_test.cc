@@ -133,7 +133,7 @@ TEST_F(Verbs, StatusForProgramsHasAMemberInEveryRow) {
     make_whole([](const Member&) { return answer(404, "not found"); });
     standby_says = R"("state":"stopped","role":"replica")";
     EXPECT_EQ(run({"status", "--format", "json"}), 1);
-    EXPECT_TRUE(printed(R"({"Member":"a","Duty":"cluster","State":"failing","Text":"Nobody could)"))
+    EXPECT_TRUE(printed(R"({"Member":"a","Duty":"cluster","State":"failing","Text":"No member can)"))
         << terminal.printed;
     remote.records.clear();
     EXPECT_EQ(run({"status", "--format", "json"}), 1);

@@ -14,7 +14,7 @@ TEST(Exposition, HasOneHeadForEachFamily) {
     out.flag("pgherd_leader", true);
     out.comment("said");
     EXPECT_EQ(out.take(),
-              "# HELP pgherd_decisions_total How often each rule became the one that decides.\n"
+              "# HELP pgherd_decisions_total Number of times each rule became the deciding rule.\n"
               "# TYPE pgherd_decisions_total counter\n"
               "pgherd_decisions_total{rule=\"x\"} 1\npgherd_decisions_total{rule=\"y\",more=\"z\"} 2\n"
               "# HELP pgherd_leader 1 if this member holds the leader lock and its lease has not expired.\n"
