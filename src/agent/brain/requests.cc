@@ -65,10 +65,7 @@ void Requests::put_config(JsonObject document, Answer answer) {
 void Requests::check_config(JsonObject document, Answer answer) {
     auto understood = parse_dynamic_config(document);
     if (!understood) return answer({400, "invalid configuration: " + understood.error().message});
-    const Json* wanted = document.if_contains("pgherd");
-    const Json* present = state_.seen.config.document.if_contains("pgherd");
-    const bool as_before = wanted && present && *wanted == *present;
-    if (const Status care = check_new_care(document, state_.seen.config.document); !care && !as_before)
+    if (const Status care = check_new_care(document, state_.seen.config.document); !care)
         return answer({400, "invalid configuration: " + care.error().message});
     auto changed = std::move(understood->parameters);
     for (const auto& [name, value] : state_.seen.config.parameters)

@@ -266,6 +266,21 @@ void check_new(const Care& care, const Section& section) {
         check_pooler_settings(care.pooler, section.section("pooler").section("settings"));
 }
 
+// Patroni ignores unknown keys, so `tls.required` in place of `pgherd.tls.required` would silently do
+// nothing.
+void refuse_keys_of_a_spec(const Section& top) {
+    const auto refuse = [&](std::string_view key, std::string_view meant) {
+        if (top.has(key)) top.mistake(key, fmt::format("has no effect here; did you mean \"{}\"?", meant));
+    };
+    const auto refuse_care = [&](std::string_view key, const auto&...) {
+        refuse(key, fmt::format("pgherd.{}", key));
+    };
+    Care care;
+    form(refuse_care, care);
+    refuse("parameters", "postgresql.parameters");
+    refuse("synchronous", "synchronous_mode");
+}
+
 // The mistakes of a configuration that is about to be written, one in each line.
 std::vector<std::string> new_mistakes(const JsonObject& config) {
     Mistakes mistakes;
@@ -274,6 +289,7 @@ std::vector<std::string> new_mistakes(const JsonObject& config) {
     Reader::read_form(top.section("pgherd"), care);
     check_new(care, top.section("pgherd"));
     check_access_rules(top.section("postgresql"));
+    refuse_keys_of_a_spec(top);
     const Status all = mistakes.all();
     return all ? std::vector<std::string>() : split(all.error().message, '\n');
 }
@@ -334,7 +350,9 @@ Result<Care> read_care(const JsonObject& config) {
 }
 
 Status check_new_care(const JsonObject& config, const JsonObject& before) {
-    PGHERD_CHECK(read_care(config));
+    const Json* wanted = config.if_contains("pgherd");
+    const Json* present = before.if_contains("pgherd");
+    if (!wanted || !present || *wanted != *present) PGHERD_CHECK(read_care(config));
     const std::vector<std::string> mistakes = new_mistakes(config);
     if (mistakes.empty()) return {};
     const std::vector<std::string> known = new_mistakes(before);

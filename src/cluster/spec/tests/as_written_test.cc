@@ -69,7 +69,8 @@ TEST(SpecAsWritten, HasSchedulesAsCronTakesThem) {
 
 TEST(NewConfiguration, IsRefusedForWhatAStoredOneMayKeep) {
     for (const char* yaml :
-         {"pgherd: {backup: {queue: 4}}", "pgherd: {tls: {lifetime: 90}}", "pgherd: {users: {pgbouncer: {}}}",
+         {"tls: {required: true}", "parameters: {work_mem: 8MB}", "pgherd: {backup: {queue: 4}}",
+          "pgherd: {tls: {lifetime: 90}}", "pgherd: {users: {pgbouncer: {}}}",
           "pgherd: {users: {a: {password: 'SCRAM-SHA-256$4096:abc'}}}",
           "pgherd: {monitoring: {password: $2y$04$abc}}", R"(pgherd: {databases: {"a\rb": {}}})",
           R"(pgherd: {backup: {repositories: {a: {path: "/b\nc=7"}}}})",
