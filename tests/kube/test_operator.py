@@ -78,7 +78,8 @@ def test_a_standby_that_streams_but_cannot_reach_the_leaders_agent_is_not_health
     node = pg.node_of(standby)
     node.net.drop("out", f"ip saddr {source} ip daddr {target} tcp dport 8008")
     try:
-        wait_for("its complaint", lambda: f"{standby} is not receiving heartbeats from the leader" in pg.condition("Healthy")["message"], hint=pg.story)
+        wait_for("its complaint",
+                 lambda: f"{standby} is not receiving heartbeats from the leader" in pg.condition("Healthy")["message"], hint=pg.story)
     finally:
         node.heal()
     pg.wait_reason("Ready")

@@ -114,7 +114,8 @@ def test_an_instance_of_initdb_is_adopted_where_it_is(site):
     adopt = f"{CTL} adopt /var/lib/mine/data --network 10.0.0.0/24 --force"
     db1.run(f"{adopt}; {adopt}; systemctl enable --now pgherd")
     wait_for("the setting", lambda: db1.run(f"{CTL} psql -XAtwc 'show work_mem'").stdout == "77MB\n", 120)
-    wait_for("the report of the replaced password", lambda: "differs from the configured one" in db1.run(f"{CTL} status", check=False).stdout)
+    wait_for("the report of the replaced password",
+             lambda: "differs from the configured one" in db1.run(f"{CTL} status", check=False).stdout)
     db1.run(f"{CTL} reload --force")
     wait_for("a good status", lambda: db1.run(f"{CTL} status"))
     assert "already managed by pgherd or Patroni" in db1.run(adopt, check=False).stderr

@@ -144,7 +144,8 @@ def wait_for_status(site, *texts, well=False):
 
 def wait_for_the_end(site, **how):
     """Gives the version that `ctl status` names."""
-    return NEW if f"to {NEW} is complete" in wait_for_status(site, f"to {NEW} is complete", f"the cluster stays on {FORMER}", **how) else FORMER
+    complete = f"to {NEW} is complete"
+    return NEW if complete in wait_for_status(site, complete, f"the cluster stays on {FORMER}", **how) else FORMER
 
 
 def postmaster(data):

@@ -142,7 +142,8 @@ def seen():
         clusters = {case: monitored_cluster(ends, case[1]) for case in CASES}
         began, seen = {}, {}
         for herd in clusters.values():
-            wait_for("good probes", lambda herd=herd: re.fullmatch(r"PostgreSQL metrics at \S+, PgBouncer metrics at \S+", herd.duty("metrics")["text"]))
+            wait_for("good probes", lambda herd=herd: re.fullmatch(r"PostgreSQL metrics at \S+, PgBouncer metrics at \S+",
+                                                                    herd.duty("metrics")["text"]))
         for case, herd in clusters.items():
             began[case] = time.monotonic()
             WAYS[case[0]][0](herd, ends)

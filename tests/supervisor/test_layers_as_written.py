@@ -29,6 +29,7 @@ def test_a_layer_from_windows_with_merges_in_merges_is_read(daemon):
 
 def test_a_new_layer_is_refused_with_the_cause(daemon):
     large = f"summary: &s {'x' * 100_000}\nservices: {{a: {{override: replace, command: x, after: [{'*s,' * 100}]}}}}"
-    for layer, cause in [("summary: 'one\n" + LAYER, "unterminated quoted string"), (large, "too large"), (LAYER.replace("  ", "\t"), "a tab")]:
+    for layer, cause in [("summary: 'one\n" + LAYER, "unterminated quoted string"), (large, "too large"),
+                         (LAYER.replace("  ", "\t"), "a tab")]:
         answer = daemon.post("/v1/layers", {"action": "add", "label": "a", "format": "yaml", "layer": layer})
         assert answer.status == 400 and cause in answer.result["message"]
