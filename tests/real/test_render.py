@@ -53,7 +53,7 @@ def test_a_backup_reads_the_files_of_the_other_machine(machines):
     """Machines that are known by their addresses, with certificates of pgherd's authority."""
     def backs_up():
         said = machines[0].run("pgherd", "ctl", "-c", "/etc/pgherd/agent.yml", "backup")
-        return "is complete" in said and "backup of the primary" not in said
+        return "is complete" in said and "backup from the primary" not in said
     wait_for("the standby lends its files", backs_up, 60)
 
 

@@ -33,11 +33,14 @@ bool claims_to_lead(Role role) {
     return role == Role::primary || role == Role::promoted || role == Role::standby_leader;
 }
 
-Problem not_running(Kind kind, const Member& member) {
+Problem not_running(Kind kind, const Member& member, const DynamicConfig& config) {
+    const std::string& name = member.name.text();
     return {
         kind, member.name,
-        fmt::format("{} is not running: its state is \"{}\".", member.name.text(), to_string(member.state)),
-        "See its log for details."};
+        fmt::format("{} is not running: its state is \"{}\".", name, to_string(member.state)),
+        config.pause
+            ? fmt::format("A paused cluster starts no server. Run `pgherd ctl restart {}`, or resume.", name)
+            : "This is normal for a moment during a restart or a restore. If it persists, see its log."};
 }
 
 std::optional<Problem> holding_upgrade(const ClusterView& view) {
@@ -174,7 +177,7 @@ class Inspection {
         const std::string& name = member.name.text();
         const Ailment ailment = ailment_in(member);
         if (!member.running())
-            problems_.push_back(not_running(Kind::member_down, member));
+            problems_.push_back(not_running(Kind::member_down, member, config_));
         else if (member.role == Role::primary)
             add(Kind::member_down, member.name,
                 fmt::format("{} is running as a primary, but is not the leader.", name),
@@ -317,7 +320,7 @@ std::optional<Problem> why_no_writes(const ClusterView& view) {
         return Problem{Kind::no_writes, name,
                        name.text() + " holds the leader lock, but has no member record in the store.",
                        "If this persists, check its agent."};
-    if (!leader->running()) return not_running(Kind::no_writes, *leader);
+    if (!leader->running()) return not_running(Kind::no_writes, *leader, config_of(view));
     Ailment ailment = ailment_in(*leader);
     if (config_of(view).standby_cluster) {
         if (leader->role != Role::standby_leader)

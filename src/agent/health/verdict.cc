@@ -22,8 +22,8 @@ struct UsualHint {
 };
 // For a duty that fails and gives no hint itself. Those that are not here refer to the steward's log.
 constexpr auto kUsualHints = std::to_array<UsualHint>({
-    {"accounts", "Correct the databases and users in the cluster spec, or the object named in the message."},
-    {"backup", "Fix the cause, and then run `pgherd ctl backup`."},
+    {"accounts", "Correct the configured databases and users, or the object named in the message."},
+    {"backup", "Check that the repository is reachable and writable, and then run `pgherd ctl backup`."},
     {"certificates", "Check the certificate files and the `tls` section of the cluster spec."},
     {"collations", "Rebuild the affected indexes with the script written by the primary's steward."},
     {"configuration", "Correct the `pgherd` section with `pgherd ctl edit-config`."},
@@ -100,7 +100,7 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
             pending.push_back(name);
     if (!pending.empty())
         add("parameters", Level::warning, "restart pending for " + join(pending, ", "),
-            "Run `pgherd ctl restart --rolling`, unless `pgherd ctl operations` shows one in progress.");
+            "Run `pgherd ctl restart --rolling`, unless pgherd restarts the members automatically.");
 }
 
 std::string describe_healthy(const ClusterView& view) {

@@ -11,11 +11,8 @@ Result<api::Operation> ordered_operation(Context& context, const ClusterView& vi
     const std::vector<api::Operation> all = list_operations(context, view);
     const auto found = std::ranges::find(all, id, &api::Operation::id);
     if (found == all.end())
-        return fail(ErrorCode::not_found,
-                    fmt::format("operation \"{}\" does not exist; see `pgherd ctl operations`", id));
-    if (found->automatic)
-        return fail(
-            fmt::format("this {} is automatic, and cannot be followed or cancelled", to_string(found->kind)));
+        return invalid(fmt::format("operation \"{}\" does not exist; see `pgherd ctl operations`", id));
+    if (found->automatic) return fail("an automatic operation cannot be followed or cancelled");
     return *found;
 }
 
@@ -37,7 +34,7 @@ struct OperationsOptions {
 Status operations(Context& context, const OperationsOptions& options) {
     PGHERD_TRY(const Loaded loaded, context.remote.load());
     if (!options.follow.empty()) return follow(context, loaded.view, options.follow);
-    Table table{.columns = {{"ID"}, {"Kind"}, {"Member"}, {"State"}, {"Began"}, {"Text"}}};
+    Table table{.columns = {{"ID"}, {"Kind"}, {"Member"}, {"State"}, {"Started"}, {"Text"}}};
     for (const api::Operation& operation : list_operations(context, loaded.view))
         table.rows.push_back({Json(operation.id), Json(to_string(operation.kind)), Json(operation.member),
                               Json(to_string(operation.state)), Json(to_seconds(operation.began)),
@@ -77,7 +74,7 @@ Status cancel(Context& context, const std::string& id) {
     std::erase_if(orders, [](const api::Operation& operation) {
         return !operation.open() || operation.automatic || api::duty_of(operation.kind).empty();
     });
-    if (orders.empty()) context.say("No backup, verification or restore has been requested");
+    if (orders.empty()) context.say("Nothing to cancel");
     // Otherwise a waiting order would begin when the one before it has been cancelled.
     std::ranges::sort(orders, {}, &api::Operation::state);
     for (const api::Operation& operation : orders) PGHERD_CHECK(cancel_one(context, loaded.view, operation));
@@ -104,6 +101,9 @@ void add_cancel(CommandLine& line) {
     VerbLine verb = line.verb(
         "cancel", "Cancel a backup, a verification, or a restore that has not yet replaced the data");
     verb.text("--id", *id, "Only this operation, which may also be a major upgrade", "ID");
+    verb.examples(
+        "  pgherd ctl cancel                         cancels all that were requested\n"
+        "  pgherd ctl cancel --id 1a2b3c4d5e6-4242   cancels one from `pgherd ctl operations`\n");
     verb.runs([id](Context& context) { return cancel(context, *id); });
 }
 

@@ -66,8 +66,8 @@ std::string failed_start(const Evidence& e) {
 
 std::string ended_by_an_operator(const Evidence& e) {
     const bool scheduled = decided(e.old, {"request-waits-for-its-time"}) != nullptr;
-    return fmt::format("An administrator requested a switchover from {} to {}{}.", e.from, e.to,
-                       scheduled ? ", at a scheduled time" : "");
+    return fmt::format("A switchover from {} to {} was requested{}.", e.from, e.to,
+                       scheduled ? " for a scheduled time" : "");
 }
 
 std::string machine_or_processes(const Evidence& e) {
@@ -112,9 +112,7 @@ constexpr Row kCauses[] = {
      }},
 
     {"restart", [](const Evidence& e) { return decided(e.old, {"restart-requested"}) != nullptr; },
-     [](const Evidence& e) {
-         return fmt::format("An administrator requested a restart of PostgreSQL on {}.", e.from);
-     }},
+     [](const Evidence& e) { return fmt::format("A restart of PostgreSQL on {} was requested.", e.from); }},
 
     {"agent-stopped",
      [](const Evidence& e) {

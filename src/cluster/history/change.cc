@@ -177,6 +177,10 @@ const Note* known_as_primary(const Window& window) {
     return found == window.notes.end() ? nullptr : &*found;
 }
 
+bool is_planned(std::string_view cause) {
+    return cause == "switchover" || cause == "disk-full" || cause == "agent-stopped";
+}
+
 std::vector<Phase> phases(const Window& window, WallTime end, const std::string& cause) {
     const std::string& to = window.now.member;
     const WallTime at = window.now.time;
@@ -190,17 +194,17 @@ std::vector<Phase> phases(const Window& window, WallTime end, const std::string&
     const Note* fenced = window.first(kDecision, to, taken ? taken->time : end, [](const Note& note) {
         return text_in(note.fields, "rule") == "promote";
     });
-    const bool planned = cause == "switchover" || cause == "disk-full" || cause == "agent-stopped";
+    const bool planned = is_planned(cause);
     const std::tuple<const char*, std::string, const Note*> steps[] = {
         {"notice",
-         missed    ? "until it was confirmed that no member could reach " + window.from + " any more"
+         missed    ? "the members confirmed that none of them could reach " + window.from
          : planned ? window.from + " shut down cleanly and released the lock"
-                   : "until the lease of " + window.from + " expired or was released",
+                   : "the lease of " + window.from + " expired or was released",
          noticed},
         {"choose", "the other members compared positions, and " + to + " acquired the lock", taken},
-        {"fence", "until " + window.from + " could no longer acknowledge writes", fenced},
+        {"fence", to + " waited until " + window.from + " could no longer commit", fenced},
         {"promote", "PostgreSQL on " + to + " was promoted and accepted writes", &window.now},
-        {"route", "later, poolers and Services routed clients to it", known_as_primary(window)}};
+        {"route", "poolers and Services routed clients to " + to, known_as_primary(window)}};
     std::vector<Phase> all;
     WallTime last = end;
     for (const auto& [name, text, note] : steps) {
@@ -222,14 +226,16 @@ std::string compare(const JsonObject& answer, std::int64_t own, const std::strin
                        missing > 0 ? "less" : "more", to);
 }
 
-std::vector<Answer> answers(const Window& window) {
+// A leader that has handed over is expected to be down.
+std::vector<Answer> answers(const Window& window, std::string_view cause) {
     const Note* race = window.first(kDecision, window.now.member, window.since, [](const Note& note) {
         return text_in(note.fields, "rule") == "take-the-lock";
     });
     std::vector<Answer> all;
     if (!race) return all;
     for (const auto& [name, answer] : object_or_empty(race->fields, "asked"))
-        if (answer.is_object())
+        if (answer.is_object() &&
+            (name != window.from || !is_planned(cause) || flag_in(answer.as_object(), "answers")))
             all.push_back(
                 {name, compare(answer.as_object(), number_in(race->fields, "position"), window.now.member)});
     return all;
@@ -243,7 +249,7 @@ Change change(const Window& window) {
     if (!window.from.empty()) {
         change.without_primary = window.now.time - end;
         change.phases = phases(window, end, cause);
-        change.asked = answers(window);
+        change.asked = answers(window, cause);
     }
     change.cause = std::move(cause);
     change.text = std::move(text);

@@ -199,11 +199,11 @@ Step change_leader(const Facts& facts, const Member& leader) {
     if (in_place) return change(leader, leader, facts);
     const Member* successor = successor_of_leader(facts);
     if (!successor) return wait("no standby can take over from {}", leader.name);
-    return {
-        .action = Action::switchover,
-        .text = fmt::format("switch over to {}, for {} {}", successor->name, leader.name, purpose_of(leader)),
-        .member = leader.name,
-        .successor = successor->name};
+    return {.action = Action::switchover,
+            .text = fmt::format("switch over to {}, as {} has {}", successor->name, leader.name,
+                                purpose_of(leader)),
+            .member = leader.name,
+            .successor = successor->name};
 }
 
 // As if the step had succeeded.

@@ -336,7 +336,7 @@ Report BackupDuty::report() const {
         report.warning = true;
         report.hint = "Wait for the first backup; `pgherd ctl operations` shows its progress.";
     }
-    if (care::any_is_usable(archive_->repositories()) || window_) troubles.insert(troubles.begin(), state);
+    if (care::any_is_usable(archive_->repositories()) || window_) troubles.push_back(state);
     for (const std::string& former : former_summaries(archive_->repositories())) troubles.push_back(former);
     report.text = join(troubles, "; ");
     return report;

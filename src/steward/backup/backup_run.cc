@@ -58,8 +58,8 @@ Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBacku
     const std::string what = fmt::format("{} backup", care::to_string(backup.kind));
     const auto standby = (co_await source_.find(now)).value_or(std::nullopt);
     const std::string from = standby ? standby->name : "the primary";
-    tools_.log.info("backup", fmt::format("starting {} of {}: {}", what, from, backup.why));
-    progress_(what + " of " + from);
+    tools_.log.info("backup", fmt::format("starting {} from {}: {}", what, from, backup.why));
+    progress_(what + " from " + from);
     const Status made =
         co_await read_files(repository, backup.kind, standby ? standby->options : std::vector<std::string>{});
     if (made) co_return made;

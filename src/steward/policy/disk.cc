@@ -98,7 +98,8 @@ std::string describe(const Volume& volume) {
     if (volume.free < kFull) return text + fmt::format("the volume of {} is full", rounded(volume.size));
     const auto percent = volume.free * 100 / std::max<std::int64_t>(volume.size, 1);
     text += fmt::format("{} % of {} free", percent >= 20 ? percent / 10 * 10 : percent, rounded(volume.size));
-    if (volume.full_in && *volume.full_in <= 24h) text += fmt::format(", full {}", soon(*volume.full_in));
+    if (volume.full_in && *volume.full_in <= 24h)
+        text += fmt::format(", full {} at the current rate", soon(*volume.full_in));
     return text;
 }
 

@@ -134,7 +134,8 @@ class PoolerDuty : public Duty {
             return fmt::format("routes to {}{}", now.primary.value_or("no member"),
                                probe_.has_passed() ? "" : " (not checked yet)");
         const std::string& why = session_.trouble();
-        return fmt::format("client connections are paused ({}){}", rule, why.empty() ? "" : ": " + why);
+        return fmt::format("client connections are paused until a primary accepts writes ({}){}", rule,
+                           why.empty() ? "" : ": " + why);
     }
     Duration next_look() const {
         const bool awaits_login =

@@ -173,6 +173,13 @@ const Case kCases[] = {
 };
 // clang-format on
 
+TEST(Judgement, SaysHowToStartAServerDuringAPause) {
+    World world;
+    world.member("b").state = MemberState::stopped;
+    world.config().pause = true;
+    EXPECT_TRUE(judge(world.view, {}).front().hint.contains("`pgherd ctl restart b`"));
+}
+
 TEST(Judgement, NamesEveryProblemAndNoOther) {
     for (const Case& one : kCases) {
         World world;
