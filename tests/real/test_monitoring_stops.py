@@ -164,6 +164,6 @@ def test_it_shows(seen, way, end):
     shown = seen[way, end]
     assert isinstance(shown, Seen), shown
     print(f"{way}, {end}: after {shown.after:.0f} s")
-    assert re.search("! metrics .*" + WAYS[way][1], " ".join(shown.status.split())), shown.status
+    assert re.search("metrics FAILED .*" + WAYS[way][1], " ".join(shown.status.split())), shown.status
     assert re.search(r'pgherd_steward_duty_failures\{.*duty="metrics".*\} [1-9]', shown.metrics)
     assert not soaks.LONG or shown.after <= 60
