@@ -15,7 +15,7 @@ INTRODUCTION = f"""\
 # Command line
 
 This page is generated from the `--help` of every command. Notes that several subcommands share are shown once.
-A *DOCUMENT* is a [cluster spec](cluster-spec.md).
+A *SPEC* is a [cluster spec](cluster-spec.md).
 
 Under the names `patronictl`, `pebble` and `prometheus-pgbouncer-exporter`, for example through a symbolic link,
 the program acts as `pgherd ctl`, `pgherd supervisor` and `pgherd exporter`.

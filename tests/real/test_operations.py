@@ -40,7 +40,7 @@ def checks_seen_by(herd, member):
 
 @contextlib.contextmanager
 def one_unnoticed_switchover(herd):
-    wait_for("a healthy cluster", lambda: "not tried" not in herd.ctl("status"))
+    wait_for("a healthy cluster", lambda: "not checked yet" not in herd.ctl("status"))
     leader = herd.wait_healthy()
     timeline = herd.seen_by(leader)["timeline"]
     writer = herd.writes(herd.dsn("pooler_port"))
@@ -85,20 +85,20 @@ def test_an_operation_is_listed_and_can_be_followed_by_another_client(herd):
     restore = wait_for("the restore", lambda: next((row for row in operations(herd) if row["Kind"] == "restore"), None), every=0.1)
     first.kill()
     first.communicate()
-    assert "the cluster is back at before" in herd.ctl("operations", "--follow", restore["ID"])
+    assert "the cluster was restored to before" in herd.ctl("operations", "--follow", restore["ID"])
     herd.wait_healthy()
     assert herd.sql("table kept") == "1"
     ordered = [(row["Kind"], row["State"]) for row in operations(herd) if not row["ID"].startswith("automatic")]
     assert ordered == [("backup", "done"), ("restore", "done")]
     late = herd.try_ctl("cancel", "--id", restore["ID"])
-    assert late.returncode != 0 and "already ended" in late.stderr
+    assert late.returncode != 0 and "already finished" in late.stderr
 
 
 def test_a_member_is_cloned_and_a_backup_is_verified(herd):
     leader = herd.wait_healthy()
     herd.ctl("reinit", next(name for name in herd.ports if name != leader), "--force", "--wait")
     herd.wait_healthy()
-    assert "is good" in herd.ctl("verify")
+    assert "verified; the test restore took" in herd.ctl("verify")
 
 
 def test_every_member_gives_the_same_verdict_as_ctl(herd):
