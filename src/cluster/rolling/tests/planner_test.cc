@@ -1,6 +1,8 @@
 // The cases of testdata/plans.txt: how the members are, and the steps that follow.
 #include "cluster/rolling/planner.h"
 
+#include <span>
+
 #include <gtest/gtest.h>
 
 #include "cluster/model/server_version.h"
