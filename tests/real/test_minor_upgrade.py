@@ -79,7 +79,7 @@ def test_new_programs_wait_for_the_command_which_needs_one_switchover(herd):
     assert f'patroni_pending_restart{{scope="shop",name="{leader}"}} 1\n' in herd.get("metrics")
     assert f"PostgreSQL {EARLIER} is running, but {LATER} is installed" in wait_for("a cluster that is well", lambda: herd.ctl("status"))
     steps = herd.ctl("upgrade", "--check").splitlines()[1:]
-    assert [step.split()[0] for step in steps] == ["restart", "restart", "switch"] and f"for {leader} " in steps[-1]
+    assert [step.split()[0] for step in steps] == ["restart", "restart", "switch"] and f"as {leader} has to" in steps[-1]
     assert herd.try_ctl("upgrade").returncode != 0, "nobody has answered the question"
     assert herd.postmasters() == before
 
