@@ -18,6 +18,7 @@ if __name__ == "__main__":
 import pytest
 
 from herdtest import processes
+from herdtest.backed_up import cluster
 from herdtest.local import LocalHerd
 from herdtest.moments import RestoredHerd, restore_to_random_moments
 from herdtest.waiting import wait_for
@@ -318,3 +319,22 @@ def test_twenty_random_moments_are_restored_and_a_damaged_backup_is_found():
 
 if __name__ == "__main__":
     main(int(sys.argv[1]) if len(sys.argv) > 1 else 20)
+
+
+def test_a_backup_may_begin_before_the_first_checkpoint_after_a_promotion():
+    with cluster(members=2) as herd:
+        herd.sql("create table dirty as select generate_series(1, 1000000)")
+        herd.ctl("switchover", "--force")
+        checkpointer = int(herd.sql("select pid from pg_stat_activity where backend_type = 'checkpointer'"))
+        processes.send(checkpointer, signal.SIGSTOP)
+        try:
+            if herd.sql("select timeline_id from pg_control_checkpoint()") != "1":
+                pytest.skip("the checkpoint had completed before it could be stopped")
+            backup = herd.begin_ctl("backup")
+            wait_for("the backup to begin", lambda: "work" in herd.duty())
+            wait_for("its checkpoint", lambda: herd.sql("select 1 from pg_stat_activity where wait_event like 'Checkpoint%'"
+                                                        " and backend_type = 'client backend'"))
+        finally:
+            processes.send(checkpointer, signal.SIGCONT)
+        said, _ = backup.communicate(timeout=120)
+        assert backup.returncode == 0, said

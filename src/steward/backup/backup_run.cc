@@ -21,10 +21,25 @@ std::optional<std::string> percentage(std::string_view output) {
     return std::string(output.substr(begin == std::string_view::npos ? 0 : begin + 1, end - begin));
 }
 
+// pgBackRest refuses a backup while pg_control names a former timeline, and the first checkpoint after a
+// promotion is spread out. The backup would begin with an immediate checkpoint anyway.
+Async<void> checkpoint_on_new_timeline(const Tools& tools, std::function<void(std::string)> progress) {
+    const Instant deadline = after(20s);
+    PGHERD_CO_TRY(const auto session, co_await tools.connect("postgres", deadline));
+    PGHERD_CO_TRY(const auto behind, co_await session->query(R"(SELECT 1 FROM pg_control_checkpoint()
+        WHERE timeline_id <> ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int)",
+                                                             deadline));
+    if (behind.rows.empty()) co_return Status{};
+    progress("waiting for the first checkpoint on the new timeline");
+    PGHERD_CO_CHECK(co_await session->query("CHECKPOINT", after(1h)));
+    co_return Status{};
+}
+
 }  // namespace
 
 Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, SituationPtr now) {
     PGHERD_CO_CHECK(co_await check_database_names(tools_));
+    PGHERD_CO_CHECK(co_await checkpoint_on_new_timeline(tools_, progress_));
     PGHERD_CO_CHECK(co_await read_somebodys_files(repository, backup, *now));
     PGHERD_CO_TRY(care::BackupSeen made, co_await newest(repository));
     PGHERD_CO_TRY(made.flaw, co_await Survey(pgbackrest_).flaw_of(repository, made.label));
@@ -71,7 +86,7 @@ Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBacku
     }
     if (!standby) co_return made;
     tools_.log.warning("backup", fmt::format("cannot back up from {}: {}", from, made.error().message));
-    progress_(what + " of the primary");
+    progress_(what + " from the primary");
     co_return co_await read_files(repository, backup.kind, {});
 }
 
