@@ -106,13 +106,11 @@ void Orders::cancel(const api::Order& order) {
 }
 
 std::optional<api::Order> Orders::next(std::optional<api::OperationKind> kind) const {
-    const Entry* oldest = nullptr;
-    for (const auto& [id, entry] : entries_)
-        if (entry.operation.state == OperationState::waiting &&
-            kind.value_or(entry.wish.kind) == entry.wish.kind &&
-            (!oldest || entry.operation.began < oldest->operation.began))
-            oldest = &entry;
-    return oldest ? std::optional<api::Order>(oldest->wish) : std::nullopt;
+    for (const Entry* entry : oldest_first())
+        if (entry->operation.state == OperationState::waiting &&
+            kind.value_or(entry->wish.kind) == entry->wish.kind)
+            return entry->wish;
+    return std::nullopt;
 }
 
 std::optional<api::Order> Orders::next_committed() const {

@@ -40,6 +40,10 @@ std::string_view soon(Duration duration) {
     return duration < 10min ? "within ten minutes" : duration < 1h ? "within an hour" : "within a day";
 }
 
+bool fills_within_a_day(const Volume& volume) {
+    return volume.full_in && *volume.full_in <= 24h;
+}
+
 bool has_room(const ReserveFacts& facts) {
     return facts.free + facts.held >= facts.wished + std::max(facts.wished, 2 * kFull);
 }
@@ -98,13 +102,13 @@ std::string describe(const Volume& volume) {
     if (volume.free < kFull) return text + fmt::format("the volume of {} is full", rounded(volume.size));
     const auto percent = volume.free * 100 / std::max<std::int64_t>(volume.size, 1);
     text += fmt::format("{} % of {} free", percent >= 20 ? percent / 10 * 10 : percent, rounded(volume.size));
-    if (volume.full_in && *volume.full_in <= 24h)
+    if (fills_within_a_day(volume))
         text += fmt::format(", full {} at the current rate", soon(*volume.full_in));
     return text;
 }
 
 bool runs_low(const Volume& volume) {
-    return volume.free < volume.size / 10 || volume.full_in.value_or(Duration::max()) <= 24h;
+    return volume.free < volume.size / 10 || fills_within_a_day(volume);
 }
 
 Duration next_look(std::span<const Volume> volumes) {
