@@ -202,7 +202,7 @@ std::vector<Phase> phases(const Window& window, WallTime end, const std::string&
                    : "the lease of " + window.from + " expired or was released",
          noticed},
         {"choose", "the other members compared positions, and " + to + " acquired the lock", taken},
-        {"fence", to + " waited until " + window.from + " could no longer commit", fenced},
+        {"fence", to + " waited until " + window.from + " could no longer acknowledge commits", fenced},
         {"promote", "PostgreSQL on " + to + " was promoted and accepted writes", &window.now},
         {"route", "poolers and Services routed clients to " + to, known_as_primary(window)}};
     std::vector<Phase> all;
@@ -226,18 +226,19 @@ std::string compare(const JsonObject& answer, std::int64_t own, const std::strin
                        missing > 0 ? "less" : "more", to);
 }
 
-// A leader that has handed over is expected to be down.
 std::vector<Answer> answers(const Window& window, std::string_view cause) {
     const Note* race = window.first(kDecision, window.now.member, window.since, [](const Note& note) {
         return text_in(note.fields, "rule") == "take-the-lock";
     });
     std::vector<Answer> all;
     if (!race) return all;
-    for (const auto& [name, answer] : object_or_empty(race->fields, "asked"))
-        if (answer.is_object() &&
-            (name != window.from || !is_planned(cause) || flag_in(answer.as_object(), "answers")))
-            all.push_back(
-                {name, compare(answer.as_object(), number_in(race->fields, "position"), window.now.member)});
+    for (const auto& [name, value] : object_or_empty(race->fields, "asked")) {
+        const JsonObject* answer = value.if_object();
+        const bool handed_over = name == window.from && is_planned(cause);
+        // A leader that has handed over is expected to be down, so its silence is not reported.
+        if (!answer || (handed_over && !flag_in(*answer, "answers"))) continue;
+        all.push_back({name, compare(*answer, number_in(race->fields, "position"), window.now.member)});
+    }
     return all;
 }
 
