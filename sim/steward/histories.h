@@ -21,8 +21,8 @@ inline void trace(const Clock& clock, std::string_view event) {
                    event);
 }
 
-// `history` gives the invariant that its seed violates, or an empty text. So does this, for the first such
-// seed.
+// `history` returns the invariant that a seed violates, or an empty string. This function returns the first
+// violation together with its seed, or an empty string if there is none.
 inline std::string first_violation(const std::function<std::string(std::uint64_t)>& history) {
     const auto setting = [](const char* name, std::uint64_t otherwise) {
         const char* text = std::getenv(name);

@@ -124,7 +124,7 @@ std::string_view to_string(Level level) {
     std::unreachable();
 }
 
-// The key `failover` in that section is for the agents.
+// The key `pgherd.failover` does not count, because the agents apply it.
 bool needs_stewards(const JsonObject& config) {
     const JsonObject& section = object_or_empty(config, "pgherd");
     return section.size() > section.count("failover");

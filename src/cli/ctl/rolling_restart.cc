@@ -17,7 +17,7 @@ class RollingRestart {
 
     Status run(bool check, bool force) {
         PGHERD_CHECK(look());
-        // The command often follows the installation or the change at once.
+        // The agents may not have noticed yet what was installed or changed just before this command.
         if (std::ranges::any_of(facts_.members, [](const rolling::Member& member) {
                 return member.need == rolling::Need::nothing || !member.settled;
             })) {

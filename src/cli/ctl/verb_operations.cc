@@ -6,7 +6,7 @@
 namespace pgherd::ctl {
 namespace {
 
-// One that its id names, and that somebody has ordered.
+// Finds the operation with this ID. Fails if there is none, or if it is automatic.
 Result<api::Operation> ordered_operation(Context& context, const ClusterView& view, const std::string& id) {
     const std::vector<api::Operation> all = list_operations(context, view);
     const auto found = std::ranges::find(all, id, &api::Operation::id);

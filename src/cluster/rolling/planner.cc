@@ -26,7 +26,7 @@ Step wait(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
     return {.action = Action::wait, .text = fmt::format(text, std::forward<Arguments>(arguments)...)};
 }
 
-// The last one by name, which is the order of a StatefulSet.
+// Returns the last member by name that meets the condition. A StatefulSet also updates its last pod first.
 const Member* last(const Facts& facts, auto condition) {
     const auto found = std::find_if(facts.members.rbegin(), facts.members.rend(), condition);
     return found == facts.members.rend() ? nullptr : &*found;
@@ -240,7 +240,7 @@ Step next_step(const Facts& facts) {
     return change_leader(facts, leader);
 }
 
-// Of equals the first by name, as a StatefulSet shrinks from the end.
+// Among equal candidates, the first by name is chosen, because a StatefulSet removes its last pods first.
 const Member* successor_of_leader(const Facts& facts) {
     const auto rank = [](const Member& member) {
         return std::tuple(member.replayed, member.tags.failover_priority.value_or(1));

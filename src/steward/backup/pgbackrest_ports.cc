@@ -67,7 +67,7 @@ Result<bool> PgBackRestPorts::configure(const Situation& now) {
     return repositories_.configure(now.care.backup, subjects(now, tools_.settings.backup_tls.cert_file));
 }
 
-// A former primary may have WAL left to archive, and the next one shall not wait for its permit.
+// A former primary may have WAL left to archive, and the next primary must not have to wait for its permit.
 Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
     PGHERD_CO_CHECK(co_await source_.lend());
     const api::ClusterMember* self = now->member(now->self);
