@@ -9,6 +9,8 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include "lib/base/utf8.h"
+
 namespace pgherd {
 namespace {
 
@@ -139,10 +141,10 @@ Result<JsonObject> parse_json_object(std::string_view text) {
 }
 
 std::string to_text(const Json& json) {
-    return written(json, false);
+    return to_utf8(written(json, false));
 }
 std::string to_pretty(const Json& json) {
-    return written(json, true);
+    return to_utf8(written(json, true));
 }
 
 bool merge_patch(JsonObject& document, const JsonObject& patch) {

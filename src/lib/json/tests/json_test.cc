@@ -51,6 +51,11 @@ TEST(MergePatch, MergesDeletesAndReplaces) {
               R"({"postgresql":{"parameters":{"a":3,"b":"2","c":4}},"x":[2],"y":{"z":null}})");
 }
 
+// Otherwise one message of another program would make a whole report unreadable.
+TEST(Json, IsWrittenAsUtf8WhateverItsStringsHold) {
+    EXPECT_EQ(parse_json(to_text(Json("a\xff"))).value(), Json("a\xef\xbf\xbd"));
+}
+
 TEST(MergePatch, SaysWhetherAnythingChanged) {
     auto document = object(R"({"ttl":30,"a":{"b":true}})");
     EXPECT_FALSE(merge_patch(document, object(R"({"ttl":30,"a":{"b":true},"gone":null})")));
