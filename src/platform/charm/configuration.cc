@@ -84,10 +84,10 @@ void choose_backups(const Facts& facts, BackupWish& backup) {
     for (const Relation& relation : facts.relations) {
         if (relation.endpoint != "s3-parameters" || value_in(relation.remote, "access-key").empty()) continue;
         backup.repositories["s3"] = repository(relation.remote);
-        if (const auto days = parse_int(value_in(relation.remote, "delete-older-than-days"));
-            days && *days > 0)
-            backup.keep = std::chrono::hours(24 * *days);
-        // The charm this one stands in for makes backups only when it is asked to.
+        // The charm this one stands in for makes and removes backups only when it is asked to.
+        constexpr std::int64_t kForEver = 36500;
+        const std::int64_t days = parse_int(value_in(relation.remote, "delete-older-than-days")).value_or(0);
+        backup.keep = std::chrono::days(days > 0 ? std::min(days, kForEver) : kForEver);
         backup.full = backup.incremental = "";
     }
 }

@@ -21,5 +21,18 @@ TEST(Configuration, KeepsTheSchemeOfAnS3ServerWithoutTls) {
     EXPECT_EQ(endpoint_for("http://s3.amazonaws.com"), "s3.amazonaws.com");
 }
 
+TEST(Configuration, RemovesBackupsOnlyIfTheIntegratorAsksForIt) {
+    const auto keep = [](const std::string& days) {
+        Facts facts{.unit = "pg/0"};
+        facts.relations.push_back(
+            {.endpoint = "s3-parameters",
+             .remote = {{"bucket", "b"}, {"access-key", "k"}, {"delete-older-than-days", days}}});
+        return read_care(wanted_configuration(facts, {}, {}).value()).value().backup.keep;
+    };
+    EXPECT_EQ(keep("30"), std::chrono::days(30));
+    EXPECT_GT(keep(""), std::chrono::years(99));
+    EXPECT_GT(keep("9999999"), std::chrono::years(99));
+}
+
 }  // namespace
 }  // namespace pgherd::charm
