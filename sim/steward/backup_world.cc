@@ -64,12 +64,12 @@ class OneRepository final : public steward::Archive {
     asio::awaitable<bool> follow_version(steward::News& /*news*/, BackupWish /*wish*/) override {
         co_return false;
     }
-    Async<void> switch_off() override { co_return Status{}; }
+    Async<void> switch_off(bool /*has_primary*/) override { co_return Status{}; }
     Async<std::string> place_for_repository() override { co_return ""; }
     Result<bool> configure(const steward::Situation& /*now*/) override { return false; }
     Async<bool> prepare_to_lead(steward::SituationPtr /*now*/) override { co_return false; }
     Async<void> limit_queue(std::int64_t /*most*/) override { co_return Status{}; }
-    Async<void> look(BackupWish /*wish*/, bool /*check_version*/, bool /*at_once*/) override {
+    Async<void> look(Look /*look*/) override {
         co_await pause_for(world_.clock, world_.dice.about(200ms));
         if (world_.primary != "a") co_return fail(ErrorCode::conflict, "PostgreSQL is not a primary");
         if (!world_.calm && world_.dice.chance(0.05)) co_return fail("the repository is unreachable");
@@ -79,10 +79,11 @@ class OneRepository final : public steward::Archive {
     Async<Duration> schedule_shift(BackupWish /*wish*/) override { co_return Duration{}; }
     const std::vector<care::Repository>& repositories() const override { return world_.repositories; }
     Access access() const override { return Access::writable; }
-    bool archives() const override { return true; }
+    bool lacks_permit() const override { return false; }
     Backlog backlog() const override { return {}; }
     std::string broken(const care::Repository& /*repository*/) const override { return {}; }
     std::string obstacle() const override { return {}; }
+    Concerns concerns() const override { return {}; }
     void show(api::DutyReport& /*report*/) const override {}
 
   private:
@@ -118,6 +119,12 @@ class Jobs final : public steward::BackupWork {
         world_.repositories.front().backups.push_back(
             {.label = label, .kind = backup.kind, .began = now, .ended = now});
         co_return steward::Achievement{label + " is complete", label};
+    }
+
+    Async<void> expire(int /*repository*/, Duration /*keep*/) override {
+        const RunningJob job(world_);
+        co_await pause_for(world_.clock, world_.dice.about(100ms));
+        co_return Status{};
     }
 
     Async<steward::Restored> restore(api::Order order, const steward::News& /*news*/,

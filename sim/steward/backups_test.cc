@@ -16,6 +16,7 @@ using api::OperationState;
 
 constexpr int kCommands = 3;  // that one user runs in turn, while others send orders without waiting
 constexpr Duration kCalmsDown = 60s;
+constexpr Duration kUsersPatience = 20min;
 
 class BackupHistory final : public api::Caller {
   public:
@@ -48,7 +49,11 @@ class BackupHistory final : public api::Caller {
     }
     void wait(Duration duration) override { run_for(world_.clock, steward_, duration); }
     void show(const std::string& /*text*/) override {}
-    int interrupts() const override { return world_.clock.now() >= interrupt_at_ ? 1 : 0; }
+    // The user gives up on an operation that never ends.
+    int interrupts() const override {
+        if (world_.clock.now() >= give_up_at_) return 2;
+        return world_.clock.now() >= interrupt_at_ ? 1 : 0;
+    }
 
   private:
     // Events arrive late, but in their order.
@@ -123,6 +128,7 @@ class BackupHistory final : public api::Caller {
         wait(world_.dice.between(0s, 2s));
         interrupt_at_ =
             world_.dice.chance(0.25) ? world_.clock.now() + world_.dice.between(0s, 4s) : Instant::max();
+        give_up_at_ = world_.clock.now() + kUsersPatience;
         const api::Order order = random_order();
         const auto result = api::run_order(*this, "a", order);
         // With any other code, the client has said that it does not know.
@@ -145,6 +151,7 @@ class BackupHistory final : public api::Caller {
     }
 
     void check_the_end() {
+        if (world_.draft || world_.beside) world_.violation("a restore has left a directory behind");
         for (const api::Operation& operation : report_.operations("a"))
             if (operation.open())
                 world_.violation(fmt::format("{} never ends: {}", operation.id, operation.text));
@@ -157,7 +164,6 @@ class BackupHistory final : public api::Caller {
                 ended->second.state == OperationState::done && !world_.backups.contains(ended->second.backup))
                 world_.violation(order.id + " is done, but the repository lacks its backup");
         }
-        if (world_.draft || world_.beside) world_.violation("a restore has left a directory behind");
         if (world_.primary == "a" && world_.backups.empty())
             world_.violation("the first backup is never made");
     }
@@ -166,6 +172,7 @@ class BackupHistory final : public api::Caller {
     steward::Situation situation_;
     Instant last_event_;
     Instant interrupt_at_ = Instant::max();
+    Instant give_up_at_ = Instant::max();
     std::vector<api::Order> orders_;
     api::StewardReport report_;  // as the agent has it
     std::map<std::string, api::Operation> ended_;

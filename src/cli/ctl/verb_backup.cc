@@ -26,11 +26,18 @@ Status order_at_leader(Context& context, const api::Order& order) {
     return run_order(context, loaded.view, leader, order);
 }
 
-Status backup(Context& context, const std::string& type) {
+struct BackupOptions {
+    std::string type;
+    std::string claim;
+};
+
+Status backup(Context& context, const BackupOptions& options) {
+    const std::string& type = options.type;
     if (!type.empty() && type != "full" && type != "diff" && type != "incr")
         return invalid(fmt::format("expected --type full, diff or incr, got \"{}\"", type));
     api::Order order = new_order(api::OperationKind::backup);
     order.type = type;
+    order.claim = options.claim;
     return order_at_leader(context, order);
 }
 
@@ -43,7 +50,8 @@ std::map<std::string, api::Verification> proofs(Context& context, const ClusterV
     return all;
 }
 
-std::string outcome(const api::Verification& proof) {
+std::string outcome(const api::Backup& backup, const api::Verification& proof) {
+    if (backup.damaged && (proof.at.empty() || proof.good)) return "damaged";
     if (proof.at.empty()) return {};
     return proof.good ? fmt::format("good, restored in {} s", proof.restore_seconds) : "failed";
 }
@@ -73,7 +81,7 @@ Status backups(Context& context, Format format) {
             proved.contains(backup.label) ? proved.at(backup.label) : api::Verification{};
         table.rows.push_back({Json(backup.label), Json(backup.type), Json(backup.ended),
                               Json(std::int64_t{backup.timeline}), size(backup.size), size(backup.stored),
-                              Json(proof.at), Json(outcome(proof)),
+                              Json(proof.at), Json(outcome(backup, proof)),
                               backup.postgres ? Json(*backup.postgres) : Json("")});
     }
     context.terminal.print(render(table, format, true));
@@ -120,13 +128,18 @@ Status restore(Context& context, const RestoreOptions& options) {
 }  // namespace
 
 void add_backup(CommandLine& line) {
-    auto type = std::make_shared<std::string>();
+    auto options = std::make_shared<BackupOptions>();
     VerbLine verb = line.verb("backup", "Take a backup now, and wait until it is complete");
-    verb.text("--type", *type,
+    verb.text("--type", options->type,
               "full, diff (changes since the last full backup) or incr (changes since the last backup)",
               "TYPE");
+    verb.text(
+        "--claim", options->claim,
+        "Use this repository although its backups have disappeared, or although it belongs to the cluster "
+        "that this one was created from",
+        "REPOSITORY");
     verb.examples("  pgherd ctl backup --type full\n");
-    verb.runs([type](Context& context) { return backup(context, *type); });
+    verb.runs([options](Context& context) { return backup(context, *options); });
 }
 
 void add_backups(CommandLine& line) {
@@ -138,8 +151,7 @@ void add_backups(CommandLine& line) {
 }
 
 void add_verify(CommandLine& line) {
-    VerbLine verb =
-        line.verb("verify", "Verify the latest backup with a test restore on a standby's machine");
+    VerbLine verb = line.verb("verify", "Verify the backups with a test restore on a standby's machine");
     verb.runs([](Context& context) { return verify(context); });
 }
 

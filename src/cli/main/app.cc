@@ -25,8 +25,8 @@
 #include "platform/container/container.h"
 #include "platform/local/local.h"
 #include "platform/operator_loop/operator_main.h"
-#include "steward/backup/draft.h"
 #include "steward/backup/origin.h"
+#include "steward/backup/wal_fetch.h"
 #include "steward/exporter/exporter.h"
 #include "steward/main/steward.h"
 #include "supervisor/cli/pebble_cli.h"
@@ -114,7 +114,7 @@ constexpr std::array kCommands{
     Command{"brain", "", brain_main},
     Command{"apply-rendered", "", kube_operator::apply_rendered_main},
     Command{"first-data", "", steward::first_data_main},
-    Command{"confine-wal", "", steward::confine_wal_main},
+    Command{"fetch-wal", "", steward::fetch_wal_main},
     Command{
         "installed-files", "",
         [](const std::vector<std::string>& args) { return installed_files_main(args, program_outline()); }},

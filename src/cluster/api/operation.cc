@@ -100,6 +100,7 @@ void fields(Codec& codec, Order& order) {
     codec.field("type", order.type);
     codec.field("to", order.to);
     codec.field("remove_absent_users", order.remove_absent_users);
+    codec.field("claim", order.claim);
     if (!codec.reads()) return;
     order.cancels = verb == kCancel;
     order.kind = parse_operation_kind(verb).value_or(OperationKind::unknown);

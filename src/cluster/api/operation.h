@@ -60,6 +60,7 @@ struct Order {
     std::string type;                  // of a backup: "full", "diff" or "incr"
     std::string to;                    // the recovery target of a restore
     bool remove_absent_users = false;  // a restore need not keep the users of the cluster spec
+    std::string claim;                 // the name of a repository that a backup may start anew or take over
     bool operator==(const Order&) const = default;
 
     static Order of(OperationKind kind, std::string id);

@@ -82,6 +82,7 @@ struct DutyReport {
     std::string newest_backup;
     std::optional<ArchiveBacklog> archive;
     std::optional<BackupServer> files;
+    std::string copy;  // identifies the member's data directory; changes when the member is reinitialized
     std::optional<std::map<std::string, std::string>> upgrade_to;
     // verify
     std::optional<Verification> latest;

@@ -92,7 +92,7 @@ struct RepositoryWish {
 struct OriginWish {
     std::string to;             // a moment, as for `pgherd ctl restore`; empty = it begins without data
     std::string cluster;        // whose backups they are; empty = those of a cluster of the same name
-    RepositoryWish repository;  // as by default = the first one of this cluster
+    RepositoryWish repository;  // as by default = those of this cluster
     bool operator==(const OriginWish&) const = default;
 };
 

@@ -135,7 +135,7 @@ void form(auto& show, OriginWish& origin) {
     show("cluster", origin.cluster,
          "The name of the cluster that made the backups, if it differs from this one's.");
     show("repository", origin.repository,
-         "The repository that holds the backups. If omitted, the first repository of this cluster is used.");
+         "The repository that holds the backups. If omitted, all repositories of this cluster are used.");
 }
 
 void form(auto& show, BackupWish& backup) {

@@ -8,6 +8,8 @@
 
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
+#include "postgres/backups/diagnosis.h"
+#include "postgres/backups/findings.h"
 
 namespace pgherd::care {
 namespace {
@@ -91,6 +93,7 @@ void read_database(Repository& repository, const JsonObject& stanza, const JsonO
     for (const JsonObject& backup : objects_in(stanza, "backup")) {
         if (!belongs(backup)) continue;
         repository.backups.push_back(read_backup(backup));
+        repository.backups.back().repository = repository.number;
         learn_segment_size(repository, backup, repository.backups.back().begin);
     }
     std::ranges::sort(repository.backups, {},
@@ -123,13 +126,25 @@ std::optional<WalFile> stored_segment(std::string_view name) {
     return WalFile::named(name.substr(0, name.find('-')));
 }
 
-void add_file(Repository& repository, std::string_view name, WallTime written) {
+WalChecksum checksum_in(std::string_view name) {
+    const std::string_view digits = name.substr(name.find('-') + 1);
+    if (digits.size() < 16) return 0;
+    return WalChecksum{parse_hex_word(digits.substr(0, 8)).value_or(0)} << 32 |
+           parse_hex_word(digits.substr(8, 8)).value_or(0);
+}
+
+void add_file(Repository& repository, std::string_view name, const JsonObject& file) {
+    const WallTime written = moment(number_in(file, "time"));
     const auto note = [&](Timeline timeline) {
         WallTime& first = repository.first_archived.try_emplace(timeline, written).first->second;
         first = std::min(first, written);
     };
-    if (const auto segment = stored_segment(name)) {
-        repository.segments.insert(*segment);
+    if (name.starts_with(kFindingPrefix)) {
+        if (!name.contains('.'))
+            repository.findings.try_emplace(std::string(name.substr(kFindingPrefix.size())));
+    } else if (const auto segment = stored_segment(name)) {
+        repository.segments[*segment] = checksum_in(name);
+        if (number_in(file, "size", 1) == 0) repository.damaged_wal.insert(*segment);
         repository.last_archived = std::max(repository.last_archived, written);
         note(segment->timeline);
     } else if (const auto number = parse_hex_word(name.substr(0, 8));
@@ -138,6 +153,15 @@ void add_file(Repository& repository, std::string_view name, WallTime written) {
         note({*number});
     }
     if (name == kSealName) repository.has_seal = true;
+}
+
+template <class Visit>
+Status for_each_listed(std::string_view output, Visit visit) {
+    PGHERD_TRY(const Json files, parse_answer(output));
+    if (!files.is_object()) return fail("pgBackRest output is not a list of files");
+    for (const auto& [path, file] : files.get_object())
+        if (file.is_object()) visit(std::string_view(path), file.get_object());
+    return {};
 }
 
 }  // namespace
@@ -157,8 +181,9 @@ std::optional<BackupKind> parse_backup_kind(std::string_view word) {
 }
 
 std::string BackupSeen::why_useless() const {
+    const std::string& why = flaw.empty() ? suspicion : flaw;
     return fmt::format("backup {} is unusable: {}", label,
-                       flaw.empty() ? "the database had page checksum failures" : flaw);
+                       why.empty() ? "the database had page checksum failures" : why);
 }
 
 std::string write_seal(const Seal& seal) {
@@ -196,9 +221,17 @@ Timeline Repository::newest_timeline() const {
     return first_archived.empty() ? Timeline{} : first_archived.rbegin()->first;
 }
 
+std::string Repository::history(Timeline timeline) const {
+    const auto found = histories.find(timeline);
+    return found == histories.end() ? "" : found->second.value_or("");
+}
+
 Line Repository::line(Timeline tip) const {
-    const auto found = histories.find(tip);
-    return {tip, found == histories.end() ? "" : found->second.value_or("")};
+    return {tip, history(tip)};
+}
+
+std::string Repository::title() const {
+    return name.empty() ? fmt::format("repository {}", number) : fmt::format("repository \"{}\"", name);
 }
 
 Result<std::vector<Repository>> read_info(std::string_view output) {
@@ -213,35 +246,71 @@ Result<std::vector<Repository>> read_info(std::string_view output) {
 }
 
 Status add_archived(Repository& repository, std::string_view output, std::set<std::string>& folders) {
-    PGHERD_TRY(const Json files, parse_answer(output));
-    if (!files.is_object()) return fail("pgBackRest output is not a list of files");
-    for (const auto& [key, file] : files.get_object()) {
-        const std::string_view path = key;
-        if (!file.is_object()) continue;
-        if (text_in(file.get_object(), "type") == "path")
+    return for_each_listed(output, [&](std::string_view path, const JsonObject& file) {
+        if (text_in(file, "type") == "path")
             folders.emplace(path);
         else
-            add_file(repository, path.substr(path.rfind('/') + 1),
-                     moment(number_in(file.get_object(), "time")));
-    }
-    return {};
+            add_file(repository, path.substr(path.rfind('/') + 1), file);
+    });
 }
 
-void mark_missing_backups(Repository& repository, const std::set<std::string>& folders) {
+// A finding may have been removed since, but an empty file is still empty.
+void copy_folder(const Repository& from, Repository& to, std::string_view folder) {
+    const auto first = WalFile::named(fmt::format("{}00000000", folder));
+    const auto last = WalFile::named(fmt::format("{}FFFFFFFF", folder));
+    if (!first || !last) return;
+    to.segments.insert(from.segments.lower_bound(*first), from.segments.upper_bound(*last));
+    for (auto file = from.damaged_wal.lower_bound(*first); file != from.damaged_wal.upper_bound(*last);
+         ++file)
+        if (!from.findings.contains(file->name())) to.damaged_wal.insert(*file);
+}
+
+Status add_backup_files(std::map<std::string, BackupFiles>& backups, std::string_view output,
+                        std::string_view label) {
+    return for_each_listed(output, [&](std::string_view path, const JsonObject& file) {
+        const std::string_view folder = label.empty() ? path.substr(0, path.find('/')) : label;
+        BackupFiles& files = backups[std::string(folder)];
+        if (text_in(file, "type") != "file") return;
+        const std::int64_t size = number_in(file, "size");
+        if (!path.substr(path.rfind('/') + 1).starts_with("backup.manifest"))
+            files.bytes += size;
+        else if (size > 0)
+            files.has_manifest = true;
+    });
+}
+
+void compare_with_files(Repository& repository,
+                        const std::map<std::string, std::optional<BackupFiles>>& backups) {
     for (BackupSeen& backup : repository.backups) {
         for (const std::string& label : backup.references)
-            if (!folders.contains(label))
+            if (!backups.contains(label))
                 backup.flaw = fmt::format("it depends on {}, which is missing", label);
-        if (!folders.contains(backup.label)) backup.flaw = "its files are missing";
+        const auto found = backups.find(backup.label);
+        const std::optional<BackupFiles> files = found == backups.end() ? BackupFiles{} : found->second;
+        if (!files) continue;
+        if (!files->has_manifest)
+            backup.flaw = files->bytes == 0 ? "its files are missing" : "its manifest is missing";
+        else if (files->bytes < backup.stored)
+            backup.suspicion =
+                fmt::format("{} of its {} bytes are missing", backup.stored - files->bytes, backup.stored);
     }
+}
+
+std::vector<std::string> files_with_page_errors(std::string_view output) {
+    const auto stanzas = parse_answer(output);
+    if (!stanzas || !stanzas->is_array() || stanzas->get_array().empty()) return {};
+    const JsonObject* stanza = stanzas->get_array()[0].if_object();
+    std::vector<std::string> files;
+    for (const JsonObject& backup : stanza ? objects_in(*stanza, "backup") : std::vector<JsonObject>())
+        for (const Json& file : list_in(backup, "error-list"))
+            if (file.is_string()) files.emplace_back(file.get_string());
+    return files;
 }
 
 std::string trouble_of(const std::vector<Repository>& repositories) {
     std::vector<std::string> troubles;
     for (const Repository& repository : repositories)
-        if (!repository.trouble.empty())
-            troubles.push_back(
-                fmt::format("repository {} cannot be used: {}", repository.number, repository.trouble));
+        if (!repository.trouble.empty()) troubles.push_back(describe_trouble(repository, repository.trouble));
     return join(troubles, "; ");
 }
 

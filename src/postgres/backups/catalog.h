@@ -35,9 +35,11 @@ struct BackupSeen {
     std::int64_t stored = 0;              // what this backup has added to the repository
     bool damaged = false;                 // pgBackRest found pages with a wrong checksum
     std::string flaw;                     // why it cannot be restored at all; empty = it can
+    std::string suspicion;                // what was found wrong with it; a restore tries it last
+    int repository = 1;
 
     WallTime restorable_from() const { return ended + std::chrono::seconds(1); }
-    bool good() const { return !damaged && flaw.empty(); }
+    bool good() const { return !damaged && flaw.empty() && suspicion.empty(); }
     std::string why_useless() const;  // if it is not good
 };
 
@@ -54,8 +56,23 @@ inline constexpr std::string_view kSealName = "pgherd-seal.json";
 std::string write_seal(const Seal& seal);
 Result<Seal> read_seal(std::string_view text);
 
+// Damage to a backup or a WAL segment. Whoever finds it records it in the archive (findings.h).
+struct Finding {
+    std::string why;
+    // If a backup has read invalid pages: the member, which copy of the data it had, and the files.
+    std::string member = {};
+    std::string copy = {};
+    std::vector<std::string> files = {};
+    bool operator==(const Finding&) const = default;
+};
+
+// The first 64 bits of a segment's SHA-1, which pgBackRest puts into the name of its file.
+using WalChecksum = std::uint64_t;
+
 struct Repository {
     int number = 1;           // pgBackRest counts them from 1
+    std::string name;         // in the cluster spec
+    bool own = false;         // it was read, and belongs to this cluster
     bool has_stanza = false;  // it knows a cluster of this name
     std::string trouble;      // why it cannot be used; empty = it can
     // Of the cluster that it takes WAL from.
@@ -65,12 +82,15 @@ struct Repository {
     std::vector<BackupSeen> backups;  // the oldest first
     std::uint64_t segment_size = kDefaultSegmentSize;
 
-    std::set<WalFile> segments;
+    std::map<WalFile, WalChecksum> segments;
+    std::set<WalFile> damaged_wal;                             // those among them that do not count
     std::map<Timeline, std::optional<std::string>> histories;  // with the text, once that was read
     std::map<Timeline, WallTime> first_archived;               // a file of each timeline
     WallTime last_archived;                                    // a segment
     bool has_seal = false;
     std::optional<Seal> seal;
+    // By the label of a backup or the name of a segment; with the text, once that was read.
+    std::map<std::string, std::optional<Finding>> findings;
 
     // What it has from before each major upgrade, the latest first, as long as there is a backup of it.
     std::vector<Repository> former;
@@ -78,6 +98,11 @@ struct Repository {
     // The highest one that any file is named after; unknown if there are none.
     Timeline newest_timeline() const;
     Line line(Timeline tip) const;
+    std::string history(Timeline timeline) const;  // empty if it is missing or has not been read
+    bool has_sound(const WalFile& file) const {
+        return segments.contains(file) && !damaged_wal.contains(file);
+    }
+    std::string title() const;  // repository "s3"
 };
 
 // `output` is that of `pgbackrest info --output=json` for one stanza. It tells nothing of the archive.
@@ -85,8 +110,23 @@ Result<std::vector<Repository>> read_info(std::string_view output);
 // Adds the files in the output of `pgbackrest repo-ls --output=json` for the archive or a folder in it.
 // The folders in it are added to `folders`.
 Status add_archived(Repository& repository, std::string_view output, std::set<std::string>& folders);
-// Gives a flaw to each backup that is not among these folders, or builds on such a backup.
-void mark_missing_backups(Repository& repository, const std::set<std::string>& folders);
+// Takes over the segments of one folder of the archive, such as "0000000100000000", from an earlier listing.
+void copy_folder(const Repository& from, Repository& to, std::string_view folder);
+
+// The files of one backup, as a listing shows them.
+struct BackupFiles {
+    bool has_manifest = false;
+    std::int64_t bytes = 0;  // without the manifest
+};
+// Adds the output of a recursive `repo-ls --output=json`: for one backup, or without a label for all of them.
+Status add_backup_files(std::map<std::string, BackupFiles>& backups, std::string_view output,
+                        std::string_view label = {});
+// Gives a flaw to each backup that is not among these, or builds on such a backup, and a suspicion to one
+// that has fewer bytes than were stored. A backup whose files were not listed has no value.
+void compare_with_files(Repository& repository,
+                        const std::map<std::string, std::optional<BackupFiles>>& backups);
+// The files in which a backup has found invalid pages, from `pgbackrest info --set --output=json`.
+std::vector<std::string> files_with_page_errors(std::string_view output);
 
 // What is wrong with the repositories, for people; empty = each can be used.
 std::string trouble_of(const std::vector<Repository>& repositories);

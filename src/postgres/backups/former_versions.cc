@@ -94,7 +94,7 @@ Result<std::vector<Route>> routes_in_any_version(const Target& target, const Rep
 }
 
 const Repository& version_of(const Route& route, const Repository& repository) {
-    const auto former = std::ranges::find(repository.former, route.archive, &Repository::archive);
+    const auto former = std::ranges::find(repository.former, route.system_id, &Repository::system_id);
     return former == repository.former.end() ? repository : *former;
 }
 

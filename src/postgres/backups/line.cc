@@ -41,6 +41,10 @@ std::vector<HistoryLine> parse_history(std::string_view text) {
     return history;
 }
 
+bool is_whole_history(std::string_view text) {
+    return text.ends_with('\n') && !text.contains('\0') && !parse_history(text).empty();
+}
+
 std::string history_name(Timeline timeline) {
     return fmt::format("{:08X}.history", timeline.value);
 }

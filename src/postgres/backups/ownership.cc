@@ -24,11 +24,11 @@ Seal owner_of(const Repository& repository, const Claimant& cluster) {
             .written = repository.last_archived};
 }
 
-// The cluster would write files under names that the repository has for other WAL.
+// The cluster would write files under names that the repository has for other WAL. A history that is a part
+// of the cluster's was truncated.
 bool collides(const Repository& repository, const Claimant& cluster) {
-    const auto same = repository.histories.find(cluster.timeline);
     return repository.newest_timeline() > cluster.timeline ||
-           (same != repository.histories.end() && same->second.value_or(cluster.history) != cluster.history);
+           !cluster.history.starts_with(repository.history(cluster.timeline));
 }
 
 // Whether the owner has done nothing since this cluster has parted from it.
@@ -47,6 +47,22 @@ std::string to_second(WallTime time) {
 std::string another_copy(const Seal& owner) {
     return fmt::format("it belongs to another copy of this cluster{}, which last wrote to it at {}",
                        owner.home.empty() ? "" : " (" + owner.home + ")", to_second(owner.written));
+}
+
+// Why a cluster that was made from backups does not take their repository over by itself. Empty if it does.
+std::string why_consent_is_needed(const Seal& owner, const Line& line, const Claimant& cluster,
+                                  OwnersHome home) {
+    if (owner.founding == line.founding()) return {};
+    const auto known = line.takeover().value_or(Takeover{}).former_end;
+    if (owner.complete && known && owner.complete->position > known->position &&
+        !line.contains(owner.complete->position))
+        return fmt::format(
+            "it has changes up to {}, but this cluster was created from backups that ended at {}. To get "
+            "those "
+            "changes, create the cluster again",
+            to_second(owner.complete->time), to_second(known->time));
+    if (owner.home == cluster.home || home == OwnersHome::gone) return {};
+    return another_copy(owner) + ". If that cluster may come back, give this one another `path`";
 }
 
 // No waiting helps here: once pgBackRest has gone over to the new version, the owner cannot archive any more.
@@ -99,6 +115,11 @@ Verdict judge_ownership(const Repository& repository, const Claimant& cluster, O
             fmt::format("it contains timeline {} from a later state of this cluster, or from a copy",
                         repository.newest_timeline().value),
             kFromThem);
+    if (const std::string why = why_consent_is_needed(owner, line, cluster, home);
+        !why.empty() && cluster.claims != repository.name)
+        return {Verdict::Kind::unclaimed,
+                fmt::format("{}. To take the repository over, run `pgherd ctl backup --claim {}`", why,
+                            repository.name)};
     if (same || home == OwnersHome::gone || now - owner.written >= kOwnerSilence) return {};
     return {Verdict::Kind::wait,
             fmt::format("the cluster that this one was restored from wrote to it at {}. This cluster takes "

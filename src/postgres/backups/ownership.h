@@ -3,7 +3,8 @@
 // pgBackRest compares only system identifiers, and a copy of a cluster has that of its original. If both
 // wrote, each would overwrite the other's histories and expire its backups. A copy that was made from backups
 // differs by its founding (line.h). A copy of the files differs by its home, the place of its store. Such a
-// cluster takes a repository over only if the owner has given no sign of life since the copy began.
+// cluster takes a repository over only if the owner has given no sign of life since the copy began. A
+// copy from backups also needs an administrator's consent if its original, at another home, may still exist.
 //
 // A major upgrade begins a new history, with a new system identifier and without the founding. The upgraded
 // cluster goes on in a repository only if that was its own before.
@@ -37,6 +38,7 @@ struct Claimant {
     std::string home;
     WallTime running_since;
     std::vector<Predecessor> predecessors;
+    std::optional<std::string> claims;  // the name of a repository that an administrator wants it to take
 };
 
 // What can be seen from here of the home that the seal names.
@@ -44,8 +46,8 @@ enum class OwnersHome { unknown, there, gone };
 
 struct Verdict {
     // `outdated`: its own, but it still takes the WAL of a predecessor. `unproven`: the same, but nothing
-    // shows that it was the predecessor's.
-    enum class Kind { own, outdated, wait, unproven, foreign };
+    // shows that it was the predecessor's. `unclaimed`: it may be taken over, but only by an administrator.
+    enum class Kind { own, outdated, wait, unclaimed, unproven, foreign };
     Kind kind = Kind::own;
     std::string why;  // it is not the cluster's own, and what people can do
 };

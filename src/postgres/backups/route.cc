@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/combined.h"
 #include "postgres/backups/window.h"
 
 namespace pgherd::care {
@@ -25,10 +26,15 @@ std::unexpected<Error> absent(std::string why) {
     return fail(ErrorCode::not_found, std::move(why));
 }
 
-std::vector<BackupSeen> good_backups(const Era& era) {
-    std::vector<BackupSeen> backups = era.backups();
-    std::erase_if(backups, std::not_fn(&BackupSeen::good));
-    return backups;
+// A restore detects a corrupt file, so trying a suspect backup costs only time. Invalid pages would be
+// restored.
+std::vector<Route> soundest_first(const std::vector<Route>& routes) {
+    const auto rank = [](const BackupSeen& backup) { return backup.damaged ? 2 : backup.good() ? 0 : 1; };
+    std::vector<Route> sorted;
+    for (const int wanted : {0, 1, 2})
+        std::ranges::copy_if(routes, std::back_inserter(sorted),
+                             [&](const Route& route) { return rank(route.backup) == wanted; });
+    return sorted;
 }
 
 class Planner {
@@ -53,14 +59,25 @@ class Planner {
   private:
     Route route(const Era& era, const BackupSeen& backup) const {
         Route route{.target = target_,
-                    .repository = repository_.number,
-                    .archive = repository_.archive,
+                    .system_id = repository_.system_id,
                     .backup = backup,
                     .timeline = era.line().tip(),
+                    .history = repository_.history(era.line().tip()),
+                    .segment_size = repository_.segment_size,
                     .reach = era.reach(backup),
                     .if_absent = fmt::format("there is no \"{}\" in the archived WAL", target_.text)};
         if (route.reach < era.end_of_wal()) route.gap = era.segment_at(route.reach);
         return route;
+    }
+
+    // The same way from each older backup that unbroken WAL connects with it.
+    static std::vector<Route> with_older(const Era& era, const Route& way) {
+        std::vector<Route> ways;
+        for (const BackupSeen& backup : era.backups())
+            if (backup.ended <= way.backup.ended && backup.end.lsn <= way.backup.end.lsn &&
+                era.reach(backup) == way.reach)
+                ways.emplace_back(way).backup = backup;
+        return ways;
     }
 
     std::string lacks_wal(const Era& era, const BackupSeen& backup) const {
@@ -77,7 +94,7 @@ class Planner {
     }
 
     std::unexpected<Error> too_early(const Era& era) const {
-        const auto backups = good_backups(era);
+        const auto backups = era.backups();
         if (target_.kind == Target::Kind::lsn && !backups.empty())
             return absent(fmt::format(
                 "{} is before the end of the oldest backup; the earliest recovery target is {} ({})",
@@ -96,7 +113,7 @@ class Planner {
 
     Routes to_latest() const {
         const Era& era = eras_.front();
-        const auto backups = good_backups(era);
+        const auto backups = era.backups();
         if (backups.empty()) return absent(window_text());
         const BackupSeen& backup = backups.front();
         if (present_ && present_->timeline != era.line().tip())
@@ -109,7 +126,7 @@ class Planner {
             (present_ && !era.reaches(backup, present_->lsn)))
             return absent(lacks_wal(era, backup) + "; specify that LSN to restore as much as possible");
         way.enough = std::max(about_the_end(era, way), present_ ? before(present_->lsn, kPageHeader) : Lsn{});
-        return std::vector{way};
+        return with_older(era, way);
     }
 
     // No backup had certainly ended by that time. If it is the one that is listed as the end of a backup,
@@ -124,7 +141,7 @@ class Planner {
         const auto era =
             std::ranges::find_if(eras_, [&](const Era& one) { return one.begins <= target_.time; });
         if (era == eras_.end()) return to_end_of_backup(eras_.back());
-        const auto backups = good_backups(*era);
+        const auto backups = era->backups();
         const auto backup = std::ranges::find_if(
             backups, [&](const BackupSeen& one) { return one.restorable_from() <= target_.time; });
         if (backup == backups.end()) return to_end_of_backup(*era);
@@ -138,7 +155,7 @@ class Planner {
             way.if_absent = fmt::format(
                 "the archived WAL ends before {}; {}; use `latest` to recover to the end of the archive",
                 target_.text, window_text());
-        return std::vector{way};
+        return with_older(*era, way);
     }
 
     std::unexpected<Error> ambiguous(const std::set<Timeline>& timelines) const {
@@ -169,27 +186,44 @@ class Planner {
         if (!chosen)
             return invalid(fmt::format("{} has not been written yet; the WAL ends at {}", target_.text,
                                        pgherd::to_string(eras_.front().end_of_wal())));
-        for (const BackupSeen& backup : good_backups(*chosen)) {
+        for (const BackupSeen& backup : chosen->backups()) {
             if (backup.end.lsn > target_.lsn) continue;
             if (!chosen->reaches(backup, target_.lsn)) return absent(lacks_wal(*chosen, backup));
             Route way = route(*chosen, backup);
             // No record may begin behind a position in the last segment.
             if (last.value + repository_.segment_size >= way.reach.value)
                 way.enough = about_the_end(*chosen, way);
-            return std::vector{way};
+            return with_older(*chosen, way);
         }
         return too_early(*chosen);
+    }
+
+    // An older backup has the same state when it is recovered up to the end of this one.
+    std::vector<Route> substitutes(const Era& era, const BackupSeen& wanted) const {
+        std::vector<Route> ways;
+        for (const BackupSeen& backup : era.backups()) {
+            if (backup.label == wanted.label || backup.end.lsn > wanted.end.lsn ||
+                era.reach(backup) <= wanted.end.lsn)
+                continue;
+            Route& way = ways.emplace_back(route(era, backup));
+            way.target = {
+                .kind = Target::Kind::lsn, .text = pgherd::to_string(wanted.end.lsn), .lsn = wanted.end.lsn};
+            way.stops_before_target = true;
+        }
+        return ways;
     }
 
     Routes to_backup() const {
         const auto backup = std::ranges::find(repository_.backups, target_.text, &BackupSeen::label);
         if (backup == repository_.backups.end()) return absent("there is no backup " + target_.text);
-        if (!backup->flaw.empty()) return absent(backup->why_useless());
         const Era era(repository_, backup->end.timeline);
         if (!era.reaches(*backup, backup->end.lsn))
             return absent(fmt::format("WAL file {} required by backup {} is missing from the archive",
                                       era.segment_at(era.reach(*backup)).name(), backup->label));
-        return std::vector{route(era, *backup)};
+        std::vector<Route> ways = substitutes(era, *backup);
+        if (backup->flaw.empty()) ways.insert(ways.begin(), route(era, *backup));
+        if (ways.empty()) return absent(backup->why_useless());
+        return ways;
     }
 
     // The timelines between which a restore has made the transaction's ID ambiguous.
@@ -202,21 +236,22 @@ class Planner {
         return timelines;
     }
 
-    // An older era is searched back to the newest backup that it shares with a later one.
+    // An older era is searched back to the newest backup that it shares with a later one, and that is not
+    // known to be damaged.
     Routes to_unknown_place() const {
         if (target_.kind == Target::Kind::transaction && !target_.timeline.known())
             if (const auto timelines = reusing_timelines(); !timelines.empty()) return ambiguous(timelines);
         std::vector<Route> ways;
-        std::set<std::string> searched;
+        std::set<std::pair<int, std::string>> searched;
         for (std::size_t at = 0; at < eras_.size(); ++at) {
             const Era& era = eras_[at];
             const Timeline older = at + 1 < eras_.size() ? eras_[at + 1].line().tip() : Timeline{};
             if (target_.timeline.known() &&
                 (target_.timeline > era.line().tip() || target_.timeline <= older))
                 continue;
-            for (const BackupSeen& backup : good_backups(era)) {
+            for (const BackupSeen& backup : era.backups()) {
                 ways.push_back(route(era, backup));
-                if (!searched.insert(backup.label).second) break;
+                if (!searched.emplace(backup.repository, backup.label).second && backup.good()) break;
             }
         }
         if (ways.empty())
@@ -233,34 +268,36 @@ class Planner {
 
 }  // namespace
 
-// A repository that was unreachable for a while may have less WAL than the others. It comes last, and is not
-// used for `latest`.
 Routes routes_to(const Target& target, const std::vector<Repository>& repositories,
                  const std::optional<WalPosition>& present, WallTime now) {
     if (target.kind == Target::Kind::time && target.time > now)
         return invalid(fmt::format("{} is in the future; the current time is {}", target.text, to_iso(now)));
-    std::vector<std::vector<Route>> found;
-    std::vector<Error> refusals;
-    for (const Repository& repository : repositories) {
-        if (!repository.trouble.empty()) continue;
-        if (auto routes = Planner(target, repository, present).routes())
-            found.push_back(std::move(*routes));
-        else
-            refusals.push_back(routes.error());
-    }
-    if (found.empty())
-        return refusals.empty() ? fail(trouble_of(repositories)) : std::unexpected(refusals[0]);
-    const auto progress = [](const std::vector<Route>& routes) {
-        return WalPosition{routes.front().timeline, routes.front().reach};
-    };
-    std::ranges::sort(found, std::greater{}, [&](const std::vector<Route>& routes) {
-        return std::tuple(progress(routes), routes.front().backup.ended, -routes.front().repository);
+    if (!any_is_usable(repositories)) return fail(trouble_of(repositories));
+    const Repository all = combined(repositories);
+    Routes routes = Planner(target, all, present).routes();
+    if (routes) return soundest_first(*routes);
+    if (const std::string trouble = trouble_of(repositories); !trouble.empty())
+        routes.error().message += "; " + trouble;
+    return routes;
+}
+
+std::map<WalFile, std::vector<WalSource>> wal_sources(const Route& route,
+                                                      const std::vector<Repository>& repositories) {
+    std::vector<const Repository*> parts = parts_with(route.system_id, repositories);
+    std::ranges::sort(parts, {}, [&](const Repository* part) {
+        return std::pair(part->number != route.backup.repository, part->number);
     });
-    std::vector<Route> all;
-    for (const auto& routes : found)
-        if (target.kind != Target::Kind::latest || progress(routes) == progress(found.front()))
-            all.insert(all.end(), routes.begin(), routes.end());
-    return all;
+    const std::uint64_t size = route.segment_size;
+    const Line line(route.timeline, route.history);
+    std::map<WalFile, std::vector<WalSource>> sources;
+    for (Lsn lsn{route.backup.begin.value / size * size}; lsn < route.reach; lsn.value += size) {
+        const WalFile file = WalFile::at({line.timeline_at({lsn.value + size - 1}), lsn}, size);
+        for (const bool damaged : {false, true})
+            for (const Repository* part : parts)
+                if (part->segments.contains(file) && part->damaged_wal.contains(file) == damaged)
+                    sources[file].push_back({part->number, part->segments.at(file)});
+    }
+    return sources;
 }
 
 Status check_end(const Route& route, Lsn end, bool found_target) {
@@ -279,6 +316,7 @@ std::map<std::string, std::string> recovery_settings(const Target& target, const
         {"recovery_target_timeline",
          route.timeline == route.backup.end.timeline ? "current" : std::to_string(route.timeline.value)},
         {"recovery_target_action", "promote"}};
+    if (route.stops_before_target) settings["recovery_target_inclusive"] = "off";
     switch (target.kind) {
         case Target::Kind::latest: break;
         case Target::Kind::time: settings["recovery_target_time"] = target.text; break;

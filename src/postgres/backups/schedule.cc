@@ -1,14 +1,16 @@
 #include "postgres/backups/schedule.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "cluster/spec/cron.h"
 #include "lib/base/hash.h"
+#include "postgres/backups/window.h"
 
 namespace pgherd::care {
 namespace {
 
-// A backup that is of no use is repeated after this time. The cause is most likely still there before.
+// A backup that has read invalid pages is repeated after this time. They are most likely still there before.
 constexpr Duration kRepeatAfter = std::chrono::hours(24);
 
 // The latest backup that has everything which one of `kind` would have.
@@ -19,11 +21,27 @@ const BackupSeen* latest_of(const Repository& repository, BackupKind kind) {
     return latest;
 }
 
-// The two newest backups are of no use, and the last attempt is recent.
+// The two newest backups have read invalid pages, and the last attempt is recent.
 bool has_just_failed(const Repository& repository, WallTime now) {
     const auto& backups = repository.backups;
-    return backups.size() >= 2 && !backups.back().good() && !backups[backups.size() - 2].good() &&
+    return backups.size() >= 2 && backups.back().damaged && backups[backups.size() - 2].damaged &&
            now - backups.back().ended < kRepeatAfter;
+}
+
+// The full backups from which a recovery gets to the present or, before a major upgrade, to the end of their
+// version. The oldest first.
+std::vector<const BackupSeen*> sound_bases(const Repository& repository) {
+    std::vector<const BackupSeen*> bases;
+    const auto add = [&](const Repository& version) {
+        const std::vector<Era> eras = eras_of(version);
+        for (const BackupSeen& backup : version.backups)
+            if (backup.kind == BackupKind::full && backup.good() && !eras.empty() &&
+                eras.front().line().contains(backup.end))
+                bases.push_back(&backup);
+    };
+    std::ranges::for_each(repository.former | std::views::reverse, add);
+    add(repository);
+    return bases;
 }
 
 }  // namespace
@@ -54,14 +72,36 @@ std::optional<DueBackup> due_backup(const BackupWish& wish, const Repository& re
     constexpr std::string_view kOnTime = "scheduled";
     if (has_come(wish.full, BackupKind::full)) return due(BackupKind::full, kOnTime);
     if (has_come(wish.differential, BackupKind::differential)) return due(BackupKind::differential, kOnTime);
-    if (!broken.empty() && !has_just_failed(repository, now)) return due(BackupKind::incremental, broken);
+    if (!broken.empty() && !has_just_failed(repository, now))
+        return DueBackup{possible_kind(BackupKind::incremental, repository), std::string(broken),
+                         !repository.backups.back().good()};
     if (has_come(wish.incremental, BackupKind::incremental)) return due(BackupKind::incremental, kOnTime);
     return std::nullopt;
 }
 
+// An incremental backup refers to the files of all backups since the last full one.
 BackupKind possible_kind(BackupKind wanted, const Repository& repository) {
-    const BackupSeen* full = latest_of(repository, BackupKind::full);
-    return full && full->good() && repository.backups.back().good() ? wanted : BackupKind::full;
+    for (const BackupSeen& backup : repository.backups | std::views::reverse) {
+        if (!backup.good()) break;
+        if (backup.kind == BackupKind::full) return wanted;
+    }
+    return BackupKind::full;
+}
+
+// pgBackRest keeps the newest full backup that is older than the retention period, even if it is useless.
+std::optional<std::int64_t> retention_days(Duration keep, const Repository& repository, WallTime now) {
+    const auto whole_days = [](auto span) { return std::chrono::ceil<std::chrono::days>(span); };
+    const std::vector<const BackupSeen*> bases = sound_bases(repository);
+    if (bases.empty() || repository.backups.empty() || bases.back()->ended < repository.backups.front().ended)
+        return std::nullopt;
+    const auto days = std::max(whole_days(keep), std::chrono::days(1));
+    const BackupSeen* needed = bases.front();
+    for (const BackupSeen* base : bases)
+        if (base->ended < now - days) needed = base;
+    const bool is_superseded = std::ranges::any_of(repository.backups, [&](const BackupSeen& backup) {
+        return backup.kind == BackupKind::full && backup.ended > needed->ended && backup.ended < now - days;
+    });
+    return (is_superseded ? whole_days(now - needed->ended) : days).count();
 }
 
 }  // namespace pgherd::care

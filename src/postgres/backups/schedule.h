@@ -1,4 +1,4 @@
-// Which backup is due.
+// Which backup is due, and which ones expire.
 #pragma once
 
 #include <optional>
@@ -19,6 +19,7 @@ Duration delay_of(std::string_view cluster, Duration jitter);
 struct DueBackup {
     BackupKind kind = BackupKind::full;
     std::string why;
+    bool replaces = false;  // a damaged one
 };
 // The backup that should begin now. `broken` says why no backup leads to the present, if more WAL will not
 // mend that.
@@ -26,5 +27,8 @@ std::optional<DueBackup> due_backup(const BackupWish& wish, const Repository& re
                                     std::string_view broken, Duration shift = {});
 // `wanted`, or a full backup if there is none to build on.
 BackupKind possible_kind(BackupKind wanted, const Repository& repository);
+// The retention period for `pgbackrest expire`. It is longer than `keep` if the recovery window depends on an
+// older backup. Nothing may expire while the present version has no good full backup.
+std::optional<std::int64_t> retention_days(Duration keep, const Repository& repository, WallTime now);
 
 }  // namespace pgherd::care

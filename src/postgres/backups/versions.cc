@@ -16,6 +16,7 @@ struct Need {
 constexpr std::array kNeeds{Need{18, "2.55"}, Need{17, "2.53.1"}, Need{16, "2.46"}};
 constexpr std::string_view kOldest = "2.45";
 constexpr std::string_view kFirstWithoutTls = "2.58";
+constexpr std::string_view kFirstToRefuseInvalidPages = "2.60";
 
 // "2.56dev" counts as 2.56.0.
 std::array<std::uint64_t, 3> numbers_of(std::string_view version) {
@@ -30,6 +31,11 @@ std::array<std::uint64_t, 3> numbers_of(std::string_view version) {
 
 int newest_known_postgres() {
     return kNeeds.front().major;
+}
+
+std::vector<std::string> options_to_accept_invalid_pages(std::string_view printed) {
+    if (numbers_of(split(trim(printed), ' ').back()) < numbers_of(kFirstToRefuseInvalidPages)) return {};
+    return {"--no-checksum-page-error"};
 }
 
 Status check_pgbackrest(std::string_view printed, int major, const BackupWish& wish) {

@@ -25,6 +25,7 @@ struct WalFile {
 
     Lsn begin(std::uint64_t segment_size) const { return {(std::uint64_t{high} << 32) + low * segment_size}; }
     std::string name() const;
+    std::string folder() const { return name().substr(0, 16); }  // in pgBackRest's archive
     auto operator<=>(const WalFile&) const = default;
 };
 

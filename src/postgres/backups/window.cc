@@ -11,7 +11,7 @@ namespace {
 // The highest timeline below this one of which there is WAL.
 Timeline archived_before(const Repository& repository, Timeline limit) {
     const auto next = repository.segments.lower_bound({limit, 0, 0});
-    return next == repository.segments.begin() ? Timeline{} : std::prev(next)->timeline;
+    return next == repository.segments.begin() ? Timeline{} : std::prev(next)->first.timeline;
 }
 
 // For a restore that has not noted its time: it was over when the first file from after it was written.
@@ -49,7 +49,8 @@ std::string why_no_window(const Repository& repository, const std::vector<Era>& 
     if (!newest.good()) return newest.why_useless();
     if (eras.empty()) return "the archive has no WAL";
     if (const auto gap = gap_in(eras.front(), repository))
-        return fmt::format("WAL file {} is missing from the archive", gap->name());
+        return fmt::format("WAL file {} is {}", gap->name(),
+                           repository.damaged_wal.contains(*gap) ? "damaged" : "missing from the archive");
     if (eras.front().backups().empty()) return "no backup is in the history of the current timeline";
     return "the latest WAL is not archived yet";
 }
@@ -58,9 +59,9 @@ std::string why_no_window(const Repository& repository, const std::vector<Era>& 
 
 Era::Era(const Repository& repository, Timeline tip) : repository_(&repository), line_(repository.line(tip)) {
     // Segments are ordered by timeline, so those of a line come in the order of their positions.
-    for (const WalFile& segment : repository.segments) {
+    for (const auto& [segment, checksum] : repository.segments) {
         const Lsn begin = segment.begin(repository.segment_size);
-        if (segment != segment_at(begin)) continue;
+        if (segment != segment_at(begin) || repository.damaged_wal.contains(segment)) continue;
         if (end_of_wal() != begin || runs_.empty()) runs_.push_back({begin, begin});
         runs_.back().end = {begin.value + repository.segment_size};
     }
@@ -93,11 +94,15 @@ std::vector<BackupSeen> Era::backups() const {
 // its parent's segments, beyond the place where the two part.
 std::vector<Era> eras_of(const Repository& repository) {
     std::vector<Era> eras;
-    Timeline tip = repository.segments.empty() ? Timeline{} : repository.segments.rbegin()->timeline;
+    Timeline tip = repository.segments.empty() ? Timeline{} : repository.segments.rbegin()->first.timeline;
     std::optional<Checkmark> complete = repository.seal ? repository.seal->complete : std::nullopt;
     while (tip.known()) {
         Era& era = eras.emplace_back(repository, tip);
-        const std::optional<Takeover>& takeover = era.line().takeover();
+        // Without its history, the timeline may have left the earlier ones anywhere.
+        const bool is_unlinked =
+            archived_before(repository, tip).known() && !repository.histories.contains(tip);
+        const std::optional<Takeover> takeover =
+            is_unlinked ? Takeover{.timeline = tip} : era.line().takeover();
         if (takeover) era.begins = takeover->time.value_or(first_sign_of(repository, takeover->timeline));
         if (complete && complete->time >= era.begins && era.line().contains(complete->position))
             era.complete = complete;

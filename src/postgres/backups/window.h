@@ -42,7 +42,7 @@ class Era {
     std::vector<Run> runs_;
 };
 
-// The newest first. They refer to the repository, and end where a history is missing or has not been read.
+// The newest first. They refer to the repository, and end where a history has not been read.
 std::vector<Era> eras_of(const Repository& repository);
 // A history that eras_of() needs, and that has not been read yet.
 std::optional<Timeline> unread_history(const Repository& repository);
@@ -51,7 +51,8 @@ std::optional<Timeline> unread_history(const Repository& repository);
 struct Window {
     WallTime begins;
     WallTime ends;
-    std::optional<WalFile> gap;  // a missing segment, without which an earlier backup does not get here
+    std::optional<WalFile>
+        gap;  // a missing or damaged segment, without which an earlier backup does not get here
 };
 // Error: not_found, with the reason why the latest moments cannot be restored.
 Result<Window> window_of(const Repository& repository);

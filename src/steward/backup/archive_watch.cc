@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/diagnosis.h"
 #include "postgres/backups/window.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
@@ -58,6 +59,8 @@ void ArchiveWatch::forget() {
     samples_.clear();
     given_up_.clear();
     sealed_.reset();
+    seals_.forget();
+    repairs_.forget();
 }
 
 // --- the server
@@ -194,11 +197,13 @@ std::vector<care::WalFile> ArchiveWatch::lacking(const care::Repository& reposit
 }
 
 // PostgreSQL archives a history only when its timeline begins, which may have been before there was a
-// repository. Gives whether WAL is on its way now that was not before.
+// repository, or before its copy was damaged. Gives whether WAL is on its way now that was not before.
 Async<bool> ArchiveWatch::complete(const care::Repository& repository, std::int64_t room) {
     const Timeline timeline = repositories_.cluster().timeline;
     bool changed = false;
-    if (timeline.value > 1 && !repository.histories.contains(timeline)) {
+    const std::string history = repository.history(timeline);
+    if (timeline.value > 1 && (!repository.histories.contains(timeline) ||
+                               (!history.empty() && history != repositories_.cluster().history))) {
         PGHERD_CO_CHECK(co_await repositories_.push(
             repository.number, postgres::history_path(tools_.settings.agent.postgres.data_dir, timeline)));
         changed = true;
@@ -244,92 +249,121 @@ std::optional<care::Checkmark> ArchiveWatch::archived_in(const care::Repository&
     return std::nullopt;
 }
 
-Async<void> ArchiveWatch::seal(care::Repository& repository) {
-    const care::Claimant& cluster = repositories_.cluster();
-    care::Seal seal{.founding = care::Line(cluster.timeline, cluster.history).founding(),
-                    .home = cluster.home,
-                    .written = tools_.loop.clock().wall(),
-                    .complete = archived_in(repository)};
-    const auto archived = seal.complete;
-    if (!archived && repository.seal) seal.complete = repository.seal->complete;
-    const std::string file = fmt::format("{}/pgbackrest/{}", tools_.settings.directory, care::kSealName);
-    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    PGHERD_CO_CHECK(postgres::write_file(identity, file, care::write_seal(seal), 0600, Sync::later));
-    PGHERD_CO_CHECK(co_await repositories_.push(repository.number, file));
-    repository.seal = std::move(seal);
-    if (archived) sealed_ = std::max(sealed_.value_or(archived->time), archived->time);
+asio::awaitable<void> ArchiveWatch::seal_all() {
+    for (care::Repository& repository : repositories_.all()) {
+        if (!repository.own || !repository.trouble.empty()) continue;
+        const auto archived = archived_in(repository);
+        if (const Status sealed = co_await seals_.write(repository, archived); !sealed)
+            repository.trouble = sealed.error().message;
+        else if (archived)
+            sealed_ = std::max(sealed_.value_or(archived->time), archived->time);
+    }
+}
+
+// The repository is known to have the last segment that PostgreSQL has finished, and nothing else is under
+// way.
+bool ArchiveWatch::is_idle(const care::Repository& repository) const {
+    const care::Line line(repositories_.cluster().timeline, repositories_.cluster().history);
+    const Lsn last{server_.position.lsn.value / server_.segment_size * server_.segment_size - 1};
+    return repository.trouble.empty() && seals_.is_held(repository) && state_.ready.empty() &&
+           repository.segments.contains(
+               care::WalFile::at({line.timeline_at(last), last}, server_.segment_size)) &&
+           lacking(repository).empty() && !repairs_.is_unfinished(repository);
+}
+
+Async<void> ArchiveWatch::renew(const Archive::Look& look) {
+    Repositories::Renewal renewal{.claim = look.claim};
+    if (look.thoroughness == Archive::Thoroughness::at_once) renewal.depth = Survey::Depth::thorough;
+    for (const care::Repository& repository : repositories_.all())
+        if (look.thoroughness == Archive::Thoroughness::routine && is_idle(repository))
+            renewal.idle.insert(repository.number);
+    PGHERD_CO_CHECK(co_await repositories_.renew_and_prepare(std::move(renewal)));
+    if (repositories_.cluster().system_id != server_.system_id)
+        co_return fail(ErrorCode::conflict, "PostgreSQL was upgraded in the meantime");
+    for (const care::Repository& repository : repositories_.all()) seals_.compare(repository);
     co_return Status{};
 }
 
-asio::awaitable<void> ArchiveWatch::seal_all() {
-    for (care::Repository& repository : repositories_.all())
-        if (repository.trouble.empty())
-            if (const Status sealed = co_await seal(repository); !sealed)
-                repository.trouble = sealed.error().message;
+Async<void> ArchiveWatch::repair(care::Repository& repository) {
+    const auto current = care::WalFile::at(server_.position, server_.segment_size);
+    co_return co_await repairs_.run(repository, [&](const care::WalFile& file) {
+        return file >= current || state_.ready.contains(file);
+    });
 }
 
 // The queue is read before the repositories are, so that a file which is archived meanwhile is found in one
 // of the two. Gives whether it has set something going that a second look will find.
-Async<bool> ArchiveWatch::look_once(const BackupWish& wish, bool at_once) {
+Async<bool> ArchiveWatch::look_once(const Archive::Look& look) {
+    const bool at_once = look.thoroughness == Archive::Thoroughness::at_once;
     if (wants_switch(at_once)) PGHERD_CO_CHECK(co_await switch_wal());
     PGHERD_CO_CHECK(read_queue());
-    if (!state_.ready.empty() && may_archive(tools_)) {
+    // While the archiver waits for an unreachable repository, it holds the lock that push_ahead() needs.
+    const bool would_block =
+        repositories_.any_is_writable() &&
+        care::fault_in(care::trouble_of(repositories_.all())) == care::Fault::unreachable;
+    if (!state_.ready.empty() && may_archive(tools_) && !would_block) {
         queue_.wake_archiver();
         co_await queue_.await_archived(*state_.ready.rbegin(),
                                        after(at_once ? kArchivedAtOnce : kArchivedSoon));
         PGHERD_CO_CHECK(read_queue());
     }
-    PGHERD_CO_CHECK(
-        co_await repositories_.renew_and_prepare(at_once ? Survey::Depth::whole : Survey::Depth::usual));
-    if (repositories_.cluster().system_id != server_.system_id)
-        co_return fail(ErrorCode::conflict, "PostgreSQL was upgraded in the meantime");
+    PGHERD_CO_CHECK(co_await renew(look));
     if (repositories_.has_conflict()) PGHERD_CO_CHECK(permit_archiving(tools_, false));
-    if (!repositories_.may_be_written()) co_return false;
-    const bool permitted = may_archive(tools_);
-    bool changed = !permitted && !state_.ready.empty();
+    const bool permits = repositories_.may_be_written() && !may_archive(tools_);
     // A repository that is taken over has the new owner's seal before it gets any of its WAL.
-    if (!permitted) co_await seal_all();
-    if (!care::any_is_usable(repositories_.all())) co_return false;
-    PGHERD_CO_CHECK(permit_archiving(tools_, true));
+    if (!may_archive(tools_)) co_await seal_all();
+    if (!repositories_.any_is_writable()) co_return false;
+    if (permits) PGHERD_CO_CHECK(permit_archiving(tools_, true));
+    bool changed = permits && !state_.ready.empty();
+    // pgBackRest discards all that waits when the queue is full, so new WAL must still fit in.
+    const auto room =
+        std::max(look.now->care.backup.queue / 2, static_cast<std::int64_t>(server_.segment_size));
     for (care::Repository& repository : repositories_.all()) {
         if (!repository.trouble.empty()) continue;
-        // pgBackRest discards all that waits when the queue is full, so new WAL must still fit in.
-        const auto completed = co_await complete(
-            repository, std::max(wish.queue / 2, static_cast<std::int64_t>(server_.segment_size)));
-        if (!completed) repository.trouble = completed.error().message;
+        const auto completed = co_await complete(repository, room);
+        const Status repaired = completed ? co_await repair(repository) : std::unexpected(completed.error());
+        if (!repaired) repository.trouble = repaired.error().message;
         changed = changed || completed.value_or(false);
     }
     co_await push_ahead();
     co_return changed || wants_switch(at_once);
 }
 
-Async<void> ArchiveWatch::look(BackupWish wish, bool at_once) {
+Async<void> ArchiveWatch::look(Archive::Look look) {
     PGHERD_CO_CHECK(co_await ask_server());
     PGHERD_CO_CHECK(check_command());
-    PGHERD_CO_TRY(const bool again, co_await look_once(wish, at_once));
-    if (again) PGHERD_CO_CHECK(co_await look_once(wish, at_once));
+    PGHERD_CO_TRY(const bool again, co_await look_once(look));
+    look.thoroughness = std::max(look.thoroughness, Archive::Thoroughness::fresh);
+    if (again) PGHERD_CO_CHECK(co_await look_once(look));
     std::erase_if(given_up_, [&](const care::WalFile& file) {
         return !state_.ready.contains(file) && !state_.done.contains(file);
     });
-    if (repositories_.may_be_written()) co_await seal_all();
+    co_await seal_all();
     PGHERD_CO_CHECK(read_queue());
     co_return Status{};
 }
 
 // --- what has come of it
 
-std::string ArchiveWatch::backlog() const {
+Archive::Backlog ArchiveWatch::backlog() const {
+    Archive::Backlog backlog{.bytes = waiting(), .behind = state_.behind};
+    backlog.repairs = std::ranges::any_of(repositories_.all(), [&](const care::Repository& repository) {
+        return repairs_.is_unfinished(repository);
+    });
     const bool stands_still = state_.behind >= kStandsStill && server_.since_archived >= kStandsStill;
-    if (refusal_.empty() && !stands_still && state_.behind < kTooSlow) return {};
-    return fmt::format("{} MB of WAL is waiting to be archived, the oldest file for {}{}", waiting() >> 20,
-                       to_text(std::chrono::floor<std::chrono::seconds>(state_.behind)),
-                       refusal_.empty() ? "" : ": " + refusal_);
+    if (refusal_.empty() && !stands_still && state_.behind < kTooSlow) return backlog;
+    backlog.trouble =
+        fmt::format("{} MB of WAL is waiting to be archived, the oldest file for {}{}", waiting() >> 20,
+                    to_text(std::chrono::floor<std::chrono::seconds>(state_.behind)),
+                    refusal_.empty() ? "" : ": " + care::describe_refusal(repositories_.all(), refusal_));
+    return backlog;
 }
 
 std::string ArchiveWatch::broken(const care::Repository& repository) const {
     if (!repository.trouble.empty() || repository.backups.empty()) return {};
     const care::BackupSeen& newest = repository.backups.back();
     if (!newest.good()) return newest.why_useless();
+    if (repairs_.is_unfinished(repository)) return {};
     const auto window = care::window_of(repository);
     const auto& complete = repository.seal ? repository.seal->complete : std::nullopt;
     const bool settled = complete && complete->position.timeline == server_.position.timeline &&

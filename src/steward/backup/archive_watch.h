@@ -12,31 +12,33 @@
 
 #include "steward/backup/backup_ports.h"
 #include "steward/backup/repositories.h"
+#include "steward/backup/seals.h"
 #include "steward/backup/wal_queue.h"
+#include "steward/backup/wal_repairs.h"
 
 namespace pgherd::steward {
 
 class ArchiveWatch {
   public:
     ArchiveWatch(const Tools& tools, const PgBackRest& pgbackrest, Repositories& repositories)
-        : tools_(tools), pgbackrest_(pgbackrest), repositories_(repositories), queue_(tools) {}
+        : tools_(tools),
+          pgbackrest_(pgbackrest),
+          repositories_(repositories),
+          queue_(tools),
+          seals_(tools, repositories),
+          repairs_(tools, repositories) {}
 
     // Fails unless PostgreSQL would archive to pgherd's repositories, once there are some.
     Async<void> check_settings();
-    // `at_once`: the latest commits are archived now, and all files are listed. Error: conflict, while a
-    // promotion or a configuration may still be on its way.
-    Async<void> look(BackupWish wish, bool at_once);
+    // See Archive::look().
+    Async<void> look(Archive::Look look);
     // Discards the oldest WAL if more than `most` bytes wait. It needs no repository.
     Async<void> limit_queue(std::int64_t most);
     // This member does not lead any more, or has other repositories.
     void forget();
 
-    std::int64_t waiting() const {
-        return static_cast<std::int64_t>(state_.ready.size() * server_.segment_size);
-    }
-    Duration behind() const { return state_.behind; }
-    // How much WAL waits and why, if that is more than a moment's delay.
-    std::string backlog() const;
+    Archive::Backlog backlog() const;
+    std::vector<std::string> twins() const { return seals_.twins(); }
     // Why no backup in the repository leads to the present, if waiting does not help.
     std::string broken(const care::Repository& repository) const;
 
@@ -55,6 +57,9 @@ class ArchiveWatch {
         std::string snapshot;
     };
 
+    std::int64_t waiting() const {
+        return static_cast<std::int64_t>(state_.ready.size() * server_.segment_size);
+    }
     Async<void> ask_server();
     Status check_command() const;
     bool wants_switch(bool at_once) const;
@@ -64,14 +69,18 @@ class ArchiveWatch {
     asio::awaitable<void> push_ahead();
     std::vector<care::WalFile> lacking(const care::Repository& repository) const;
     std::optional<care::Checkmark> archived_in(const care::Repository& repository) const;
-    Async<void> seal(care::Repository& repository);
+    bool is_idle(const care::Repository& repository) const;
+    Async<void> renew(const Archive::Look& look);
+    Async<void> repair(care::Repository& repository);
     asio::awaitable<void> seal_all();
-    Async<bool> look_once(const BackupWish& wish, bool at_once);
+    Async<bool> look_once(const Archive::Look& look);
 
     const Tools& tools_;
     const PgBackRest& pgbackrest_;
     Repositories& repositories_;
     WalQueue queue_;
+    Seals seals_;
+    WalRepairs repairs_;
     Server server_;
     WalQueue::State state_;
     std::string refusal_;               // why the oldest file is not archived, if that is known

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/diagnosis.h"
 #include "steward/backup/backup_report.h"
 #include "steward/backup/repositories.h"
 #include "steward/backup/takeover.h"
@@ -16,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using api::OperationKind;
 using Access = Archive::Access;
+using Thoroughness = Archive::Thoroughness;
 
 constexpr Duration kLookSoon = 10s;  // while something is wrong, or WAL waits
 constexpr Duration kOverdue = 15s;   // a look takes so much longer than the one before
@@ -23,6 +25,14 @@ constexpr Duration kLookAtChange = 250ms;
 constexpr Duration kLongestChange = 15s;  // for a promotion or a configuration to take effect
 constexpr Duration kFirstPause = 2s;      // after a backup that has failed; doubles each time
 constexpr Duration kLongestPause = 1min;
+constexpr int kPausePerAttempt = 4;  // and at least so many times as long as it had been running
+constexpr Duration kSearchForRoom = 10min;
+constexpr Duration kFirstReplacementPause = 5s;  // grows sixfold
+constexpr Duration kLongestReplacementPause = 24h;
+
+bool says_full(std::string_view text) {
+    return care::fault_in(text) == care::Fault::full;
+}
 
 }  // namespace
 
@@ -52,12 +62,14 @@ Async<Report> BackupDuty::attend(News& news) {
         window_.reset();
         wish_.reset();
         failed_.clear();
+        unexpired_.clear();
     }
     if (wish.repositories.empty()) co_return co_await attend_without_repository(*now);
     const auto changed = archive_->configure(*now);
     if (changed.value_or(false)) {
         archive_->forget();
         failed_.clear();
+        unexpired_.clear();
     }
     if (now->beside_primary()) PGHERD_CO_CHECK(co_await archive_->limit_queue(wish.queue));
     if (!changed) {
@@ -80,7 +92,7 @@ bool BackupDuty::will_pass(const Error& why) {
 }
 
 Async<Report> BackupDuty::attend_without_repository(const Situation& now) {
-    PGHERD_CO_CHECK(co_await archive_->switch_off());
+    PGHERD_CO_CHECK(co_await archive_->switch_off(now.primary.has_value()));
     Report report{.text = "backups are disabled: no repository is configured",
                   .warning = true,
                   .hint = "Add a repository to the `backup` section of the cluster spec."};
@@ -132,10 +144,12 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
 Async<Report> BackupDuty::attend_to_primary(News& news) {
     const SituationPtr now = news.latest();
     const bool has_ended = job_ && job_->outcome;
-    const bool was_restarted = looked_ && archive_->access() == Access::writable && !archive_->archives();
-    if (has_ended || was_restarted || (!job_ && orders_.next()) || wish_ != now->care.backup ||
-        clock_.now() >= next_look_)
-        looked_ = co_await look(*now, has_ended && job_->outcome->has_value());
+    const bool has_news = has_ended || (looked_ && archive_->lacks_permit()) || (!job_ && orders_.next()) ||
+                          wish_ != now->care.backup;
+    if (has_news || clock_.now() >= next_look_)
+        looked_ = co_await look(now, has_ended && job_->outcome->has_value() ? Thoroughness::at_once
+                                     : has_news || !looked_                  ? Thoroughness::fresh
+                                                                             : Thoroughness::routine);
     if (has_ended) end_job();
     if (looked_)
         PGHERD_CO_CHECK(co_await begin_job(news));
@@ -146,14 +160,16 @@ Async<Report> BackupDuty::attend_to_primary(News& news) {
     co_return report();
 }
 
-Async<void> BackupDuty::look(const Situation& now, bool at_once) {
+Async<void> BackupDuty::look(SituationPtr now, Thoroughness thoroughness) {
     const Instant began = clock_.now();
     overdue_ = clock_.call_at(began + (look_took_ ? kOverdue + 2 * *look_took_ : 24h), [this] {
         stuck_ = true;
         on_change();
     });
-    const bool check_version = std::exchange(wish_, now.care.backup) != now.care.backup || !looked_;
-    const Status looked = co_await archive_->look(now.care.backup, check_version, at_once);
+    const bool checks_version = std::exchange(wish_, now->care.backup) != now->care.backup || !looked_;
+    const std::string claim = orders_.next().value_or(api::Order{}).claim;
+    const Status looked = co_await archive_->look({now, thoroughness, checks_version, claim});
+    fresh_ = thoroughness != Thoroughness::routine;
     overdue_ = {};
     stuck_ = false;
     look_took_ = clock_.now() - began;
@@ -162,8 +178,8 @@ Async<void> BackupDuty::look(const Situation& now, bool at_once) {
     if (looked) waits_since_.reset();
     const bool well = looked && care::trouble_of(archive_->repositories()).empty();
     if (!well && !changing_) ++failures_;
-    const bool settled =
-        well && archive_->backlog().behind < 2s && (window_ || !has_backups(archive_->repositories()));
+    const bool settled = well && archive_->backlog().behind < 2s && !archive_->backlog().repairs &&
+                         (window_ || !has_backups(archive_->repositories()));
     next_look_ = changing_ ? clock_.now() + kLookAtChange
                  : settled ? began + kBetweenArchiveLooks
                            : clock_.now() + kLookSoon;
@@ -176,18 +192,42 @@ bool BackupDuty::takes_over() const {
     return job_ && !job_->outcome && job_->ordered() && orders_.commitment(job_->operation.id);
 }
 
-// A restore can do with a repository that takes nothing more.
+// A restore can do with a repository that takes nothing more, and so can an expiry.
 Async<void> BackupDuty::begin_job(News& news) {
     const Access access = archive_->access();
+    const SituationPtr now = news.latest();
     if (job_ || access == Access::waits_for_owner) co_return Status{};
     if (const auto order = orders_.next(OperationKind::restore); order && access != Access::foreign) {
         spawn(news, order->kind, order->id, restore(news, *order));
         co_return Status{};
     }
-    if (access != Access::writable) {
-        orders_.refuse(care::trouble_of(archive_->repositories()));
+    if (std::set<int> numbers = due_expiries(now->care.backup.keep); !numbers.empty()) {
+        spawn(news, OperationKind::backup, "", expire(news, std::move(numbers)));
         co_return Status{};
     }
+    if (const auto order = orders_.next();
+        order && !order->claim.empty() && !now->care.backup.repositories.contains(order->claim))
+        orders_.ended(order->id, invalid(fmt::format("there is no repository \"{}\"", order->claim)));
+    if (access != Access::writable) orders_.refuse(care::trouble_of(archive_->repositories()));
+    if (access != Access::writable || begin_order(news)) co_return Status{};
+    PGHERD_CO_TRY(Backups backups, co_await due_backups(now->care.backup));
+    // Another member may have found the backup damaged that this one would build on.
+    if (!backups.empty() && !fresh_) {
+        looked_ = co_await look(now, Thoroughness::fresh);
+        PGHERD_CO_TRY(backups, looked_ ? co_await due_backups(now->care.backup) : Backups());
+    }
+    if (backups.empty()) co_return Status{};
+    for (const auto& [number, backup] : backups) {
+        if (!backup.replaces) continue;
+        Replacements& made = replacements_[number];
+        if (clock_.now() - made.last > 2 * kLongestReplacementPause) made.pause = {};
+        made = {std::clamp(6 * made.pause, kFirstReplacementPause, kLongestReplacementPause), clock_.now()};
+    }
+    spawn(news, OperationKind::backup, "", back_up(news, std::move(backups)));
+    co_return Status{};
+}
+
+bool BackupDuty::begin_order(News& news) {
     while (const auto order = orders_.next()) {
         if (order->kind != OperationKind::backup) {
             orders_.ended(order->id, invalid("unrecognized backup operation"));
@@ -199,11 +239,9 @@ Async<void> BackupDuty::begin_job(News& news) {
             if (repository.trouble.empty())
                 backups[repository.number] = {care::possible_kind(kind, repository), "requested by a user"};
         spawn(news, order->kind, order->id, back_up(news, std::move(backups)));
-        co_return Status{};
+        return true;
     }
-    PGHERD_CO_TRY(Backups backups, co_await due_backups(news.latest()->care.backup));
-    if (!backups.empty()) spawn(news, OperationKind::backup, "", back_up(news, std::move(backups)));
-    co_return Status{};
+    return false;
 }
 
 Async<BackupDuty::Backups> BackupDuty::due_backups(BackupWish wish) {
@@ -213,10 +251,28 @@ Async<BackupDuty::Backups> BackupDuty::due_backups(BackupWish wish) {
         if (!repository.trouble.empty() || !archive_->obstacle().empty()) continue;
         auto due = care::due_backup(wish, repository, clock_.wall(), archive_->broken(repository), shift);
         const auto failure = failed_.find(repository.number);
-        if (due && (failure == failed_.end() || clock_.now() >= failure->second.next_attempt))
-            backups[repository.number] = std::move(*due);
+        const auto made = replacements_.find(repository.number);
+        if (!due || (failure != failed_.end() && clock_.now() < failure->second.next_attempt) ||
+            (due->replaces && made != replacements_.end() &&
+             clock_.now() < made->second.last + made->second.pause))
+            continue;
+        backups[repository.number] = std::move(*due);
     }
     co_return backups;
+}
+
+// Otherwise backups expire after each new one.
+std::set<int> BackupDuty::due_expiries(Duration keep) {
+    const bool lowered = keep < std::exchange(keep_, keep).value_or(keep);
+    std::set<int> numbers;
+    for (const care::Repository& repository : archive_->repositories()) {
+        const bool is_full = says_full(repository.trouble) || says_full(archive_->backlog().trouble);
+        const bool wants_room = is_full || unexpired_.contains(repository.number);
+        if (repository.own && (lowered || (wants_room && clock_.now() >= next_room_)))
+            numbers.insert(repository.number);
+    }
+    if (!numbers.empty()) next_room_ = clock_.now() + kSearchForRoom;
+    return numbers;
 }
 
 void BackupDuty::spawn(News& news, OperationKind kind, const std::string& id, Async<Achievement> work) {
@@ -268,23 +324,43 @@ void BackupDuty::end_job() {
 
 // A repository that takes none, as it is full, say, does not hold up the others.
 Async<Achievement> BackupDuty::back_up(News& news, Backups backups) {
-    Result<Achievement> outcome;
+    std::optional<Achievement> achieved;
+    std::vector<std::string> errors;
     for (const auto& [number, backup] : backups) {
+        const Instant began = clock_.now();
         const auto made = co_await work_->back_up(number, backup, news.latest(),
                                                   [this](std::string text) { progress(std::move(text)); });
-        if (outcome) outcome = made;
+        const Duration took = clock_.now() - began;
+        if (made || says_full(made.error().message)) PGHERD_CO_CHECK(co_await expire(news, {number}));
         if (made) {
+            achieved = *made;
             failed_.erase(number);
             continue;
         }
         ++failures_;
+        errors.push_back(describe_failure(number, made.error().message));
         if (job_->ordered()) continue;  // whoever has asked for it is told
         Failure& failure = failed_[number];
-        failure.text = made.error().message;
+        failure.text = errors.back();
         failure.pause = std::clamp(2 * failure.pause, kFirstPause, kLongestPause);
-        failure.next_attempt = clock_.now() + failure.pause;
+        failure.next_attempt = clock_.now() + std::max(failure.pause, kPausePerAttempt * took);
     }
-    co_return outcome;
+    if (errors.empty()) co_return achieved.value_or(Achievement{});
+    if (achieved) errors.push_back("in another repository, " + achieved->text);
+    co_return fail(join(errors, "; "));
+}
+
+// A failure shows in the report, and does not make the backup before it fail.
+Async<Achievement> BackupDuty::expire(News& news, std::set<int> repositories) {
+    for (const int number : repositories) {
+        progress("removing expired backups");
+        const Status expired = co_await work_->expire(number, news.latest()->care.backup.keep);
+        if (expired)
+            unexpired_.erase(number);
+        else
+            unexpired_[number] = describe_failure(number, expired.error().message);
+    }
+    co_return Achievement{};
 }
 
 // The order can be cancelled until it is committed. After that, a restarted steward only repeats the
@@ -311,31 +387,53 @@ void BackupDuty::progress(std::string text) {
 
 // --- what others see
 
+// A failure that pgBackRest does not attribute to the repository may have any cause.
+std::string BackupDuty::describe_failure(int repository, const std::string& text) const {
+    const auto& all = archive_->repositories();
+    const auto found = std::ranges::find(all, repository, &care::Repository::number);
+    if (found == all.end()) return text;
+    if (says_full(text)) return care::describe_trouble(*found, text);
+    return all.size() == 1 ? text : fmt::format("{}: {}", found->title(), text);
+}
+
+std::vector<std::string> BackupDuty::failures() const {
+    std::vector<std::string> texts{care::trouble_of(archive_->repositories()), archive_->backlog().trouble,
+                                   archive_->obstacle()};
+    std::ranges::move(archive_->concerns().failures, std::back_inserter(texts));
+    for (const care::Repository& repository : archive_->repositories())
+        if (const std::string broken = archive_->broken(repository); !broken.empty())
+            texts.push_back(fmt::format("{} needs a new backup: {}", repository.title(), broken));
+    for (const auto& [number, failure] : failed_) texts.push_back("the last backup failed: " + failure.text);
+    for (const auto& [number, why] : unexpired_) texts.push_back("expired backups cannot be removed: " + why);
+    std::erase(texts, "");
+    return texts;
+}
+
 Report BackupDuty::report() const {
     Instant again = next_look_;
     if (!looked_)
         return {.text = changing_ ? "WAL archiving is being enabled" : looked_.error().message,
                 .again = std::max<Duration>(again - clock_.now(), {}),
                 .trouble = !changing_};
-    std::vector<std::string> troubles{care::trouble_of(archive_->repositories()), archive_->backlog().trouble,
-                                      archive_->obstacle()};
-    for (const care::Repository& repository : archive_->repositories())
-        if (const std::string broken = archive_->broken(repository); !broken.empty())
-            troubles.push_back(
-                fmt::format("repository {} needs a new backup: {}", repository.number, broken));
-    for (const auto& [number, failure] : failed_) {
-        troubles.push_back("the last backup failed: " + failure.text);
+    for (const auto& [number, failure] : failed_)
         if (failure.next_attempt > clock_.now()) again = std::min(again, failure.next_attempt);
-    }
-    std::erase(troubles, "");
-    const std::string state = summary(archive_->repositories(), window_);
-    Report report{.again = std::max<Duration>(again - clock_.now(), {}),
-                  .trouble = !troubles.empty(),
-                  .gist = state.substr(0, state.find(", up to")) + join(troubles, "; ")};
-    if (troubles.empty() && !has_backups(archive_->repositories())) {
+    std::vector<std::string> troubles = failures();
+    Report report{.again = std::max<Duration>(again - clock_.now(), {}), .trouble = !troubles.empty()};
+    if (!report.trouble && !has_backups(archive_->repositories())) {
         report.warning = true;
         report.hint = "Wait for the first backup; `pgherd ctl operations` shows its progress.";
+    } else if (!report.trouble) {
+        troubles = past_damage(archive_->repositories());
+        report.hint =
+            troubles.empty() ? "" : "Check the repository's storage. Newer backups are not affected.";
+        for (const std::string& warning : archive_->concerns().warnings) {
+            troubles.push_back(warning);
+            report.hint = "Configure a repository on another disk or in a bucket.";
+        }
+        report.warning = !troubles.empty();
     }
+    const std::string state = summary(archive_->repositories(), window_);
+    report.gist = state.substr(0, state.find(", up to")) + join(troubles, "; ");
     if (care::any_is_usable(archive_->repositories()) || window_) troubles.push_back(state);
     for (const std::string& former : former_summaries(archive_->repositories())) troubles.push_back(former);
     report.text = join(troubles, "; ");

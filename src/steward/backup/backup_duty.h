@@ -8,7 +8,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "postgres/backups/window.h"
 #include "steward/backup/backup_ports.h"
@@ -49,22 +51,33 @@ class BackupDuty : public Duty {
         Instant next_attempt;
     };
 
+    // Each full backup that replaces a damaged one waits longer than the one before, in case all are damaged.
+    struct Replacements {
+        Duration pause{};
+        Instant last;
+    };
+
     Async<Report> attend_without_repository(const Situation& now);
     Async<Report> attend_to_standby(SituationPtr now);
     Async<Report> attend_to_primary(News& news);
-    Async<void> look(const Situation& now, bool at_once);
+    Async<void> look(SituationPtr now, Archive::Thoroughness thoroughness);
     Async<void> name_repository();
     bool will_pass(const Error& why);
     void end_job();
     Async<void> begin_job(News& news);
+    bool begin_order(News& news);
     Async<Backups> due_backups(BackupWish wish);
+    std::set<int> due_expiries(Duration keep);
     void spawn(News& news, api::OperationKind kind, const std::string& id, Async<Achievement> work);
     asio::awaitable<void> run_job(News& news, Async<Achievement> work);
     asio::awaitable<std::string> await_reason_to_stop(News& news);
     Async<Achievement> back_up(News& news, Backups backups);
+    Async<Achievement> expire(News& news, std::set<int> repositories);
     Async<Achievement> restore(News& news, api::Order order);
     bool takes_over() const;
     void progress(std::string text);
+    std::string describe_failure(int repository, const std::string& text) const;
+    std::vector<std::string> failures() const;
     Report report() const;
 
     Clock& clock_;
@@ -75,7 +88,12 @@ class BackupDuty : public Duty {
     Tasks tasks_;
     std::optional<Job> job_;
     std::map<int, Failure> failed_;  // the last backup that was due in each repository, if it has failed
+    std::map<int, Replacements> replacements_;
+    std::map<int, std::string> unexpired_;  // why the last expiry has failed
+    std::optional<Duration> keep_;          // as due_expiries() has last seen it
+    Instant next_room_;                     // when a full repository is next searched for something to remove
     Status looked_;
+    bool fresh_ = false;     // that look has read each repository
     bool changing_ = false;  // that look has failed, but only for a moment
     std::optional<care::Window> window_;
     std::optional<BackupWish> wish_;  // at the last look

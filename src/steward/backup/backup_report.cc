@@ -83,10 +83,26 @@ std::string summary(const std::vector<care::Repository>& repositories,
     if (count == 0) return "no backup yet";
     const std::string backups = count_of_backups(count);
     if (!window) return backups + ", but point-in-time recovery cannot reach the present";
-    const std::string gap =
-        window->gap ? fmt::format(" (WAL file {} is missing before that)", window->gap->name()) : "";
-    return fmt::format("{}; recoverable from {}, up to {}{}", backups, to_iso(window->begins),
-                       to_iso(std::chrono::floor<std::chrono::seconds>(window->ends)), gap);
+    return fmt::format("{}; each moment is recoverable from {}, up to {}", backups, to_iso(window->begins),
+                       to_iso(std::chrono::floor<std::chrono::seconds>(window->ends)));
+}
+
+std::vector<std::string> past_damage(const std::vector<care::Repository>& repositories) {
+    std::vector<std::string> texts;
+    for (const care::Repository& repository : repositories) {
+        const auto is_bad = std::not_fn(&care::BackupSeen::good);
+        const auto count = std::ranges::count_if(repository.backups, is_bad);
+        if (count > 0)
+            texts.push_back(fmt::format("in {}, {}{}", repository.title(),
+                                        std::ranges::find_if(repository.backups, is_bad)->why_useless(),
+                                        count > 1 ? fmt::format(" ({} are unusable in all)", count) : ""));
+        const auto window = care::window_of(repository);
+        if (const auto gap = window ? window->gap : std::nullopt)
+            texts.push_back(fmt::format("in {}, WAL file {} is {}, so its recovery window begins after that",
+                                        repository.title(), gap->name(),
+                                        repository.damaged_wal.contains(*gap) ? "damaged" : "missing"));
+    }
+    return texts;
 }
 
 std::vector<std::string> former_summaries(const std::vector<care::Repository>& repositories) {

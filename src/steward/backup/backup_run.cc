@@ -4,7 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "steward/backup/survey.h"
+#include "postgres/backups/diagnosis.h"
+#include "steward/backup/damaged_members.h"
 
 namespace pgherd::steward {
 namespace {
@@ -40,16 +41,38 @@ Async<void> checkpoint_on_new_timeline(const Tools& tools, std::function<void(st
 Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, SituationPtr now) {
     PGHERD_CO_CHECK(co_await check_database_names(tools_));
     PGHERD_CO_CHECK(co_await checkpoint_on_new_timeline(tools_, progress_));
-    PGHERD_CO_CHECK(co_await read_somebodys_files(repository, backup, *now));
-    PGHERD_CO_TRY(care::BackupSeen made, co_await newest(repository));
-    PGHERD_CO_TRY(made.flaw, co_await Survey(pgbackrest_).flaw_of(repository, made.label));
-    if (!made.good()) co_return fail(made.why_useless());
-    PGHERD_CO_CHECK(
-        co_await pgbackrest_.run({"expire", fmt::format("--repo={}", repository)}, kLongestBackup));
-    // The recovery window must have begun when people are told.
-    co_await pause_for(std::clamp<Duration>(made.restorable_from() - tools_.loop.clock().wall(), 0s, 1s));
-    co_return Achievement{fmt::format("{} backup {} is complete", care::to_string(made.kind), made.label),
-                          made.label};
+    PGHERD_CO_TRY(const Survey survey, repositories_.survey(repository));
+    std::string note;
+    while (true) {
+        PGHERD_CO_TRY(const auto standby, co_await read_somebodys_files(repository, backup, *now));
+        PGHERD_CO_TRY(care::BackupSeen made, co_await newest(survey));
+        if (made.damaged && made.flaw.empty()) {
+            PGHERD_CO_TRY(made.suspicion, co_await record_invalid_pages(
+                                              survey, made.label, standby ? standby->name : now->self,
+                                              standby ? standby->copy : copy_identity(tools_)));
+        }
+        if (made.good()) {
+            // The recovery window must have begun when people are told.
+            co_await pause_for(
+                std::clamp<Duration>(made.restorable_from() - tools_.loop.clock().wall(), 0s, 1s));
+            co_return Achievement{
+                fmt::format("{} backup {} is complete{}", care::to_string(made.kind), made.label, note),
+                made.label};
+        }
+        if (!standby || !made.damaged) co_return fail(made.why_useless());
+        damaged_.insert(standby->name);
+        note += "; " + made.suspicion;
+        backup = {care::BackupKind::full, made.why_useless()};
+    }
+}
+
+Async<std::string> BackupRun::record_invalid_pages(const Survey& survey, std::string label,
+                                                   std::string member, std::string copy) const {
+    PGHERD_CO_TRY(const std::string info, co_await survey.ask({"info", "--output=json", "--set=" + label}));
+    care::Finding finding{fmt::format("{} has pages with invalid checksums", member), member, std::move(copy),
+                          care::files_with_page_errors(info)};
+    co_await repositories_.record(survey.place().number, label, finding);
+    co_return finding.why;
 }
 
 // pgBackRest writes the name of each database into a line of the manifest, as it is.
@@ -68,26 +91,28 @@ Async<void> check_database_names(const Tools& tools) {
                     found.at(0, "name")));
 }
 
-Async<void> BackupRun::read_somebodys_files(int repository, const care::DueBackup& backup,
-                                            const Situation& now) {
+Async<std::optional<BackupSource::Standby>> BackupRun::read_somebodys_files(int repository,
+                                                                            const care::DueBackup& backup,
+                                                                            const Situation& now) {
     const std::string what = fmt::format("{} backup", care::to_string(backup.kind));
-    const auto standby = (co_await source_.find(now)).value_or(std::nullopt);
+    const auto standby = co_await source_.find(now, damaged_);
     const std::string from = standby ? standby->name : "the primary";
     tools_.log.info("backup", fmt::format("starting {} from {}: {}", what, from, backup.why));
     progress_(what + " from " + from);
     const Status made =
         co_await read_files(repository, backup.kind, standby ? standby->options : std::vector<std::string>{});
-    if (made) co_return made;
-    // Whose files are read makes no difference to the archive.
-    if (is_archive_timeout(made.error())) {
-        const std::string trouble = pgbackrest_.archive_trouble();
-        co_return trouble.empty() ? made
-                                  : fail("the WAL required by the backup was not archived: " + trouble);
-    }
-    if (!standby) co_return made;
+    if (made) co_return standby;
+    // Whose files are read makes no difference to the archive, nor to a repository that is full.
+    if (const std::string trouble = pgbackrest_.archive_trouble();
+        is_archive_timeout(made.error()) && !trouble.empty())
+        co_return fail("the WAL required by the backup was not archived: " + trouble);
+    if (!standby || is_archive_timeout(made.error()) ||
+        care::fault_in(made.error().message) == care::Fault::full)
+        co_return std::unexpected(made.error());
     tools_.log.warning("backup", fmt::format("cannot back up from {}: {}", from, made.error().message));
     progress_(what + " from the primary");
-    co_return co_await read_files(repository, backup.kind, {});
+    PGHERD_CO_CHECK(co_await read_files(repository, backup.kind, {}));
+    co_return std::nullopt;
 }
 
 Async<void> BackupRun::read_files(int repository, care::BackupKind kind,
@@ -105,14 +130,14 @@ Async<void> BackupRun::read_files(int repository, care::BackupKind kind,
     co_return Status{};
 }
 
-Async<care::BackupSeen> BackupRun::newest(int repository) const {
-    PGHERD_CO_TRY(
-        const std::string info,
-        co_await pgbackrest_.run({"info", "--output=json", fmt::format("--repo={}", repository)}, 2min));
+Async<care::BackupSeen> BackupRun::newest(const Survey& survey) {
+    PGHERD_CO_TRY(const std::string info, co_await survey.ask({"info", "--output=json"}));
     PGHERD_CO_TRY(const auto found, care::read_info(info));
     if (found.empty() || found.front().backups.empty())
         co_return fail("the new backup is not listed in the repository: " + care::trouble_of(found));
-    co_return found.front().backups.back();
+    care::BackupSeen made = found.front().backups.back();
+    PGHERD_CO_TRY(made.flaw, co_await survey.flaw_of(made.label));
+    co_return made;
 }
 
 }  // namespace pgherd::steward

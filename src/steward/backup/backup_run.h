@@ -1,35 +1,51 @@
-// Takes one backup into one repository, and keeps the older ones until it is known to be readable.
+// Takes one backup into one repository, and checks that it can be read. If it finds invalid pages in a
+// standby's files, it takes another one from another member.
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "postgres/backups/schedule.h"
 #include "steward/backup/backup_source.h"
-#include "steward/backup/pgbackrest.h"
+#include "steward/backup/repositories.h"
 #include "steward/core/orders.h"
 
 namespace pgherd::steward {
 
 class BackupRun {
   public:
-    // `progress` is told in a few words what is going on.
-    BackupRun(const Tools& tools, const PgBackRest& pgbackrest, BackupSource& source,
-              std::function<void(std::string)> progress)
-        : tools_(tools), pgbackrest_(pgbackrest), source_(source), progress_(std::move(progress)) {}
+    // `progress` is told in a few words what is going on. The files of the `damaged` standbys are not read.
+    BackupRun(const Tools& tools, const PgBackRest& pgbackrest, const Repositories& repositories,
+              BackupSource& source, std::set<std::string> damaged, std::function<void(std::string)> progress)
+        : tools_(tools),
+          pgbackrest_(pgbackrest),
+          repositories_(repositories),
+          source_(source),
+          damaged_(std::move(damaged)),
+          progress_(std::move(progress)) {}
 
     Async<Achievement> run(int repository, care::DueBackup backup, SituationPtr now);
 
   private:
-    Async<void> read_somebodys_files(int repository, const care::DueBackup& backup, const Situation& now);
+    // Gives the standby whose files were read, or nothing for the primary.
+    Async<std::optional<BackupSource::Standby>> read_somebodys_files(int repository,
+                                                                     const care::DueBackup& backup,
+                                                                     const Situation& now);
     // `options` say whose files are read, if they are not the primary's.
     Async<void> read_files(int repository, care::BackupKind kind, std::vector<std::string> options) const;
-    Async<care::BackupSeen> newest(int repository) const;
+    static Async<care::BackupSeen> newest(const Survey& survey);
+    // Gives the text of the finding.
+    Async<std::string> record_invalid_pages(const Survey& survey, std::string label, std::string member,
+                                            std::string copy) const;
 
     const Tools& tools_;
     const PgBackRest& pgbackrest_;
+    const Repositories& repositories_;
     BackupSource& source_;
+    std::set<std::string> damaged_;
     std::function<void(std::string)> progress_;
 };
 

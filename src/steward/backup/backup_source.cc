@@ -86,15 +86,18 @@ void BackupSource::show(api::DutyReport& shown) const {
                    settings.agent.postgres.data_dir, PgBackRest::socket_directory(settings.agent.postgres)};
 }
 
-Async<std::optional<BackupSource::Standby>> BackupSource::find(const Situation& now) {
+asio::awaitable<std::optional<BackupSource::Standby>> BackupSource::find(
+    const Situation& now, const std::set<std::string>& excluded) {
     const Settings& settings = tools_.settings;
     if (settings.backup_tls.cert_file.empty()) co_return std::nullopt;
     for (const api::ClusterMember& member : candidates(now)) {
-        const auto files = (co_await tools_.agent.steward_of(member.api_url)).duty("backup").files;
+        if (excluded.contains(member.name)) continue;
+        const api::DutyReport report = (co_await tools_.agent.steward_of(member.api_url)).duty("backup");
+        const auto& files = report.files;
         if (!files) continue;
         // Certificates name hosts. pgBackRest does not look for addresses in them.
         const std::string host = member.host == "127.0.0.1" ? "localhost" : member.host;
-        Standby standby{.name = member.name, .options = {"--backup-standby"}};
+        Standby standby{.name = member.name, .copy = report.copy, .options = {"--backup-standby"}};
         const auto add = [&](std::string_view option, const auto& value) {
             standby.options.push_back(fmt::format("--pg2-{}={}", option, value));
         };

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,9 +30,10 @@ class BackupSource {
 
     struct Standby {
         std::string name;
+        std::string copy;                  // see copy_identity()
         std::vector<std::string> options;  // with which pgBackRest reads its files
     };
-    Async<std::optional<Standby>> find(const Situation& now);
+    asio::awaitable<std::optional<Standby>> find(const Situation& now, const std::set<std::string>& excluded);
 
   private:
     const Tools& tools_;

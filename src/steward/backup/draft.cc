@@ -30,7 +30,6 @@ using namespace std::chrono_literals;
 
 constexpr Duration kLongestRecovery = 24h * 7;  // of many terabytes
 constexpr Duration kLookForDraft = 50ms;
-constexpr std::string_view kConfineFailed = "pgherd confine-wal: ";
 
 // What PostgreSQL says when there is no such moment in what was archived, and when the backup is too young.
 constexpr std::string_view kWalEnded = "recovery ended before configured recovery target was reached";
@@ -44,19 +43,11 @@ std::string last_after(std::string_view mark, const std::string& output) {
     return output.substr(begin, output.find('\n', begin) - begin);
 }
 
-// Why the server has ended. If it could not get WAL, pgBackRest has said why.
+// Why the server has ended.
 std::string last_fatal(const std::string& output) {
-    const std::string fatal = last_after("FATAL:  ", output);
-    if (const std::string refused = last_after(kConfineFailed, output); !refused.empty())
-        return fmt::format("{} ({})", fatal, refused);
-    const std::string archive = last_after("ERROR: [", output);
-    const bool of_archive = fatal.starts_with("could not restore file") && !archive.empty();
-    return of_archive ? fmt::format("{} (pgBackRest: [{})", fatal, archive) : fatal;
-}
-
-// The archive also has histories and labels, whose names have a dot.
-bool names_a_segment(std::string_view name) {
-    return name.size() == 24 && !name.contains('.');
+    const std::string fatal = last_after(output.contains("PANIC:  ") ? "PANIC:  " : "FATAL:  ", output);
+    const std::string refused = last_after(kFetchWalFailed, output);
+    return refused.empty() ? fatal : fmt::format("{} ({})", fatal, refused);
 }
 
 // What ALTER SYSTEM has set in the cluster of the backup.
@@ -108,21 +99,33 @@ Async<void> Draft::clear(std::string tablespaces) const {
     co_return Status{};
 }
 
-Async<void> Draft::fetch(int repository, std::string label, std::string tablespaces) {
+Async<void> Draft::fetch(const care::Route& route, const std::vector<care::Repository>& repositories,
+                         std::string tablespaces) {
     tablespaces_ = std::move(tablespaces);
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    repository_ = repository;
     PGHERD_CO_CHECK(co_await clear(tablespaces_));
     PGHERD_CO_CHECK(postgres::make_directory(identity, place_));
-    std::vector<std::string> words{"restore", fmt::format("--repo={}", repository), "--set=" + label,
-                                   "--pg1-path=" + place_, "--tablespace-map-all=" + tablespaces_};
+    // By default a damaged file is tried again after 15 s. Requests to a bucket have their own retries.
+    std::vector<std::string> words{"restore",
+                                   fmt::format("--repo={}", route.backup.repository),
+                                   "--set=" + route.backup.label,
+                                   "--pg1-path=" + place_,
+                                   "--tablespace-map-all=" + tablespaces_,
+                                   "--job-retry-interval=1"};
     words.insert(words.end(), postgres::kOnlyFiles.begin(), postgres::kOnlyFiles.end());
     // A restore empties the spool, in which the live server's archiver is at work.
     words.push_back("--spool-path=" + own_files());
     if (in_background_) words.push_back("--process-max=1");
-    PGHERD_CO_CHECK(co_await pgbackrest_.run(std::move(words), kLongestRecovery, {}, {mark()}));
+    const auto restored =
+        co_await pgbackrest_.run_despite_invalid_pages(std::move(words), kLongestRecovery, {mark()});
+    if (!restored) co_return fail(ErrorCode::unavailable, restored.error().message);
     PGHERD_CO_CHECK(postgres::remove_pgbackrest_recovery(identity, place_));
-    co_return prepare();
+    PGHERD_CO_CHECK(prepare());
+    // Fetching ahead needs the same lock as archiving, so this instance has a lock of its own.
+    co_return plan_wal_fetch(
+        identity, own_files(),
+        pgbackrest_.words({"--pg1-path=" + place_, "--lock-path=" + own_files(), "archive-get"}), route,
+        repositories);
 }
 
 Async<postgres::Parameters> Draft::limits() const {
@@ -172,7 +175,7 @@ Status Draft::confine_copied_wal() const {
     std::set<std::string> segments;
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator(place_ + "/pg_wal", error))
-        if (names_a_segment(entry.path().filename().string())) segments.insert(entry.path().string());
+        if (care::WalFile::named(entry.path().filename().string())) segments.insert(entry.path().string());
     if (error) return fail(fmt::format("cannot read {}/pg_wal: {}", place_, error.message()));
     PGHERD_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     const std::string notes = own_files() + "/copied";
@@ -181,23 +184,10 @@ Status Draft::confine_copied_wal() const {
     return {};
 }
 
-// pgBackRest fetches files ahead in a background process. That process needs the same lock as archiving, so
-// this instance has a lock of its own. A background process that finds the lock taken ends without a word,
-// and its file never comes (pgBackRest's issue 2423). So the second command fetches such a file directly.
-//
-// PostgreSQL takes a code up to 125 for the end of the WAL. pgBackRest has 1 for a file that is not in the
-// archive, and others for an archive that cannot be read, which must not shorten the recovery.
-//
 // This program is called by a descriptor, as PostgreSQL's user may have no way to its file. The shell's codes
-// for a program that it cannot run are above 125, too.
+// for a program that it cannot run make PostgreSQL give up.
 std::string Draft::fetch_command(int program) const {
-    const std::string data = "--pg1-path=" + place_, lock = "--lock-path=" + own_files();
-    const std::string from = fmt::format("--repo={}", repository_);
-    return fmt::format(R"({}%f "%p" || {}%f "%p" || {{ test $? -eq 1 && exit 1; exit 255; }}; )"
-                       R"(/proc/self/fd/{} confine-wal %f "%p" {})",
-                       pgbackrest_.command({data, lock, from, "--spool-path=" + own_files(),
-                                            "--archive-timeout=10", "archive-get"}),
-                       pgbackrest_.command({data, lock, from, "--no-archive-async", "archive-get"}), program,
+    return fmt::format(R"(/proc/self/fd/{} fetch-wal %f "%p" {})", program,
                        postgres::command_word(own_files()));
 }
 
@@ -296,7 +286,7 @@ Async<void> Draft::set_passwords(sql::Connection& session, std::vector<Credentia
 
 // pg_amcheck passes over a database that allows no connections, and installs its extension in all others. No
 // setting and no event trigger of theirs has a say in that.
-Async<void> Draft::check(sql::Connection& session) const {
+Async<std::string> Draft::find_corruption(sql::Connection& session) const {
     PGHERD_CO_CHECK(co_await session.query(
         "UPDATE pg_database SET datallowconn = true WHERE NOT datallowconn AND datname <> 'template0'",
         after(1min)));
@@ -312,8 +302,10 @@ Async<void> Draft::check(sql::Connection& session) const {
                                "--username=" + superuser, "--no-password", "--all", "--install-missing"}),
              .environment = environment(identity, {"PGOPTIONS=" + settings})},
             after(kLongestRecovery)));
-    if (!result.succeeded()) co_return fail(fmt::format("pg_amcheck {}", result.describe()));
-    co_return Status{};
+    constexpr int kFoundCorruption = 2 << 8;  // as a wait status
+    const std::string why = result.succeeded() ? "" : "pg_amcheck " + result.describe();
+    if (!why.empty() && result.status != kFoundCorruption) co_return fail(why);
+    co_return why;
 }
 
 Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work& work) const {
@@ -329,14 +321,6 @@ Async<void> Draft::work_and_stop(const bool& ended, bool& recovered, const Work&
     const auto lock = postgres::read_lock_file(place_);
     if (lock && *lock) ::kill((*lock)->pid, SIGINT);
     co_return done;
-}
-
-int confine_wal_main(const std::vector<std::string>& args) {
-    if (args.size() == 3 && !names_a_segment(args[0])) return 0;
-    const Status done =
-        args.size() == 3 ? postgres::confine_wal_file(args[1], args[2]) : fail("expected NAME FILE NOTES");
-    if (!done) fmt::print(stderr, "{}{}\n", kConfineFailed, done.error().message);
-    return done ? 0 : 255;
 }
 
 }  // namespace pgherd::steward

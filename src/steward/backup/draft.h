@@ -14,6 +14,7 @@
 #include "postgres/host/identity.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
+#include "steward/backup/wal_fetch.h"
 #include "steward/core/tools.h"
 
 namespace pgherd::steward {
@@ -26,12 +27,19 @@ class Draft {
           bool in_background = false);
 
     const std::string& place() const { return place_; }
+    Result<postgres::Identity> identity() const {
+        return postgres::find_identity(tools_.settings.agent.postgres.run_as);
+    }
     // Ends the processes that an interrupted attempt has left, and removes the directory with the tablespaces
     // whose paths begin with `tablespaces`.
     Async<void> clear(std::string tablespaces) const;
-    // Clears it, and gets the files of the backup. Its WAL will come from the same repository. Tablespaces go
-    // to directories whose names begin with `tablespaces`.
-    Async<void> fetch(int repository, std::string label, std::string tablespaces);
+    // Clears it, and gets the files of the route's backup. Its WAL will come from any of these repositories.
+    // Tablespaces go to directories whose names begin with `tablespaces`. Error: unavailable, if pgBackRest
+    // has failed.
+    Async<void> fetch(const care::Route& route, const std::vector<care::Repository>& repositories,
+                      std::string tablespaces);
+    // What the recovery has met in the archive so far. It is gone after a successful run().
+    WalFetchOutcome wal_outcome() const { return read_wal_fetch(own_files()); }
     // max_connections and the like, as they were at the point that its recovery has reached.
     Async<postgres::Parameters> limits() const;
 
@@ -49,8 +57,8 @@ class Draft {
     Async<void> make_superuser(sql::Connection& session) const;
     // … gives these users the passwords of today, which members and stewards know …
     Async<void> set_passwords(sql::Connection& session, std::vector<Credentials> users) const;
-    // … and reads all tables and indexes, and fails if something is damaged.
-    Async<void> check(sql::Connection& session) const;
+    // … and reads all tables and indexes, and says what is damaged. The text is empty if nothing is.
+    Async<std::string> find_corruption(sql::Connection& session) const;
 
   private:
     // What only the recovery needs, in the directory of the instance.
@@ -76,12 +84,7 @@ class Draft {
     std::string place_;
     std::string tablespaces_;
     std::string configuration_;
-    int repository_ = 1;
     bool in_background_;
 };
-
-// `pgherd confine-wal NAME FILE NOTES`, the last step of such an instance's restore_command. The exit code is
-// 0, or one that makes PostgreSQL give up.
-int confine_wal_main(const std::vector<std::string>& args);
 
 }  // namespace pgherd::steward

@@ -70,7 +70,7 @@ Async<void> close_former_archive(const Tools& tools, const PgBackRest& single, c
         const auto segment = care::WalFile::named(name);
         const Timeline timeline{care::parse_hex_word(name.substr(0, 8)).value_or(0)};
         const bool is_new =
-            segment ? repository.segments.insert(*segment).second
+            segment ? repository.segments.try_emplace(*segment).second
                     : name == care::history_name(timeline) && !repository.histories.contains(timeline);
         if (!is_new) continue;
         if (const Status pushed = co_await single.push_former(fmt::format("{}/{}", directory, name)); !pushed)

@@ -6,6 +6,7 @@
 
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/eventloop/log.h"
+#include "postgres/backups/combined.h"
 #include "postgres/backups/former_versions.h"
 #include "postgres/backups/versions.h"
 #include "postgres/backups/window.h"
@@ -20,12 +21,29 @@ namespace {
 using namespace std::chrono_literals;
 
 BackupWish wish_for(const BackupWish& cluster) {
-    BackupWish wish;
+    BackupWish wish{.repositories = cluster.repositories, .processes = cluster.processes};
     if (cluster.origin.repository != RepositoryWish{})
-        wish.repositories["origin"] = cluster.origin.repository;
-    else if (!cluster.repositories.empty())
-        wish.repositories.insert(*cluster.repositories.begin());
+        wish.repositories = {{"origin", cluster.origin.repository}};
     return wish;
+}
+
+// One that cannot be read may have later changes than the others. The new cluster reports that when it can
+// read it (postgres/backups/ownership.h).
+Async<std::vector<care::Repository>> read_origins(const Tools& tools, const PgBackRest& pgbackrest,
+                                                  BackupWish wish) {
+    PGHERD_CO_CHECK(co_await pgbackrest.check_version(0, wish));
+    PGHERD_CO_CHECK(pgbackrest.configure(wish, {}));
+    std::vector<care::Repository> repositories;
+    for (Survey& survey : Survey::of_all(pgbackrest, wish.repositories))
+        repositories.push_back(co_await survey.read(Survey::Depth::whole, nullptr));
+    const std::string trouble = care::trouble_of(repositories);
+    if (!care::combined(repositories).has_stanza)
+        co_return fail(!trouble.empty() ? trouble
+                                        : fmt::format("the repository has no backups of cluster \"{}\"",
+                                                      pgbackrest.stanza()));
+    if (!trouble.empty())
+        tools.log.warning("first-data", "continuing with the other repositories: " + trouble);
+    co_return repositories;
 }
 
 // The new cluster parts from all that the repository has, so it takes a timeline that is not in there. Its
@@ -73,16 +91,10 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     const std::string& data = settings.agent.postgres.data_dir;
     const PgBackRest pgbackrest(tools, origin.cluster.empty() ? settings.agent.scope : origin.cluster,
                                 settings.directory + "/origin.conf");
-    PGHERD_CO_CHECK(co_await pgbackrest.check_version(0, wish_for(cluster)));
-    PGHERD_CO_CHECK(pgbackrest.configure(wish_for(cluster), {}));
     const WallTime now = tools.loop.clock().wall();
     PGHERD_CO_TRY(const care::Target target, co_await read_target(origin.to, now));
-    Survey survey(pgbackrest);
-    PGHERD_CO_TRY(const auto repositories, co_await survey.read(Survey::Depth::whole, {}));
-    if (repositories.empty()) co_return fail("pgBackRest reports no repository");
-    const care::Repository& repository = repositories.front();
-    if (!repository.has_stanza)
-        co_return fail(fmt::format("the repository has no backups of cluster \"{}\"", pgbackrest.stanza()));
+    PGHERD_CO_TRY(const auto repositories, co_await read_origins(tools, pgbackrest, wish_for(cluster)));
+    const care::Repository repository = care::combined(repositories);
     PGHERD_CO_CHECK(co_await pgbackrest.check_version(repository.major, {}));
     PGHERD_CO_TRY(auto routes, care::routes_in_any_version(target, repository, now));
     PGHERD_CO_CHECK(keep_runnable(tools, repository, routes));
@@ -107,7 +119,7 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
         PGHERD_CO_CHECK(co_await session.query("UPDATE pg_subscription SET subenabled = false", after(1min)));
         co_return co_await draft.set_passwords(session, {settings.agent.postgres.superuser});
     };
-    Recovery recovery(draft,
+    Recovery recovery(draft, repositories,
                       {.tablespaces = data + ".tablespaces",
                        .settings = postgres::user_settings(settings.agent.postgres, dynamic).parameters,
                        .progress = [&](const std::string& text) { tools.log.info("first-data", text); },
@@ -116,6 +128,7 @@ Async<void> fetch_first_data(const Tools& tools, Care care) {
     const auto recovered = co_await recovery.run(std::move(routes));
     if (!recovered) PGHERD_CO_CHECK(co_await draft.clear(data + ".tablespaces"));
     PGHERD_CO_CHECK(recovered);
+    if (!recovered->note.empty()) tools.log.warning("first-data", recovered->note);
     PGHERD_CO_CHECK(record_founding(tools, *version, draft.place(), next));
     std::error_code error;
     std::filesystem::remove(data, error);  // it is empty

@@ -1,5 +1,6 @@
 #include "steward/backup/pgbackrest.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
@@ -10,6 +11,7 @@
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
 #include "lib/base/text.h"
+#include "postgres/backups/diagnosis.h"
 #include "postgres/backups/versions.h"
 #include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
@@ -53,12 +55,21 @@ std::string one_line(std::string_view text) {
     return join(lines, " ");
 }
 
-// The last error says why, and hints follow it. If no server is found, the cause is in a warning before it.
+// The last error says why, and hints follow it, unless it only counts the earlier ones. If no server is
+// found, the cause is in a warning before it.
 std::string why_it_failed(const postgres::ChildResult& result) {
-    const std::string_view output = result.output;
+    std::string_view output = result.output;
+    if (const auto count = output.rfind("ERROR: [104]: expire command encountered");
+        count != std::string_view::npos && output.substr(0, count).contains("ERROR: "))
+        output = output.substr(0, count);
     const auto error = output.rfind("ERROR: ");
     if (error == std::string_view::npos) return result.describe();
-    const std::string why = one_line(output.substr(error + 7));
+    // What follows is the result of each retry, and lines of the log.
+    std::string_view text = output.substr(error + 7);
+    for (const std::string_view end : {" P00   INFO: ", "] on retry ", " retries from "})
+        if (const auto at = text.find(end); at != std::string_view::npos)
+            text = text.substr(0, text.rfind('\n', at));
+    const std::string why = one_line(text);
     const auto cause = output.rfind("unable to check pg", error);
     if (cause == std::string_view::npos) return why;
     return fmt::format("{} ({})", why, output.substr(cause, output.find('\n', cause) - cause));
@@ -107,22 +118,26 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
                        .key = tools_.settings.backup_tls.key_file,
                        .authorities = tools_.settings.backup_tls.ca_file,
                        .clients = std::move(hosts)};
+    // pgBackRest can neither read nor write a repository with these, and goes on with the others.
+    const BackupSpec::Secrets unknown{.key = "unknown", .secret = "unknown", .passphrase = "unknown"};
+    std::vector<Error> errors;
     for (const auto& [name, repository] : wish.repositories) {
-        auto secrets = secrets_of(repository);
+        const auto secrets = secrets_of(repository);
         if (!secrets)
-            return std::unexpected(
-                with_context(std::move(secrets).error(), fmt::format("cannot use repository {}", name)));
-        spec.secrets[name] = std::move(*secrets);
+            errors.push_back(with_context(secrets.error(), fmt::format("cannot use repository {}", name)));
+        spec.secrets[name] = secrets.value_or(unknown);
     }
+    if (!errors.empty() && errors.size() == wish.repositories.size()) return std::unexpected(errors.front());
     PGHERD_TRY(const std::string text, render_pgbackrest_conf(wish, spec));
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
     for (const char* folder : {"", "/spool", "/lock", "/log"})
         PGHERD_CHECK(postgres::make_directory(identity, spec.directory + folder));
-    // pgBackRest tells what is wrong with one that cannot be made, and the other repositories are of use.
-    for (const auto& [name, repository] : wish.repositories)
-        if (repository.bucket.empty())
-            static_cast<void>(postgres::make_directory(identity, repository.path, 0750));
     return postgres::write_file(identity, configuration_, text);
+}
+
+Status PgBackRest::check_secrets(const RepositoryWish& repository) {
+    PGHERD_CHECK(secrets_of(repository));
+    return {};
 }
 
 bool PgBackRest::is_configured_for(const BackupWish& wish) const {
@@ -149,12 +164,6 @@ std::vector<std::string> PgBackRest::words(std::vector<std::string> arguments) c
     return arguments;
 }
 
-std::string PgBackRest::command(std::vector<std::string> arguments) const {
-    std::string text;
-    for (const std::string& word : words(std::move(arguments))) text += postgres::command_word(word) + " ";
-    return text;
-}
-
 Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration limit,
                                    std::function<void(std::string_view)> on_output,
                                    std::vector<std::string> variables) const {
@@ -177,6 +186,9 @@ Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration 
         output.clear();
         result = co_await postgres::run_child(identity, child, after(limit));
     }
+    if (!result && result.error().code == ErrorCode::timeout)
+        co_return fail(ErrorCode::timeout,
+                       fmt::format("pgbackrest {} gave {} {}", name, care::kNoAnswer, to_text(limit)));
     if (!result) co_return std::unexpected(told(result.error()));
     if (result->succeeded()) co_return output;
     co_return fail(fmt::format("pgbackrest {} failed: {}", name, why_it_failed(*result)));
@@ -185,6 +197,13 @@ Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration 
 Async<void> PgBackRest::check_version(int major, BackupWish wish) const {
     PGHERD_CO_TRY(const std::string version, co_await pgbackrest_version());
     co_return care::check_pgbackrest(version, major, wish);
+}
+
+Async<std::string> PgBackRest::run_despite_invalid_pages(std::vector<std::string> arguments, Duration limit,
+                                                         std::vector<std::string> variables) const {
+    PGHERD_CO_TRY(const std::string version, co_await pgbackrest_version());
+    std::ranges::move(care::options_to_accept_invalid_pages(version), std::back_inserter(arguments));
+    co_return co_await run(std::move(arguments), limit, {}, std::move(variables));
 }
 
 Async<void> PgBackRest::push(std::string file) const {
@@ -203,14 +222,15 @@ Async<void> PgBackRest::push_former(std::string file) const {
 
 // This is the process that the archive command starts beside itself. It takes the same lock, so the two never
 // write one file at the same time. Its spool is inside of the other, so that both are cleared together.
-Async<void> PgBackRest::push_ahead(std::string name) const {
+Async<void> PgBackRest::push_ahead(std::string name, bool archiver_hangs) const {
     const PostgresConfig& server = tools_.settings.agent.postgres;
     const std::string own_spool = std::filesystem::path(spool()).replace_filename(name);
     PGHERD_CO_TRY(const postgres::Identity identity, postgres::find_identity(server.run_as));
     PGHERD_CO_CHECK(postgres::make_directory(identity, fmt::format("{}/archive/{}/out", own_spool, stanza_)));
-    PGHERD_CO_CHECK(co_await run({"archive-push:async", "--spool-path=" + own_spool, "--job-retry=0",
-                                  "--reset-archive-push-queue-max", server.data_dir + "/pg_wal"},
-                                 1min));
+    std::vector<std::string> arguments{"archive-push:async", "--spool-path=" + own_spool, "--job-retry=0",
+                                       "--reset-archive-push-queue-max", server.data_dir + "/pg_wal"};
+    if (archiver_hangs) arguments.push_back("--lock-path=" + own_spool);
+    PGHERD_CO_CHECK(co_await run(std::move(arguments), 1min));
     co_return Status{};
 }
 

@@ -1,12 +1,15 @@
 #include "steward/backup/pgbackrest_ports.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "lib/base/files.h"
 #include "lib/x509/certificate.h"
 #include "postgres/host/datadir.h"
 #include "steward/backup/backup_run.h"
+#include "steward/backup/damaged_members.h"
+#include "steward/backup/expiry.h"
 #include "steward/backup/restore.h"
 #include "steward/backup/schedule.h"
 
@@ -45,13 +48,15 @@ asio::awaitable<bool> PgBackRestPorts::follow_version(News& news, BackupWish wis
         pgbackrest_.clear_spool();
         repositories_.forget();
     }
+    copy_ = copy_identity(tools_);
     co_await outlook_.renew(news, major_, std::move(wish));
     co_return upgraded;
 }
 
-Async<void> PgBackRestPorts::switch_off() {
+Async<void> PgBackRestPorts::switch_off(bool has_primary) {
     PGHERD_CO_CHECK(permit_archiving(tools_, false));
     PGHERD_CO_CHECK(co_await source_.keep());
+    if (has_primary) repositories_.use({});
     repositories_.forget();
     co_return Status{};
 }
@@ -71,22 +76,41 @@ Result<bool> PgBackRestPorts::configure(const Situation& now) {
 Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
     PGHERD_CO_CHECK(co_await source_.lend());
     const api::ClusterMember* self = now->member(now->self);
-    const bool lacks_permit = !may_archive(tools_) && now->primary && self && self->streams();
-    if (lacks_permit) {
-        const Status renewed = co_await repositories_.renew(Survey::Depth::archive);
-        PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
+    const auto is_prepared = [&] { return may_archive(tools_) && repositories_.remembers_all(); };
+    const bool looks = now->primary && self && self->streams() && !is_prepared();
+    if (looks) {
+        const Status renewed = co_await repositories_.renew({Survey::Depth::archive});
+        if (!may_archive(tools_) || repositories_.has_conflict())
+            PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
     }
     if (now->primary) repositories_.forget();
-    co_return lacks_permit && !may_archive(tools_);
+    co_return looks && !is_prepared();
 }
 
-Async<void> PgBackRestPorts::look(BackupWish wish, bool check_version, bool at_once) {
-    Status looked;
-    if (check_version) looked = co_await pgbackrest_.check_version(tools_.data_major(), wish);
-    if (looked) looked = co_await watch_.look(std::move(wish), at_once);
-    const Status names = looked ? co_await check_database_names(tools_) : Status{};
+Async<void> PgBackRestPorts::look(Look look) {
+    const BackupWish& wish = look.now->care.backup;
+    has_own_directory_only_ = std::ranges::all_of(wish.repositories, [&](const auto& entry) {
+        return entry.second.bucket.empty() && entry.second.path == tools_.settings.backup_directory;
+    });
+    if (look.checks_version) PGHERD_CO_CHECK(co_await pgbackrest_.check_version(tools_.data_major(), wish));
+    PGHERD_CO_CHECK(co_await watch_.look(look));
+    const Status names = co_await check_database_names(tools_);
     wrong_name_ = !names && names.error().code == ErrorCode::invalid ? names.error().message : "";
-    co_return looked;
+    std::vector<care::Finding> findings;
+    for (const care::Repository& repository : repositories_.all())
+        for (const auto& [subject, finding] : repository.findings)
+            if (finding && !finding->member.empty()) findings.push_back(*finding);
+    damaged_members_ = co_await find_damaged_members(tools_, look.now, std::move(findings));
+    co_return Status{};
+}
+
+Archive::Concerns PgBackRestPorts::concerns() const {
+    Concerns concerns{.failures = watch_.twins()};
+    for (const auto& [member, text] : damaged_members_) concerns.failures.push_back(text);
+    if (has_own_directory_only_)
+        concerns.warnings.emplace_back(
+            "the backups are in the cluster's own directory, so they are lost together with it");
+    return concerns;
 }
 
 Async<Duration> PgBackRestPorts::schedule_shift(BackupWish wish) {
@@ -95,19 +119,26 @@ Async<Duration> PgBackRestPorts::schedule_shift(BackupWish wish) {
 
 Archive::Access PgBackRestPorts::access() const {
     if (repositories_.waits_for_owner()) return Access::waits_for_owner;
-    if (repositories_.has_conflict()) return Access::foreign;
-    return repositories_.may_be_written() ? Access::writable : Access::read_only;
+    if (repositories_.any_is_writable()) return Access::writable;
+    return repositories_.has_conflict() ? Access::foreign : Access::read_only;
 }
 
 void PgBackRestPorts::show(api::DutyReport& report) const {
+    report.copy = copy_;
     source_.show(report);
     outlook_.show(report);
 }
 
 Async<Achievement> PgBackRestPorts::back_up(int repository, care::DueBackup backup, SituationPtr now,
                                             Progress progress) {
-    BackupRun run(tools_, pgbackrest_, source_, std::move(progress));
+    const auto names = std::views::keys(damaged_members_);
+    BackupRun run(tools_, pgbackrest_, repositories_, source_, {names.begin(), names.end()},
+                  std::move(progress));
     co_return co_await run.run(repository, std::move(backup), std::move(now));
+}
+
+Async<void> PgBackRestPorts::expire(int repository, Duration keep) {
+    return steward::expire(tools_, pgbackrest_, repositories_, repository, keep);
 }
 
 Async<Restored> PgBackRestPorts::restore(api::Order order, const News& news, Progress progress) {

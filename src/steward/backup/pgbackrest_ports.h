@@ -1,6 +1,7 @@
 // The ports of backup_ports.h on the real pgBackRest and PostgreSQL.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "steward/backup/archive_watch.h"
@@ -16,26 +17,28 @@ class PgBackRestPorts final : public Archive, public BackupWork {
 
     int data_major() const override { return tools_.data_major(); }
     asio::awaitable<bool> follow_version(News& news, BackupWish wish) override;
-    Async<void> switch_off() override;
+    Async<void> switch_off(bool has_primary) override;
     Async<std::string> place_for_repository() override;
     Result<bool> configure(const Situation& now) override;
     Async<bool> prepare_to_lead(SituationPtr now) override;
     Async<void> limit_queue(std::int64_t most) override { return watch_.limit_queue(most); }
-    Async<void> look(BackupWish wish, bool check_version, bool at_once) override;
+    Async<void> look(Look look) override;
     void forget() override { watch_.forget(); }
     Async<Duration> schedule_shift(BackupWish wish) override;
     const std::vector<care::Repository>& repositories() const override { return repositories_.all(); }
     Access access() const override;
-    bool archives() const override { return may_archive(tools_); }
-    Backlog backlog() const override { return {watch_.waiting(), watch_.behind(), watch_.backlog()}; }
+    bool lacks_permit() const override { return repositories_.may_be_written() && !may_archive(tools_); }
+    Backlog backlog() const override { return watch_.backlog(); }
     std::string broken(const care::Repository& repository) const override {
         return watch_.broken(repository);
     }
     std::string obstacle() const override { return wrong_name_; }
+    Concerns concerns() const override;
     void show(api::DutyReport& report) const override;
 
     Async<Achievement> back_up(int repository, care::DueBackup backup, SituationPtr now,
                                Progress progress) override;
+    Async<void> expire(int repository, Duration keep) override;
     Async<Restored> restore(api::Order order, const News& news, Progress progress) override;
     Exchange exchange(const Restored& restored) const override;
     std::string former_data() const override;
@@ -48,6 +51,9 @@ class PgBackRestPorts final : public Archive, public BackupWork {
     Repositories repositories_;
     ArchiveWatch watch_;
     UpgradeOutlook outlook_;
+    std::map<std::string, std::string> damaged_members_;
+    bool has_own_directory_only_ = false;  // as its repository
+    std::string copy_;
     std::string wrong_name_;  // of a database, and what to do about it
     int major_ = 0;           // of the data that was last seen here
 };

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/backups/diagnosis.h"
 #include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
 
@@ -70,6 +71,20 @@ Async<void> remove_uncommitted_tablespaces(sql::Connection& session, std::string
     co_return Status{};
 }
 
+// DROP TABLESPACE removes its directory before it commits. The tablespace was empty by then.
+Async<void> make_missing_tablespaces(sql::Connection& session, const Draft& draft) {
+    PGHERD_CO_TRY(const auto identity, draft.identity());
+    PGHERD_CO_TRY(const auto found, co_await session.query(R"(
+        SELECT format('%s/PG_%s_%s', oid, current_setting('server_version_num')::int / 10000, catalog_version_no) AS path
+          FROM pg_tablespace, pg_control_system() WHERE spcname NOT IN ('pg_default', 'pg_global'))",
+                                                           after(kStatement)));
+    for (std::size_t row = 0; row < found.rows.size(); ++row)
+        if (const std::string path = draft.place() + "/pg_tblspc/" + found.at(row, "path");
+            !postgres::exists(path))
+            PGHERD_CO_CHECK(postgres::make_directory(identity, path));
+    co_return Status{};
+}
+
 Async<WallTime> in_utc(WallTime local, const std::string& zone) {
     const postgres::Identity own;
     const std::string shown = to_iso_with_blank(local).substr(0, 19);
@@ -85,23 +100,69 @@ Async<WallTime> in_utc(WallTime local, const std::string& zone) {
 
 }  // namespace
 
-Recovery::Recovery(Draft& draft, Job job) : draft_(draft), job_(std::move(job)) {
+Recovery::Recovery(Draft& draft, const std::vector<care::Repository>& repositories, Job job)
+    : draft_(draft), repositories_(repositories), job_(std::move(job)) {
     std::erase_if(job_.settings, [](const auto& setting) { return !is_needed(setting.first); });
 }
 
-// Another backup is tried if the target may lie before this one, and another repository if this one fails.
-Async<care::Target> Recovery::run(std::vector<care::Route> routes) {
-    Error why;
-    std::set<int> failed;
-    for (const care::Route& route : routes) {
-        if (failed.contains(route.repository)) continue;
-        const Status done = co_await follow(route);
-        if (done) co_return route.target;
-        if (done.error().code == ErrorCode::invalid) co_return std::unexpected(done.error());
-        if (done.error().code != ErrorCode::not_found) failed.insert(route.repository);
-        if (why.message.empty() || (why.code == ErrorCode::not_found && !failed.empty())) why = done.error();
+Async<Recovery::Arrival> Recovery::run(std::vector<care::Route> routes) {
+    care::Itinerary itinerary(routes);
+    while (const auto route = itinerary.next()) {
+        const Status done = co_await follow(*route);
+        if (!done) {
+            itinerary.failed(*route, setback_of(*route, done.error()));
+            continue;
+        }
+        Arrival arrival{route->target.text, ""};
+        if (route->backup.damaged)
+            arrival.note = fmt::format(
+                "backup {} has pages with invalid checksums, so some tables or indexes are "
+                "damaged",
+                route->backup.label);
+        else if (!itinerary.damage().empty())
+            arrival.note =
+                fmt::format("backup {} was used because {}", route->backup.label, itinerary.damage().front());
+        co_return arrival;
     }
-    co_return std::unexpected(why);
+    co_return std::unexpected(itinerary.why());
+}
+
+WalFetchOutcome Recovery::note_damaged_wal() {
+    WalFetchOutcome outcome = draft_.wal_outcome();
+    for (const auto& [repository, file] : outcome.damaged)
+        findings_[{repository, file.name()}] = {"its content does not match its checksum"};
+    return outcome;
+}
+
+care::Setback Recovery::unreadable_backup(const care::BackupSeen& backup, const Error& error) {
+    using Cause = care::Setback::Cause;
+    if (care::failed_to_write(error.message)) return {Cause::hopeless, {ErrorCode::failed, error.message}};
+    const care::Fault fault = care::fault_in(error.message);
+    if (fault == care::Fault::corrupt && backup.good())
+        findings_[{backup.repository, backup.label}] = {error.message};
+    const auto repository = std::ranges::find(repositories_, backup.repository, &care::Repository::number);
+    return {fault == care::Fault::unreachable ? Cause::repository : Cause::backup,
+            {ErrorCode::failed, fmt::format("backup {} cannot be read from {}: {}", backup.label,
+                                            repository->title(), error.message)}};
+}
+
+care::Setback Recovery::setback_of(const care::Route& route, Error error) {
+    using Cause = care::Setback::Cause;
+    if (!fetched_ && error.code == ErrorCode::unavailable) return unreadable_backup(route.backup, error);
+    if (error.code == ErrorCode::invalid) return {Cause::hopeless, std::move(error)};
+    if (const WalFetchOutcome wal = note_damaged_wal(); wal.unreadable) {
+        const Lsn end = wal.unreadable->begin(route.segment_size);
+        const std::string hint =
+            route.target.kind == care::Target::Kind::latest && end > route.backup.end.lsn
+                ? fmt::format("; specify {} to restore as much as possible", to_string(end))
+                : "";
+        return {Cause::wal, {ErrorCode::failed, wal.why + hint}, *wal.unreadable};
+    }
+    const Cause cause = !fetched_                            ? Cause::unknown
+                        : error.code == ErrorCode::not_found ? Cause::absent
+                        : error.code == ErrorCode::conflict  ? Cause::too_young
+                                                             : Cause::unknown;
+    return {cause, std::move(error)};
 }
 
 // The cluster may have raised a limit after the backup, and used it.
@@ -118,7 +179,9 @@ Async<void> Recovery::follow(const care::Route& route) {
 
 Async<void> Recovery::fetch(const care::Route& route) {
     job_.progress("restoring backup " + route.backup.label);
-    PGHERD_CO_CHECK(co_await draft_.fetch(route.repository, route.backup.label, job_.tablespaces));
+    fetched_ = false;
+    PGHERD_CO_CHECK(co_await draft_.fetch(route, repositories_, job_.tablespaces));
+    fetched_ = true;
     PGHERD_CO_CHECK(co_await raise_limits());
     co_return job_.prepare(route);
 }
@@ -140,13 +203,16 @@ Async<std::string> Recovery::start(postgres::Parameters recovery, Draft::Work wo
     return draft_.run(std::move(recovery), std::move(work));
 }
 
-Async<void> Recovery::check_and_work(sql::Connection& session, const care::Route& route,
-                                     bool found_target) const {
+Async<void> Recovery::check_and_work(sql::Connection& session, const care::Route& route, bool found_target) {
+    if (const WalFetchOutcome wal = note_damaged_wal();
+        wal.unreadable && !found_target && route.target.kind != care::Target::Kind::time)
+        co_return fail(wal.why);
     PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
     PGHERD_CO_TRY(const auto history, postgres::read_history(draft_.place(), begun));
     if (history.empty()) co_return fail("cannot determine where recovery ended");
     PGHERD_CO_CHECK(care::check_end(route, history.back().lsn, found_target));
     PGHERD_CO_CHECK(co_await remove_uncommitted_tablespaces(session, draft_.place()));
+    PGHERD_CO_CHECK(co_await make_missing_tablespaces(session, draft_));
     co_return co_await job_.work(session);
 }
 
@@ -176,10 +242,8 @@ Async<void> Recovery::recover(const care::Route& route) {
         return at_target(session, route);
     });
     if (done) co_return Status{};
-    const ErrorCode code = done.error().code;
-    if (arrived || (code != ErrorCode::not_found && code != ErrorCode::conflict))
+    if (arrived || done.error().code != ErrorCode::not_found || !route.enough)
         co_return std::unexpected(done.error());
-    if (code == ErrorCode::conflict || !route.enough) co_return fail(ErrorCode::not_found, route.if_absent);
     PGHERD_CO_CHECK(co_await start(care::recovery_settings({}, route), [&](sql::Connection& session) {
         return check_and_work(session, route, false);
     }));

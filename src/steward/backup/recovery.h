@@ -3,10 +3,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "postgres/backups/route.h"
+#include "postgres/backups/itinerary.h"
 #include "steward/backup/draft.h"
 
 namespace pgherd::steward {
@@ -21,12 +23,22 @@ class Recovery {
         std::function<Status(const care::Route&)> prepare = [](const care::Route&) { return Status{}; };
         Draft::Work work;
     };
-    Recovery(Draft& draft, Job job);
+    Recovery(Draft& draft, const std::vector<care::Repository>& repositories, Job job);
 
-    // Takes the routes one after the other, until one leads to its target. Gives that target.
-    Async<care::Target> run(std::vector<care::Route> routes);
+    struct Arrival {
+        std::string target;
+        std::string note;  // for people, if the route was not the plain one
+    };
+    // Takes the routes one after the other, until one leads to its target.
+    Async<Arrival> run(std::vector<care::Route> routes);
+    // The damage that it has met, whether it has arrived or not: by repository and subject.
+    using Findings = std::map<std::pair<int, std::string>, care::Finding>;
+    const Findings& findings() const { return findings_; }
 
   private:
+    care::Setback setback_of(const care::Route& route, Error error);
+    care::Setback unreadable_backup(const care::BackupSeen& backup, const Error& error);
+    WalFetchOutcome note_damaged_wal();
     Async<void> follow(const care::Route& route);
     Async<void> fetch(const care::Route& route);
     Async<bool> raise_limits();
@@ -34,10 +46,13 @@ class Recovery {
     Async<void> stop_at_last_commit(const care::Route& route);
     Async<std::string> start(postgres::Parameters recovery, Draft::Work work) const;
     Async<void> at_target(sql::Connection& session, const care::Route& route);
-    Async<void> check_and_work(sql::Connection& session, const care::Route& route, bool found_target) const;
+    Async<void> check_and_work(sql::Connection& session, const care::Route& route, bool found_target);
 
     Draft& draft_;
+    const std::vector<care::Repository>& repositories_;
     Job job_;
+    Findings findings_;
+    bool fetched_ = false;  // the files of the present route's backup
     // Set when the recovery has replayed a part of a DROP DATABASE: the time of the last commit before that.
     std::optional<std::string> last_commit_;
 };

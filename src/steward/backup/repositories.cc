@@ -1,19 +1,28 @@
 #include "steward/backup/repositories.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "postgres/backups/findings.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
 #include "steward/backup/former_archive.h"
 #include "steward/backup/home.h"
 
 namespace pgherd::steward {
+namespace {
 
 using namespace std::chrono_literals;
+
+std::string single_configuration(const Tools& tools, int number) {
+    return fmt::format("{}/pgbackrest-{}.conf", tools.settings.directory, number);
+}
+
+}  // namespace
 
 bool are_same_places(const std::map<std::string, RepositoryWish>& some,
                      const std::map<std::string, RepositoryWish>& others) {
@@ -26,11 +35,11 @@ bool are_same_places(const std::map<std::string, RepositoryWish>& some,
 Repositories::Repositories(const Tools& tools, const PgBackRest& pgbackrest)
     : tools_(tools),
       pgbackrest_(pgbackrest),
-      survey_(pgbackrest),
+      used_(tools),
       cluster_{.running_since = tools.loop.clock().wall()} {}
 
 void Repositories::forget() {
-    survey_ = Survey(pgbackrest_);
+    surveys_ = Survey::of_all(pgbackrest_, configured_);
     all_.clear();
     outdated_.clear();
     conflict_.reset();
@@ -41,16 +50,38 @@ void Repositories::forget() {
 Result<bool> Repositories::configure(const BackupWish& wish, std::vector<std::string> hosts) {
     if (!pgbackrest_.is_configured_for(wish))
         PGHERD_CHECK(postgres::withdraw_archive_permit(tools_.settings.agent));
-    const bool changed = !are_same_places(std::exchange(configured_, wish.repositories), wish.repositories);
-    if (changed) forget();
+    const bool changed = use(wish.repositories);
     PGHERD_CHECK(pgbackrest_.configure(wish, std::move(hosts)));
     return changed;
 }
 
-// pgBackRest pushes to all the repositories in its configuration, and upgrades all of them.
+bool Repositories::use(const std::map<std::string, RepositoryWish>& repositories) {
+    const auto before = std::exchange(configured_, repositories);
+    const bool changed = !are_same_places(before, repositories);
+    if (changed || repositories.empty()) {
+        used_.keep_only(repositories);
+        // These have the secrets of the repositories.
+        for (std::size_t number = 1; number <= before.size(); ++number)
+            static_cast<void>(postgres::remove_file(single_configuration(tools_, static_cast<int>(number))));
+    }
+    if (changed || !std::ranges::equal(std::views::keys(before), std::views::keys(repositories))) forget();
+    return changed;
+}
+
+const RepositoryWish& Repositories::wish_of(const care::Repository& repository) const {
+    return configured_.at(repository.name);
+}
+
+Result<Survey> Repositories::survey(int number) const {
+    if (number > std::ssize(surveys_)) return fail("the repository configuration has changed");
+    return Survey(pgbackrest_, surveys_[static_cast<std::size_t>(number) - 1].place());
+}
+
+// pgBackRest pushes to all the repositories in its configuration, and creates and upgrades all of them.
 Result<PgBackRest> Repositories::single(int number) const {
-    PgBackRest single(tools_, pgbackrest_.stanza(), tools_.settings.directory + "/pgbackrest-single.conf");
-    PGHERD_CHECK(single.configure({.repositories = {*std::next(configured_.begin(), number - 1)}}, {}));
+    PGHERD_TRY(const Survey one, survey(number));
+    PgBackRest single(tools_, pgbackrest_.stanza(), single_configuration(tools_, number));
+    PGHERD_CHECK(single.configure({.repositories = {*configured_.find(one.place().name)}}, {}));
     return single;
 }
 
@@ -59,9 +90,37 @@ Async<void> Repositories::push(int number, std::string file) const {
     co_return co_await pgbackrest.push(std::move(file));
 }
 
+Async<void> Repositories::put(int number, std::string name, std::string content) const {
+    const postgres::TemporaryFile file(fmt::format("{}/pgbackrest/{}", tools_.settings.directory, name));
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    PGHERD_CO_CHECK(postgres::write_file(identity, file.path(), content, 0600, Sync::later));
+    co_return co_await push(number, file.path());
+}
+
+asio::awaitable<void> Repositories::record(int number, std::string subject, care::Finding finding) const {
+    const Status recorded = co_await put(number, fmt::format("{}{}", care::kFindingPrefix, subject),
+                                         care::write_finding(finding));
+    const auto one = survey(number);
+    tools_.log.warning(
+        "backup",
+        fmt::format("{} in repository \"{}\" is damaged: {}{}", subject, one ? one->place().name : "",
+                    finding.why, recorded ? "" : "; cannot record that there: " + recorded.error().message));
+}
+
 Async<void> Repositories::push_ahead(int number) const {
     PGHERD_CO_TRY(const PgBackRest pgbackrest, single(number));
-    co_return co_await pgbackrest.push_ahead(fmt::format("ahead-{}", number));
+    co_return co_await pgbackrest.push_ahead(fmt::format("ahead-{}", number),
+                                             std::ranges::any_of(surveys_, &Survey::hangs));
+}
+
+bool Repositories::any_is_writable() const {
+    return std::ranges::any_of(all_,
+                               [](const care::Repository& one) { return one.own && one.trouble.empty(); });
+}
+
+bool Repositories::remembers_all() const {
+    return std::ranges::all_of(
+        configured_, [&](const auto& entry) { return used_.contains(cluster_.system_id, entry.second); });
 }
 
 Async<void> Repositories::identify() {
@@ -86,12 +145,26 @@ Async<void> Repositories::identify() {
 }
 
 // The cluster is looked at last, so that it is not behind what its primary has archived meanwhile.
-Async<void> Repositories::renew(Survey::Depth depth) {
-    PGHERD_CO_TRY(std::vector<care::Repository> found, co_await survey_.read(depth, all_));
+Async<void> Repositories::renew(Renewal renewal) {
+    std::vector<care::Repository> found;
+    for (Survey& survey : surveys_) {
+        const Survey::Place place = survey.place();
+        const care::Repository* known = found.size() < all_.size() ? &all_[found.size()] : nullptr;
+        const bool idle = known && renewal.idle.contains(place.number);
+        if (const Status secrets = PgBackRest::check_secrets(configured_.at(place.name)); !secrets)
+            found.push_back({.number = place.number,
+                             .name = place.name,
+                             .has_stanza = true,
+                             .trouble = secrets.error().message});
+        else if (idle && survey.is_recent())
+            found.push_back(*known);
+        else
+            found.push_back(co_await survey.read(idle ? Survey::Depth::idle : renewal.depth, known));
+    }
     PGHERD_CO_CHECK(co_await identify());
+    cluster_.claims = renewal.claim.empty() ? std::nullopt : std::optional(renewal.claim);
     all_ = std::move(found);
     conflict_.reset();
-    has_stanza_ = false;
     outdated_.clear();
     for (care::Repository& repository : all_)
         if (repository.trouble.empty()) judge(repository);
@@ -102,16 +175,26 @@ Async<void> Repositories::renew(Survey::Depth depth) {
 
 void Repositories::judge(care::Repository& repository) {
     using Kind = care::Verdict::Kind;
+    if (!repository.has_stanza) {
+        if (used_.contains(cluster_.system_id, wish_of(repository)) && cluster_.claims != repository.name)
+            repository.trouble = fmt::format(
+                "the backups of this cluster are no longer there. If {} is on a volume that is not mounted, "
+                "mount it. To start the repository anew, run `pgherd ctl backup --claim {}`",
+                wish_of(repository).path, repository.name);
+        return;
+    }
     const care::OwnersHome home = repository.seal
                                       ? look_for_home(repository.seal->home, tools_.settings.agent.store)
                                       : care::OwnersHome::unknown;
     const care::Verdict verdict =
         care::judge_ownership(repository, cluster_, home, tools_.loop.clock().wall());
     if (verdict.kind == Kind::own) {
-        has_stanza_ = has_stanza_ || repository.has_stanza;
+        repository.own = true;
+        used_.add(cluster_.system_id, wish_of(repository));
         return;
     }
-    care::Repository unusable{.number = repository.number, .has_stanza = true, .trouble = verdict.why};
+    care::Repository unusable{
+        .number = repository.number, .name = repository.name, .has_stanza = true, .trouble = verdict.why};
     if (verdict.kind == Kind::unproven)
         unusable.trouble += fmt::format(
             ", or, if they belong to this cluster, run `{} stanza-upgrade` as the PostgreSQL user",
@@ -131,19 +214,19 @@ Async<void> Repositories::upgrade_stanza(const care::Repository& repository) con
     PGHERD_CO_TRY(const PgBackRest pgbackrest, single(repository.number));
     PGHERD_CO_CHECK(co_await close_former_archive(tools_, pgbackrest, repository));
     PGHERD_CO_CHECK(co_await pgbackrest.run({"stanza-upgrade"}, 5min));
-    tools_.log.info("backup", fmt::format("upgrading repository {} from PostgreSQL {} to {}",
-                                          repository.number, repository.major, cluster_.major));
+    tools_.log.info("backup", fmt::format("upgrading {} from PostgreSQL {} to {}", repository.title(),
+                                          repository.major, cluster_.major));
     co_return Status{};
 }
 
 // One that fails holds up no other. The former version's WAL is kept until each has got it.
-Async<void> Repositories::follow_upgrade() {
+Async<void> Repositories::follow_upgrade(std::string claim) {
     const std::vector<care::Repository> outdated = outdated_;
     std::map<int, std::string> failures;
     for (const care::Repository& repository : outdated)
         if (const Status upgraded = co_await upgrade_stanza(repository); !upgraded)
             failures[repository.number] = upgraded.error().message;
-    PGHERD_CO_CHECK(co_await renew(Survey::Depth::whole));
+    PGHERD_CO_CHECK(co_await renew({.depth = Survey::Depth::whole, .claim = std::move(claim)}));
     for (care::Repository& repository : all_)
         if (!repository.trouble.empty() && failures.contains(repository.number))
             repository.trouble += ": " + failures[repository.number];
@@ -153,17 +236,30 @@ Async<void> Repositories::follow_upgrade() {
     co_return Status{};
 }
 
-// pgBackRest creates a stanza in all of them at once, and stops at the first that is unreachable.
-Async<void> Repositories::renew_and_prepare(Survey::Depth depth) {
-    PGHERD_CO_CHECK(co_await renew(depth));
-    if (!conflict_ && !outdated_.empty()) PGHERD_CO_CHECK(co_await follow_upgrade());
-    if (conflict_ || std::ranges::all_of(all(), &care::Repository::has_stanza)) co_return Status{};
-    const auto prepared = co_await pgbackrest_.run({"stanza-create"}, 5min);
-    PGHERD_CO_CHECK(co_await renew(depth));
+// pgBackRest says what is wrong with a directory that cannot be made.
+Async<void> Repositories::create_stanza(const care::Repository& repository) const {
+    PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
+    if (const RepositoryWish& wish = wish_of(repository); wish.bucket.empty())
+        static_cast<void>(postgres::make_directory(identity, wish.path, 0750));
+    PGHERD_CO_TRY(const PgBackRest pgbackrest, single(repository.number));
+    PGHERD_CO_CHECK(co_await pgbackrest.run({"stanza-create"}, 5min));
+    co_return Status{};
+}
+
+Async<void> Repositories::renew_and_prepare(Renewal renewal) {
+    PGHERD_CO_CHECK(co_await renew(renewal));
+    if (!conflict_ && !outdated_.empty()) PGHERD_CO_CHECK(co_await follow_upgrade(renewal.claim));
+    std::map<int, Status> created;
+    for (const care::Repository& repository : all_)
+        if (!repository.has_stanza && repository.trouble.empty())
+            created[repository.number] = co_await create_stanza(repository);
+    if (created.empty()) co_return Status{};
+    PGHERD_CO_CHECK(co_await renew(renewal));
     for (care::Repository& repository : all_)
-        if (!repository.has_stanza)
+        if (const auto done = created.find(repository.number);
+            done != created.end() && !repository.has_stanza)
             repository.trouble =
-                prepared ? "the repository has lost the data written to it" : prepared.error().message;
+                done->second ? "it has lost the data written to it" : done->second.error().message;
     co_return Status{};
 }
 

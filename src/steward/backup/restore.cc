@@ -16,8 +16,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kArchived = 2min;
-// WAL counts as archived when all repositories have it. What one of them lacks, the others have soon.
-constexpr Duration kArchivedElsewhere = 10s;
+// WAL counts as archived when all repositories have it. While one is in trouble, the others get it
+// separately.
+constexpr Duration kArchivedElsewhere = 3s;
 
 // Where the instance is made.
 std::string place_of_draft(const Tools& tools) {
@@ -92,9 +93,8 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     PGHERD_CO_TRY(identity_, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     const WallTime now = tools_.loop.clock().wall();
     PGHERD_CO_TRY(const care::Target target, co_await read_target(order.to, now));
-    const Duration patience = care::trouble_of(repositories.all()).empty() ? kArchived : kArchivedElsewhere;
-    PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(patience));
-    PGHERD_CO_CHECK(co_await repositories.renew(Survey::Depth::whole));
+    PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(repositories));
+    PGHERD_CO_CHECK(co_await repositories.renew({Survey::Depth::whole}));
     const auto explained = [&](Error why) {
         return explain_absence(tools_, target, repositories.all(), std::move(why));
     };
@@ -115,16 +115,18 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
         co_return co_await draft_.set_passwords(session,
                                                 {server.superuser, server.replication, server.rewind});
     };
-    Recovery recovery(draft_, {.tablespaces = tablespaces(tools_) + std::to_string(claimed_.value),
-                               .settings = std::move(settings),
-                               .progress = progress_,
-                               .prepare =
-                                   [&](const care::Route& route) {
-                                       return copy_histories(route.timeline, present.timeline);
-                                   },
-                               .work = work});
+    Recovery recovery(
+        draft_, repositories.all(),
+        {.tablespaces = tablespaces(tools_) + std::to_string(claimed_.value),
+         .settings = std::move(settings),
+         .progress = progress_,
+         .prepare =
+             [&](const care::Route& route) { return copy_histories(route.timeline, present.timeline); },
+         .work = work});
     PGHERD_CO_CHECK(co_await clear(tools_));
     const auto reached = co_await recovery.run(std::move(*routes));
+    for (const auto& [where, finding] : recovery.findings())
+        co_await repositories.record(where.first, where.second, finding);
     if (!reached) co_return std::unexpected(explained(reached.error()));
     PGHERD_CO_TRY(const Timeline begun, postgres::newest_timeline(draft_.place()));
     if (begun != claimed_)
@@ -140,7 +142,7 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     std::filesystem::rename(draft_.place(), place, error);
     if (error)
         co_return fail(fmt::format("cannot rename {} to {}: {}", draft_.place(), place, error.message()));
-    co_return Restored{claimed_.value, reached->text};
+    co_return Restored{claimed_.value, reached->target, reached->note};
 }
 
 // Standbys ask their primary for the history of each number. The promotion takes the first number that has
@@ -156,7 +158,7 @@ Status Restore::copy_histories(Timeline from, Timeline present) const {
 
 // The newest moments can be restored only if the WAL until now is in the repository. A transaction ends each
 // moment before it, also in a cluster where nothing happens. An earlier moment may be there without it.
-Async<WalPosition> Restore::archive_the_present(Duration patience) {
+Async<WalPosition> Restore::archive_the_present(const Repositories& repositories) {
     progress_("archiving the latest changes");
     const Instant deadline = after(10s);
     PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
@@ -165,7 +167,11 @@ Async<WalPosition> Restore::archive_the_present(Duration patience) {
                   co_await session->query(
                       "SELECT lsn, pg_walfile_name(lsn - 1) AS file FROM pg_switch_wal() AS lsn", deadline));
     const care::WalFile file = care::WalFile::named(now.at(0, "file")).value_or(care::WalFile{});
-    co_await WalQueue(tools_).await_archived(file, after(patience));
+    const Duration patience = care::trouble_of(repositories.all()).empty() ? kArchived : kArchivedElsewhere;
+    if (!co_await WalQueue(tools_).await_archived(file, after(patience)) && repositories.all().size() > 1)
+        for (const care::Repository& repository : repositories.all())
+            if (repository.trouble.empty())
+                static_cast<void>(co_await repositories.push_ahead(repository.number));
     PGHERD_CO_TRY(const Lsn lsn, parse_lsn(now.at(0, "lsn")));
     co_return WalPosition{file.timeline, lsn};
 }

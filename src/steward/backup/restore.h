@@ -29,7 +29,7 @@ class Restore {
 
   private:
     // Waits until the repositories have the WAL until now, or the time is over.
-    Async<WalPosition> archive_the_present(Duration patience);
+    Async<WalPosition> archive_the_present(const Repositories& repositories);
     Status copy_histories(Timeline from, Timeline present) const;
     Async<Timeline> claim_timeline();
 

@@ -44,13 +44,15 @@ Async<Achievement> Takeover::run(Restored restored, bool resumed) {
             co_return fail("could not switch to the restored data: " + api::accepted(reply).error().message);
         PGHERD_CO_CHECK(co_await work.clear_restore());
     }
-    co_return Achievement{fmt::format("the cluster was restored to {}; the previous data is kept in {}",
-                                      restored.target, work.former_data())};
+    co_return Achievement{fmt::format("the cluster was restored to {}; the previous data is kept in {}{}",
+                                      restored.target, work.former_data(),
+                                      restored.note.empty() ? "" : ". Note: " + restored.note)};
 }
 
 void fields(Codec& codec, Restored& restored) {
     codec.always("timeline", restored.timeline);
     codec.always("target", restored.target);
+    codec.field("note", restored.note);
 }
 
 }  // namespace pgherd::steward

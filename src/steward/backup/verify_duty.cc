@@ -12,8 +12,8 @@
 #include "postgres/backups/schedule.h"
 #include "postgres/host/datadir.h"
 #include "steward/backup/backup_report.h"
-#include "steward/backup/recovery.h"
 #include "steward/backup/schedule.h"
+#include "steward/backup/verify_run.h"
 #include "steward/core/order_file.h"
 
 namespace pgherd::steward {
@@ -22,7 +22,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kLookAtSchedule = 1min;
-constexpr std::int64_t kRoomBeside = std::int64_t(1) << 30;  // that a scratch instance leaves to others
 
 std::string outcome_file(const Settings& settings) {
     return settings.directory + "/verified.json";
@@ -45,16 +44,6 @@ std::string who_verifies(const Situation& now) {
         if (member.streams() && (!chosen || (chosen->synchronous() && !member.synchronous())))
             chosen = &member;
     return chosen ? chosen->name : now.primary.value_or("");
-}
-
-// The cluster goes on archiving meanwhile, so the archive need not be whole beyond the latest seal.
-std::optional<WalPosition> sealed_position(const std::vector<care::Repository>& repositories) {
-    std::optional<WalPosition> latest;
-    for (const care::Repository& repository : repositories)
-        if (const auto eras = care::eras_of(repository); !eras.empty() && eras.front().complete)
-            latest = std::max(latest.value_or(WalPosition{}),
-                              WalPosition{eras.front().line().tip(), eras.front().complete->position.lsn});
-    return latest;
 }
 
 }  // namespace
@@ -82,8 +71,12 @@ Async<Report> VerifyDuty::attend(News& news) {
         co_return Report{};
     }
     PGHERD_CO_CHECK(keep_outcome());
+    repositories_.use(wish.repositories);
     if (const auto order = orders_.next()) {
         PGHERD_CO_CHECK(co_await carry_out(news, order->id));
+    } else if (repeat_at_ && boottime_now() >= *repeat_at_) {
+        PGHERD_CO_CHECK(co_await carry_out(news, std::nullopt));
+        repeat_at_.reset();
     } else if (const std::string verifier = who_verifies(*now); verifier != now->self) {
         alone_since_.reset();
         co_return co_await attend_elsewhere(now->member(verifier));
@@ -143,6 +136,9 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     began_ = tools_.loop.clock().wall();
     Outcome attempt{.backup = {}, .at = std::chrono::floor<std::chrono::seconds>(tools_.loop.clock().wall())};
     auto ended = co_await (verify(attempt) || await_reason_to_stop(news));
+    repeat_at_.reset();
+    if (attempt.recorded_damage)
+        repeat_at_ = after(kLookAtSchedule + 2 * (tools_.loop.clock().wall() - began_));
     work_.clear();
     left_out_.clear();
     repositories_.forget();
@@ -178,35 +174,31 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     co_return keep_outcome();
 }
 
-// Error: cancelled, if it cannot begin for a reason that is no fault of a backup.
+// Error: cancelled, if it cannot begin for a reason that is no fault of a backup. The outcome is that of the
+// first repository that fails, or else of the last one.
 Async<void> VerifyDuty::verify(Outcome& attempt) {
     progress("looking for the latest backup");
-    PGHERD_CO_CHECK(co_await repositories_.renew(Survey::Depth::whole));
+    PGHERD_CO_CHECK(co_await repositories_.renew({Survey::Depth::whole}));
     const std::vector<care::Repository>& repositories = repositories_.all();
-    if (care::any_is_usable(repositories) && !has_backups(repositories))
-        co_return fail(ErrorCode::cancelled, "no backup yet");
-    PGHERD_CO_TRY(const auto routes, care::routes_to({}, repositories, sealed_position(repositories),
-                                                     tools_.loop.clock().wall()));
-    const care::BackupSeen& backup = routes.front().backup;
-    attempt.backup = backup.label;
-    std::error_code error;
-    const auto room = std::filesystem::space(std::filesystem::path(draft_.place()).parent_path(), error);
-    if (!error && std::int64_t(room.available) < backup.size + backup.size / 4 + kRoomBeside)
-        co_return fail(ErrorCode::cancelled,
-                       fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
-    const Instant began = boottime_now();
-    PGHERD_CO_TRY(postgres::Parameters settings, co_await settings_of_server(tools_));
-    Recovery recovery(draft_, {.tablespaces = draft_.place() + ".tablespaces",
-                               .settings = std::move(settings),
-                               .progress = [this](std::string text) { progress(std::move(text)); },
-                               .work =
-                                   [&](sql::Connection& session) {
-                                       attempt.took = boottime_now() - began;
-                                       progress("checking all tables and indexes of backup " + backup.label);
-                                       return draft_.check(session);
-                                   }});
-    PGHERD_CO_CHECK(co_await recovery.run({routes.front()}));
-    co_return Status{};
+    if (!care::any_is_usable(repositories)) co_return fail(care::trouble_of(repositories));
+    Status outcome = fail(ErrorCode::cancelled, "no backup yet");
+    for (const care::Repository& repository : repositories) {
+        if (!repository.trouble.empty() || repository.backups.empty()) continue;
+        VerifyRun run(tools_, pgbackrest_, draft_, repositories_,
+                      [this](std::string text) { progress(std::move(text)); });
+        Status done = co_await run.run(repository);
+        PGHERD_CO_CHECK(co_await clear());
+        attempt.recorded_damage = attempt.recorded_damage || run.has_recorded_damage();
+        const bool has_failed = !outcome && outcome.error().code != ErrorCode::cancelled;
+        const bool was_tried = !run.backup().empty() && (done || done.error().code != ErrorCode::cancelled);
+        if (!attempt.backup.empty() && (has_failed || (outcome && !was_tried))) continue;
+        if (!done && repositories.size() > 1)
+            done = std::unexpected(with_context(done.error(), repository.title()));
+        outcome = std::move(done);
+        attempt.backup = run.backup();
+        attempt.took = run.took();
+    }
+    co_return outcome;
 }
 
 Async<void> VerifyDuty::clear() const {

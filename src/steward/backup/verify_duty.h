@@ -1,9 +1,7 @@
-// Proves by schedule that a backup can be restored: the newest one is restored beside a standby, up to the
-// last change in the archive, started, and read in whole by pg_amcheck.
+// Proves by schedule that the backups in each repository can be restored (verify_run.h).
 //
-// It uses nothing but one repository and the configuration, as a new cluster would. One member does it for
-// the cluster: a standby that no commit waits for, if there is one. It takes as little of the disk and the
-// processors as it can, and stops when the member becomes the primary.
+// One member does it for the cluster: a standby that no commit waits for, if there is one. It takes as little
+// of the disk and the processors as it can, and stops when the member becomes the primary.
 #pragma once
 
 #include <optional>
@@ -34,6 +32,7 @@ class VerifyDuty : public Duty {
         Duration took{};  // until the restored instance took writes
         bool good = false;
         std::string text;
+        bool recorded_damage = false;
     };
 
     void read_outcome();
@@ -58,6 +57,8 @@ class VerifyDuty : public Duty {
     WallTime served_;       // the moments of the schedule until then are not made up for
     std::string left_out_;  // why the last attempt has not tried a backup
     std::optional<Instant> alone_since_;
+    // A verification that has recorded damage is repeated once, when the primary has had time to replace it.
+    std::optional<Instant> repeat_at_;
     std::uint64_t failures_ = 0;
     bool prepared_ = false;
 };

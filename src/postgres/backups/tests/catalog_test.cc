@@ -56,13 +56,13 @@ TEST(Repository, CountsOnlyWholeSegmentsAndHistories) {
     ASSERT_TRUE(add_archived(
         repository,
         R"({".":{"type":"path"},"0000000100000000":{"type":"path"},)"
-        R"("0000000100000000/000000010000000000000002-ab.zst":{"type":"file","time":5},)"
+        R"("0000000100000000/000000010000000000000002-00000000000000ab99.zst":{"type":"file","time":5},)"
         R"("0000000100000000/000000010000000000000003-ab.zst.pgbackrest.tmp":{"type":"file","time":6},)"
         R"("0000000100000000/000000010000000000000004.partial-ab.zst":{"type":"file","time":7},)"
         R"("0000000100000000/000000010000000000000005.00000028.backup":{"type":"file","time":8},)"
         R"("0000000B.history":{"type":"file","time":9},"pgherd-seal.json":{"type":"file","time":9}})",
         folders));
-    EXPECT_EQ(repository.segments, (std::set<WalFile>{{{1}, 0, 2}}));
+    EXPECT_EQ(repository.segments, (std::map<WalFile, WalChecksum>{{{{1}, 0, 2}, 0xab}}));
     EXPECT_EQ(repository.newest_timeline(), Timeline{11});
     EXPECT_TRUE(repository.has_seal);
     EXPECT_TRUE(folders.contains("0000000100000000"));
@@ -70,10 +70,21 @@ TEST(Repository, CountsOnlyWholeSegmentsAndHistories) {
 
 TEST(Repository, KnowsABackupThatBuildsOnAMissingOne) {
     Repository repository{.backups = {{.label = "a"}, {.label = "b", .references = {"a"}}, {.label = "c"}}};
-    mark_missing_backups(repository, {"b", "c"});
+    compare_with_files(repository, {{"b", std::nullopt}, {"c", std::nullopt}});
     EXPECT_EQ(repository.backups[0].flaw, "its files are missing");
     EXPECT_EQ(repository.backups[1].flaw, "it depends on a, which is missing");
     EXPECT_TRUE(repository.backups[2].good());
+}
+
+TEST(Repository, SuspectsABackupThatHasFewerBytesThanWereStored) {
+    std::map<std::string, BackupFiles> files;
+    ASSERT_TRUE(add_backup_files(
+        files, R"({"a/backup.manifest":{"type":"file","size":900},"a/bundle":{"type":"path"},)"
+               R"("a/bundle/1":{"type":"file","size":60},"b/bundle/1":{"type":"file","size":5}})"));
+    Repository repository{.backups = {{.label = "a", .stored = 100}, {.label = "b", .stored = 5}}};
+    compare_with_files(repository, {files.begin(), files.end()});
+    EXPECT_EQ(repository.backups[0].suspicion, "40 of its 100 bytes are missing");
+    EXPECT_EQ(repository.backups[1].flaw, "its manifest is missing");
 }
 
 TEST(Repository, ThatDoesNotKnowTheClusterIsNotInTrouble) {
@@ -112,6 +123,11 @@ TEST(Line, HandsTheFoundingDownToLaterTimelines) {
                              "\n2\t0/5000000\tno recovery target specified\n");
     EXPECT_EQ(line.founding(), founding);
     EXPECT_EQ(line.takeover().value_or(Takeover{}).timeline, Timeline{2});
+}
+
+TEST(PgBackRest, IsToldToAcceptInvalidPagesOnlyIfItKnowsTheOption) {
+    EXPECT_TRUE(options_to_accept_invalid_pages("pgBackRest 2.59.3\n").empty());
+    EXPECT_EQ(options_to_accept_invalid_pages("pgBackRest 2.60.0\n").size(), 1U);
 }
 
 TEST(PgBackRest, MustBeNewEnoughForPostgresAndForAServerWithoutTls) {

@@ -42,7 +42,7 @@ inline void for_each_case(const char* file,
 
 inline void add_wal(Repository& repository, Timeline timeline, std::uint32_t first, std::uint32_t last) {
     for (std::uint32_t number = first; number <= last; ++number)
-        repository.segments.insert({timeline, 0, number});
+        repository.segments[{timeline, 0, number}] = number;
     repository.first_archived.try_emplace(timeline, at("11:00"));
 }
 
@@ -59,7 +59,7 @@ inline constexpr const char* kFailover = "1\t0/4000800\tno recovery target speci
 
 // The life that testdata/restore.txt describes.
 inline Repository after_a_restore() {
-    Repository repository{.has_stanza = true, .system_id = 7, .major = 15};
+    Repository repository{.own = true, .has_stanza = true, .system_id = 7, .major = 15, .archive = "15-1"};
     add_wal(repository, {1}, 2, 4);
     add_wal(repository, {2}, 4, 9);
     add_wal(repository, {4}, 6, 8);
@@ -80,7 +80,9 @@ inline Repository after_a_restore() {
     return repository;
 }
 
-// "no 2/5" removes that segment of timeline 2. Others: "no seal", "no comments", "no timeline 4", "spoilt 3".
+// "no 2/5" removes that segment of timeline 2. "bad 2/5" marks it as damaged. Others: "no seal", "no
+// comments", "no history", "no timeline 4", and for the backup with that index "spoilt 3", "suspect 3" and
+// "pages 3".
 inline void change(Repository& repository, const std::string& how) {
     const auto words = split(how, ' ');
     const auto number = [](const std::string& digits) {
@@ -92,9 +94,17 @@ inline void change(Repository& repository, const std::string& how) {
         const std::string history = repository.histories[{4}].value_or("");
         repository.histories[{4}] = history.substr(0, history.find('#'));
     } else if (how == "no timeline 4") {
-        std::erase_if(repository.segments, [](const WalFile& file) { return file.timeline.value == 4; });
+        std::erase_if(repository.segments, [](const auto& entry) { return entry.first.timeline.value == 4; });
     } else if (words[0] == "spoilt") {
         repository.backups.at(number(words[1])).flaw = "its files are missing";
+    } else if (words[0] == "suspect") {
+        repository.backups.at(number(words[1])).suspicion = "a file is corrupt";
+    } else if (words[0] == "pages") {
+        repository.backups.at(number(words[1])).damaged = true;
+    } else if (how == "no history") {
+        repository.histories.erase({4});
+    } else if (words[0] == "bad") {
+        repository.damaged_wal.insert({{number(words[1].substr(0, 1))}, 0, number(words[1].substr(2))});
     } else if (const auto place = split(words.back(), '/'); place.size() == 2) {
         EXPECT_EQ(repository.segments.erase({{number(place[0])}, 0, number(place[1])}), 1U);
     } else {
@@ -102,8 +112,10 @@ inline void change(Repository& repository, const std::string& how) {
     }
 }
 
-inline Repository changed(std::string_view changes) {
+inline Repository changed(std::string_view changes, int number = 1) {
     Repository repository = after_a_restore();
+    repository.number = number;
+    for (BackupSeen& backup : repository.backups) backup.repository = number;
     for (const std::string& how : split(changes, ',')) change(repository, word(how));
     return repository;
 }

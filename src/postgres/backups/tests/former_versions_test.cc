@@ -14,7 +14,6 @@ Repository upgraded(bool backed_up) {
     example::add_wal(repository, {1}, 20, 22);
     if (backed_up) example::add_backup(repository, "20261217-115500F", "11:55", {1}, 21);
     repository.former.push_back(example::after_a_restore());
-    repository.former[0].archive = "15-1";
     return repository;
 }
 

@@ -50,6 +50,33 @@ TEST_F(Ownership, PassesToAClusterFromItsBackupsWhenTheOwnerIsGoneOrStaysSilent)
     EXPECT_EQ(verdict(OwnersHome::there), Kind::foreign);
 }
 
+TEST_F(Ownership, PassesToAClusterAtAnotherHomeOnlyWhenAnAdministratorClaimsIt) {
+    repository.name = "s3";
+    cluster.home = "staging";
+    make_from_backups("11:51");
+    EXPECT_EQ(verdict(), Kind::unclaimed);
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::own);
+    cluster.claims = "s3";
+    EXPECT_EQ(verdict(), Kind::own);
+    EXPECT_EQ(verdict(OwnersHome::unknown, "11:51"), Kind::wait);
+    EXPECT_EQ(verdict(OwnersHome::there), Kind::foreign);
+}
+
+TEST_F(Ownership, DoesNotPassUnaskedToAClusterThatWasMadeFromAStalerRepository) {
+    cluster.history +=
+        "4\t0/7000000\tno recovery target specified\n" + restored_comment({at("11:51"), {5}}, 0) +
+        takeover_comment({.time = at("11:51"),
+                          .former = {4},
+                          .former_end = Checkmark{at("11:20"), {{4}, example::in_segment(6)}}});
+    cluster.timeline = {5};
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::unclaimed);
+}
+
+TEST_F(Ownership, SurvivesATruncatedHistory) {
+    repository.histories[{4}] = example::kFailover;
+    EXPECT_EQ(verdict(), Kind::own);
+}
+
 TEST_F(Ownership, NeverPassesToACopyThatTheOwnerHasOutlived) {
     make_from_backups("11:49");
     EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);

@@ -1,6 +1,7 @@
 #include "postgres/backups/route.h"
 
 #include "example.h"
+#include "postgres/backups/itinerary.h"
 #include "postgres/backups/window.h"
 
 namespace pgherd::care {
@@ -58,12 +59,54 @@ TEST(Route, ToLatestMustReachThePresentOfARunningCluster) {
     EXPECT_FALSE(routes("latest", {changed("no timeline 4")}, WalPosition{{4}, in_segment(8)}));
 }
 
-TEST(Route, ToLatestComesFromTheRepositoryWithTheMostWal) {
-    Repository whole = changed("");
-    whole.number = 2;
-    const auto found = routes("latest", {changed("no 4/8, no seal"), whole}).value();
-    ASSERT_EQ(found.size(), 1U);
-    EXPECT_EQ(found[0].repository, 2);
+TEST(Route, TakesEachSegmentFromWhicheverRepositoryHasIt) {
+    const std::vector both{changed("no 4/8, no seal, bad 4/7"), changed("no 4/6, spoilt 3", 2)};
+    const auto found = routes("latest", both).value();
+    EXPECT_EQ(described(found), "1130@4+ 1000@4+ 1000@4+ 0900@4+ 0900@4+");
+    std::vector<std::string> places;
+    for (const auto& [file, sources] : wal_sources(found[1], both)) {
+        places.push_back(fmt::format("{}/{}:", file.timeline.value, file.low));
+        for (const WalSource& source : sources) places.back() += std::to_string(source.repository);
+    }
+    EXPECT_EQ(join(places, " "), "2/5:12 4/6:1 4/7:21 4/8:2");
+}
+
+TEST(Route, LeavesOutARepositoryWithAnotherHistory) {
+    Repository copy = changed("", 2);
+    copy.histories[{4}] = "1\t0/3000000\tno recovery target specified\n";
+    copy.seal.reset();
+    EXPECT_FALSE(routes("latest", {changed("no 4/8"), copy}));
+    copy.histories[{4}] = example::kFailover;  // only truncated
+    EXPECT_TRUE(routes("latest", {changed("no 4/8"), copy}));
+}
+
+// The routes that are tried if the first one fails for this reason.
+std::string after_a(Setback setback, std::string_view target) {
+    Itinerary itinerary(routes(target, {changed(""), changed("spoilt 0, spoilt 3", 2)}).value());
+    itinerary.failed(itinerary.next().value_or(Route{}), setback);
+    std::vector<Route> rest;
+    while (auto route = itinerary.next()) rest.push_back(std::move(*route));
+    return described(rest);
+}
+
+TEST(Itinerary, SkipsTheRoutesThatMustFailForTheSameReason) {
+    using Cause = Setback::Cause;
+    EXPECT_EQ(after_a({Cause::backup}, "latest"), "1000@4+ 1000@4+ 0900@4+");
+    EXPECT_EQ(after_a({Cause::repository}, "latest"), "1000@4+");
+    EXPECT_EQ(after_a({Cause::wal, {}, {{4}, 0, 8}}, "latest"), "");
+    EXPECT_EQ(after_a({Cause::absent}, "2026-12-17T11:55:00Z"), "");
+    EXPECT_EQ(after_a({Cause::too_young}, "2026-12-17T11:55:00Z"), "1000@4 1000@4 0900@4");
+    EXPECT_EQ(after_a({Cause::wal, {}, {{4}, 0, 8}}, "750@4"), "1000@4 1000@4 0900@4");
+    EXPECT_EQ(after_a({Cause::hopeless}, "750@4"), "");
+}
+
+TEST(Itinerary, GivesUpAfterTwoFailuresWithoutAKnownCause) {
+    Itinerary itinerary(routes("latest", {changed("")}).value());
+    int attempts = 0;
+    for (; const auto route = itinerary.next(); ++attempts)
+        itinerary.failed(*route, {Setback::Cause::unknown, {ErrorCode::failed, "no such library"}});
+    EXPECT_EQ(attempts, 2);
+    EXPECT_EQ(itinerary.why().message, "no such library");
 }
 
 TEST(Route, RefusesARecoveryThatEndedBehindAGapOrBeforeTheSeal) {

@@ -21,8 +21,11 @@ Repository with_backups(std::string_view list) {
                                 : text[0] == 'D' ? BackupKind::differential
                                                  : BackupKind::incremental;
         const WallTime time = moment(text.substr(2));
-        repository.backups.push_back(
-            {.kind = kind, .began = time, .ended = time, .damaged = text.ends_with('!')});
+        repository.backups.push_back({.kind = kind,
+                                      .began = time,
+                                      .ended = time,
+                                      .damaged = text.ends_with('!'),
+                                      .suspicion = text.ends_with('?') ? "corrupt" : ""});
     }
     return repository;
 }
@@ -36,6 +39,25 @@ TEST(Backup, IsDueWhenTheTableSaysSo) {
         EXPECT_EQ(due ? fmt::format("{}, {}", to_string(due->kind), due->why) : "nothing",
                   example::word(fields[3]));
     });
+}
+
+// The full backups are 5, 4, 3 and 1.5 days old. The third one was set aside by a restore.
+std::optional<std::int64_t> retention(int keep, std::string_view changes) {
+    Repository repository = example::changed(changes);
+    const WallTime now = example::at("12:00");
+    constexpr std::array kHoursOld{119, 95, 71, 36};
+    for (std::size_t at = 0; at < kHoursOld.size(); ++at)
+        repository.backups[at].ended = now - std::chrono::hours(kHoursOld.at(at));
+    return retention_days(std::chrono::days(keep), repository, now);
+}
+
+TEST(Backup, ExpiresOnlyIfAGoodOneCoversTheRetentionPeriod) {
+    EXPECT_EQ(retention(1, ""), 1);
+    EXPECT_EQ(retention(14, ""), 14);
+    EXPECT_EQ(retention(2, ""), 4);
+    EXPECT_EQ(retention(1, "suspect 3"), 4);
+    EXPECT_EQ(retention(1, "suspect 3, pages 1"), 5);
+    EXPECT_EQ(retention(1, "suspect 3, pages 1, spoilt 0"), std::nullopt);
 }
 
 TEST(Backup, IsDueByTheClockOfItsTimeZone) {

@@ -1,0 +1,99 @@
+#include "postgres/backups/diagnosis.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+namespace pgherd::care {
+namespace {
+
+struct Symptom {
+    std::string_view text;
+    Fault fault;
+    std::string_view diagnosis;
+};
+
+constexpr std::string_view kIsFull = "is full (enlarge it, or lower `backup.keep`)";
+constexpr std::string_view kIsUnreachable = "is unreachable";
+constexpr std::string_view kDeniesAccess = "denies access";
+constexpr std::string_view kHasCorruptFile = "has a corrupt file";
+constexpr std::string_view kRejectsKey = "rejects the credentials";
+constexpr std::string_view kIsUntrusted = "has a certificate that cannot be verified (check `ca_file`)";
+constexpr std::string_view kWrongPassphrase = "cannot be decrypted (check `passphrase_file`)";
+
+// The first match counts.
+constexpr auto kSymptoms = std::to_array<Symptom>({
+    {"No space left on device", Fault::full, kIsFull},
+    {"quota exceeded", Fault::full, kIsFull},
+    {"QuotaExceeded", Fault::full, kIsFull},
+    {"failed with 507", Fault::full, kIsFull},
+    {"Read-only file system", Fault::refuses, "is read-only"},
+    {"Permission denied", Fault::refuses, kDeniesAccess},
+    {"Operation not permitted", Fault::refuses, kDeniesAccess},
+    {"AccessDenied", Fault::refuses, kDeniesAccess},
+    {"SignatureDoesNotMatch", Fault::unreachable, kRejectsKey},
+    {"InvalidAccessKeyId", Fault::unreachable, kRejectsKey},
+    {"ExpiredToken", Fault::unreachable, kRejectsKey},
+    {"NoSuchBucket", Fault::unreachable, "is in a bucket that does not exist"},
+    {"RequestTimeTooSkewed", Fault::unreachable, "rejects this machine's time (check the clock)"},
+    {"unable to verify certificate", Fault::unreachable, kIsUntrusted},
+    {"unable to find hostname", Fault::unreachable, kIsUntrusted},
+    {"unable to get address", Fault::unreachable, "has an endpoint that cannot be resolved"},
+    {"unable to connect", Fault::unreachable, kIsUnreachable},
+    {"Connection reset", Fault::unreachable, kIsUnreachable},
+    {"HTTP request failed with 5", Fault::unreachable, kIsUnreachable},
+    {"Stale file handle", Fault::unreachable, kIsUnreachable},
+    {"endpoint is not connected", Fault::unreachable, kIsUnreachable},
+    {"Host is down", Fault::unreachable, kIsUnreachable},
+    {"timeout after", Fault::unreachable, "is not responding"},
+    {kNoAnswer, Fault::unreachable, "is not responding"},
+    {"Input/output error", Fault::corrupt, "has I/O errors"},
+    {"unable to write '", Fault::full, kIsFull},  // after a short write, the error number is arbitrary
+    {"CryptoError", Fault::corrupt, kWrongPassphrase},
+    {"found outside of section", Fault::corrupt, kWrongPassphrase},
+    {"[095]", Fault::corrupt, kWrongPassphrase},
+    {"is or was the repo encrypted", Fault::corrupt, kWrongPassphrase},
+    {"unable to open missing file", Fault::corrupt, "lacks a file"},
+    {"invalid checksum", Fault::corrupt, kHasCorruptFile},
+    {"does not match expected checksum", Fault::corrupt, kHasCorruptFile},
+    {"unexpected eof", Fault::corrupt, kHasCorruptFile},
+    {"FormatError", Fault::corrupt, kHasCorruptFile},
+    {"[029]", Fault::corrupt, kHasCorruptFile},
+});
+
+Symptom symptom_in(std::string_view text) {
+    const auto found =
+        std::ranges::find_if(kSymptoms, [&](const Symptom& symptom) { return text.contains(symptom.text); });
+    return found == kSymptoms.end() ? Symptom{"", Fault::other, "cannot be used"} : *found;
+}
+
+}  // namespace
+
+Fault fault_in(std::string_view text) {
+    return symptom_in(text).fault;
+}
+
+bool failed_to_write(std::string_view text) {
+    return fault_in(text) == Fault::full || text.contains("unable to write") ||
+           text.contains("unable to sync") || text.contains("for write");
+}
+
+// A command that is configured for a single repository calls that one "repo1", whichever it is.
+std::string describe_trouble(const Repository& repository, std::string_view text) {
+    constexpr std::string_view kNumbered = "repo1: ";
+    const auto numbered = text.find(kNumbered);
+    return fmt::format("{} {}: {}", repository.title(), symptom_in(text).diagnosis,
+                       numbered == std::string_view::npos ? text : text.substr(numbered + kNumbered.size()));
+}
+
+std::string describe_refusal(const std::vector<Repository>& repositories, std::string_view text) {
+    for (const Repository& repository : repositories) {
+        const std::string numbered = fmt::format("repo{}: ", repository.number);
+        if (const auto at = text.find(numbered); at != std::string_view::npos)
+            return describe_trouble(repository, text.substr(at + numbered.size()));
+    }
+    return std::string(text);
+}
+
+}  // namespace pgherd::care

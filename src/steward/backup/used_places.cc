@@ -1,0 +1,57 @@
+#include "steward/backup/used_places.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/files.h"
+#include "postgres/host/identity.h"
+
+namespace pgherd::steward {
+namespace {
+
+std::string place_text(const RepositoryWish& repository) {
+    if (repository.bucket.empty()) return repository.path;
+    return fmt::format("{}/{}{}", repository.endpoint, repository.bucket, repository.path);
+}
+
+}  // namespace
+
+void fields(Codec& codec, UsedPlaces::Note& note) {
+    codec.always("system_id", note.system_id);
+    codec.always("places", note.places);
+}
+
+UsedPlaces::Note UsedPlaces::read() const {
+    return parse_as<Note>(read_file(path()).value_or("")).value_or(Note{});
+}
+
+void UsedPlaces::write(const Note& note) const {
+    if (const auto identity = postgres::find_identity(tools_.settings.agent.postgres.run_as))
+        static_cast<void>(postgres::write_file(*identity, path(), write_json(note)));
+}
+
+bool UsedPlaces::contains(std::uint64_t system_id, const RepositoryWish& repository) const {
+    const Note note = read();
+    return note.system_id == std::to_string(system_id) &&
+           std::ranges::count(note.places, place_text(repository)) > 0;
+}
+
+void UsedPlaces::add(std::uint64_t system_id, const RepositoryWish& repository) const {
+    if (contains(system_id, repository)) return;
+    Note note = read();
+    if (note.system_id != std::to_string(system_id)) note = {.system_id = std::to_string(system_id)};
+    note.places.push_back(place_text(repository));
+    write(note);
+}
+
+void UsedPlaces::keep_only(const std::map<std::string, RepositoryWish>& repositories) const {
+    Note note = read();
+    const auto is_gone = [&](const std::string& place) {
+        return std::ranges::none_of(repositories,
+                                    [&](const auto& entry) { return place_text(entry.second) == place; });
+    };
+    if (std::erase_if(note.places, is_gone) > 0) write(note);
+}
+
+}  // namespace pgherd::steward
