@@ -1,7 +1,11 @@
 """A real S3 server (MinIO) over TLS with a CA of its own, on a free port. It has one bucket, `backups`."""
+import collections
 import contextlib
 import os
+import re
+import ssl
 import subprocess
+import urllib.request
 
 from . import conda, processes
 from .cluster import free_ports
@@ -10,7 +14,7 @@ from .waiting import wait_for
 VERSION = "2025.01.20.14.49.07"
 # It neither looks for updates nor reports to its makers, and takes the memory of a test instead of a server's.
 SETTINGS = {"MINIO_ROOT_USER": "backup", "MINIO_ROOT_PASSWORD": "the-right-secret", "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
-            "MINIO_BROWSER": "off", "MINIO_CI_CD": "on"}
+            "MINIO_BROWSER": "off", "MINIO_CI_CD": "on", "MINIO_PROMETHEUS_AUTH_TYPE": "public"}
 
 
 def program():
@@ -76,6 +80,13 @@ class S3Server:
         ask = self.inside(["openssl", "s_client", "-quiet", "-connect", f"{self.host}:{self.port}", "-CAfile", self.ca_file])
         answer = subprocess.run(ask, input=b"GET /minio/health/cluster HTTP/1.0\r\n\r\n", capture_output=True, timeout=10).stdout
         return answer.startswith(b"HTTP/1.0 200")
+
+    def requests(self):
+        """How many it has answered, by their kind. The server renews these numbers every ten seconds."""
+        context = ssl.create_default_context(cafile=self.ca_file)
+        with urllib.request.urlopen(f"https://{self.host}:{self.port}/minio/v2/metrics/node", context=context, timeout=10) as answer:
+            counts = re.findall(r'^minio_s3_requests_total\{api="(\w+)".* (\S+)$', answer.read().decode(), re.MULTILINE)
+        return collections.Counter({kind: int(float(count)) for kind, count in counts})
 
     @contextlib.contextmanager
     def full(self):

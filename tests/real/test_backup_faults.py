@@ -173,7 +173,7 @@ def test_a_repository_that_is_away_keeps_neither_wal_nor_backups_from_the_other(
         away.chmod(0)
         herd.sql("create table t (n int)", *["insert into t values (1); select pg_switch_wal()"] * 3)
         wait_for("the trouble", lambda: "WAL is waiting to be archived" in herd.duty()["text"])
-        assert "is complete; repository 1 cannot be used" in herd.ctl("backup")
+        assert 'is complete; repository "a" denies access' in herd.ctl("backup")
         missed = wal_in(repository) - wal_in(away)
         assert len(missed) > 3
         away.chmod(0o755)

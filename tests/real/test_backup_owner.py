@@ -111,13 +111,15 @@ def test_the_successor_of_a_lost_cluster_goes_on_and_the_moments_of_both_can_be_
         assert notes(new) == "before,dropped"
 
 
-def test_a_successor_on_another_machine_waits_until_the_original_has_been_silent(original, repository):
+def test_a_successor_on_another_machine_must_be_claimed_and_waits_until_the_original_has_been_silent(original, repository):
     original.purge()
     [seal] = repository.glob("archive/shop/*/pgherd-seal.json")
     with cluster(backup={"origin": {"to": "latest", "repository": {"path": str(repository)}}}) as successor:
-        seal.write_text(json.dumps({**json.loads(seal.read_text()), "home": "elsewhere", "written": iso(time.time() - 100)}))
+        seal.write_text(json.dumps({**json.loads(seal.read_text()), "home": "elsewhere", "written": iso(time.time() - 105)}))
         successor.configure(pgherd__backup=into(repository))
-        said = successor.ctl("backup")
+        assert "pgherd ctl backup --claim far" in successor.try_ctl("backup").stderr
+        assert successor.try_ctl("status").returncode != 0
+        said = successor.ctl("backup", "--claim", "far")
         assert "if there are no further writes" in said and "is complete" in said
         goes_on(successor, repository, "before,later")
 
@@ -135,3 +137,14 @@ def test_an_old_snapshot_of_the_cluster_does_not_overwrite_its_later_history(ori
     original.start()
     refuses(original, "a later state of this cluster")
     assert files(repository) == before
+
+
+def test_a_twin_that_writes_to_the_same_repository_is_reported(original, repository):
+    [seal] = repository.glob("archive/shop/*/pgherd-seal.json")
+
+    def twin_writes():
+        seal.write_text(json.dumps({**json.loads(seal.read_text()), "written": iso(time.time())}))
+        original.look()
+        return "a copy of this cluster also writes" in original.duty()["text"]
+    wait_for("the twin is noticed", twin_writes, every=2)
+    assert original.try_ctl("status").returncode != 0

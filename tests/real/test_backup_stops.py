@@ -75,8 +75,8 @@ def steward_hangs(herd, _):
 
 FAILS = r'pgherd_steward_duty_failures\{.*duty="backup".*\} [1-9]'
 WAYS = {
-    "repository unreachable": (repository_unreachable, "repository 1 cannot be used.*Permission denied", FAILS),
-    "repository read-only": (repository_read_only, "repository 1 cannot be used.*Permission denied", FAILS),
+    "repository unreachable": (repository_unreachable, 'repository "far" denies access.*Permission denied', FAILS),
+    "repository read-only": (repository_read_only, 'repository "far" denies access.*Permission denied', FAILS),
     "WAL refused": (wal_refused, "WAL is waiting to be archived.*Permission denied", FAILS),
     "own archive_command": (alter_system("archive_command = 'cp %p /nowhere'"), "archive_command is overridden", FAILS),
     "archive_command that discards": (alter_system("archive_command = '/bin/true'"), "archive_command is overridden", FAILS),
@@ -84,7 +84,7 @@ WAYS = {
     "archive_mode off": (archive_mode_off, "archive_mode is off", FAILS),
     "passphrase gone": (passphrase_gone, "cannot read passphrase file", FAILS),
     "backups gone": (backups_gone_and_refused, "is unusable: .* missing", FAILS),
-    "repository hangs": (repository_hangs, "a repository is not responding", FAILS),
+    "repository hangs": (repository_hangs, "repository .*is not responding", FAILS),
     "line break in a name": (line_break_in_a_name, "a database whose name contains a line break", FAILS),
     "steward hangs": (steward_hangs, "the steward has stopped reporting", r"pgherd_steward_silent_seconds\{.*\} ([4-9]\d|\d{3,})"),
 }

@@ -93,7 +93,7 @@ def test_a_verification_uses_the_repository_alone_and_finds_wal_that_ends_too_ea
         wait_for("the window has it", lambda: herd.look() or herd.window()[1] > since, every=1)
         assert "verified; the test restore took" in herd.ctl("verify")
         archived(repository, files[1])[0].write_bytes(archived(repository, files[0])[0].read_bytes())
-        with pytest.raises(AssertionError, match="verification of backup .* failed: recovery ended at .*corrupt"):
+        with pytest.raises(AssertionError, match="verification of backup .* failed: WAL file .* it is corrupt"):
             herd.ctl("verify")
         assert herd.try_ctl("status").returncode != 0
 
