@@ -65,6 +65,7 @@ class Steward {
         if (change == api::Change::config) choose_certificate();
         auto now = std::make_shared<const Situation>(reader_.situation());
         if (change == api::Change::positions) return news_.tell_quietly(std::move(now));
+        reported_.clear();
         news_.tell(std::move(now));
         if (std::exchange(begun_, true)) return;
         for (const auto& duty : duties_) tasks_.spawn(duty->run());
@@ -91,6 +92,8 @@ class Steward {
         // Whoever reads this may hand us an order, which comes as an event.
         if (!agent_.events().connected()) return report_in(1s);
         const std::string body = write_json(update_of(duties_, reader_.situation(), settings_.agent.scope));
+        if (body == reported_) return;
+        reported_ = body;
         agent_.call("PUT", settings_.agent.restapi.url(), "steward", body, loop_.clock().now() + 5s,
                     [this](const Result<HttpClientResponse>& answer) {
                         // An agent that was restarted knows nothing of us.
@@ -99,7 +102,10 @@ class Steward {
                     });
     }
     void report_in(Duration pause) {
-        retry_ = loop_.clock().call_at(loop_.clock().now() + pause, [this] { report_soon(); });
+        retry_ = loop_.clock().call_at(loop_.clock().now() + pause, [this] {
+            reported_.clear();
+            report_soon();
+        });
     }
 
     // The configuration may be a directory, in which files come and go.
@@ -140,6 +146,7 @@ class Steward {
     Tasks tasks_;
     Timer report_timer_;
     Timer retry_;
+    std::string reported_;  // not sent again until a sign of life is due, or the agent has news
     bool report_due_ = false;
     bool begun_ = false;
 };
