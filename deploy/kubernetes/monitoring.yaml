@@ -225,6 +225,53 @@ spec:
         severity: critical
       annotations:
         summary: '{{ $labels.instance }} has detected checksum failures in {{ $labels.datname }}.'
+    - alert: PgherdWraparoundRisk
+      expr: pgherd_check_result{check="wraparound"} > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: VACUUM is falling behind or is held back on {{ $labels.name }}.
+    - alert: PgherdWritesWillStop
+      expr: pgherd_check_result{check=~"wraparound|capacity"} == 2
+      labels:
+        severity: critical
+      annotations:
+        summary: '{{ $labels.name }} is refusing writes, or soon will ({{ $labels.check }}).'
+    - alert: PgherdCapacity
+      expr: pgherd_check_result{check="capacity"} == 1
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: Something is being used up on {{ $labels.name }}.
+    - alert: PgherdCommitsAtRisk
+      expr: pgherd_check_result{check="durability"} > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A failure of {{ $labels.name }} can lose acknowledged commits.
+    - alert: PgherdWalRetained
+      expr: pgherd_check_result{check="wal_retention"} > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A replication slot or archive_command on {{ $labels.name }} is not keeping up.
+    - alert: PgherdDataDamaged
+      expr: pgherd_check_result{check="integrity"} == 2
+      labels:
+        severity: critical
+      annotations:
+        summary: The data of {{ $labels.name }} is damaged.
+    - alert: PgherdMaintenanceIncomplete
+      expr: pgherd_check_result{check=~"integrity|autovacuum"} == 1
+      for: 30m
+      labels:
+        severity: warning
+      annotations:
+        summary: The check {{ $labels.check }} of {{ $labels.name }} needs attention.
     - alert: PgherdCollationsChanged
       expr: pgherd_steward_collations_changed > 0
       for: 5m

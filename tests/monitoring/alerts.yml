@@ -79,6 +79,27 @@ PgherdConnectionsUsedUp:
 PgherdChecksumFailure:
   fires: {'pg_stat_database_checksum_failures{datname="d"}': 1x180}
   quiet: {'pg_stat_database_checksum_failures{datname="d"}': '0x180'}
+PgherdWraparoundRisk:
+  fires: {'pgherd_check_result{check="wraparound"}': 1x180}
+  quiet: {'pgherd_check_result{check="wraparound"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
+PgherdWritesWillStop:
+  fires: {'pgherd_check_result{check="capacity"}': 2x180}
+  quiet: {'pgherd_check_result{check="capacity"}': 1x180, 'pgherd_check_result{check="disk"}': 2x180}
+PgherdCapacity:
+  fires: {'pgherd_check_result{check="capacity"}': 1x180}
+  quiet: {'pgherd_check_result{check="capacity"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
+PgherdCommitsAtRisk:
+  fires: {'pgherd_check_result{check="durability"}': 1x180}
+  quiet: {'pgherd_check_result{check="durability"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
+PgherdWalRetained:
+  fires: {'pgherd_check_result{check="wal_retention"}': 1x180}
+  quiet: {'pgherd_check_result{check="wal_retention"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
+PgherdDataDamaged:
+  fires: {'pgherd_check_result{check="integrity"}': 2x180}
+  quiet: {'pgherd_check_result{check="integrity"}': 1x180, 'pgherd_check_result{check="disk"}': 2x180}
+PgherdMaintenanceIncomplete:
+  fires: {'pgherd_check_result{check="autovacuum"}': 1x180}
+  quiet: {'pgherd_check_result{check="autovacuum"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
 PgherdCollationsChanged:
   fires: {pgherd_steward_collations_changed: 0x100 1x80}
   quiet: {pgherd_steward_collations_changed: 1x100 0x80}

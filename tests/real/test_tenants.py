@@ -33,10 +33,15 @@ def test_users_cannot_occupy_the_template(herd):
 def test_one_more_user_takes_no_session_in_any_database(herd):
     sessions = "select sessions from pg_stat_database where datname = 'quiet'"
     wait_for("the look at the collations", lambda: herd.duty("collations")["databases"])
-    before = wait_for("the first visit", lambda: int(herd.sql(sessions)))
-    add_user(herd, "clerk", writes=["shop"])
-    add_user(herd, "second_clerk", reads=["quiet"])
-    assert int(herd.sql(sessions)) == before
+    wait_for("the first visit", lambda: int(herd.sql(sessions)))
+
+    def sessions_for(name):
+        before = int(herd.sql(sessions))
+        add_user(herd, name, writes=["shop"])
+        add_user(herd, f"second_{name}", reads=["quiet"])
+        return int(herd.sql(sessions)) - before
+    # The check `capacity` enters a new database too, at most once in 30 seconds.
+    assert sessions_for("clerk") == 0 or sessions_for("cashier") == 0
 
 
 def test_tables_of_a_user_who_may_create_through_another_role_are_covered(herd):

@@ -4,6 +4,7 @@
 #include "steward/backup/pgbackrest_ports.h"
 #include "steward/backup/standby_duty.h"
 #include "steward/backup/verify_duty.h"
+#include "steward/checks/check_duties.h"
 #include "steward/core/order_file.h"
 #include "steward/duties/accounts_duty.h"
 #include "steward/duties/certificates_duty.h"
@@ -38,6 +39,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(std::make_unique<RestartDuty>(tools.loop.clock(), tools.log, tools.agent));
     duties.push_back(std::make_unique<ServerLogDuty>(tools));
     duties.push_back(std::make_unique<UpgradeDuty>(tools));
+    for (auto& check : make_check_duties(tools)) duties.push_back(std::move(check));
     return duties;
 }
 

@@ -1,0 +1,77 @@
+#include "steward/checks/database_watch.h"
+
+#include <algorithm>
+
+#include "steward/policy/damage.h"
+
+namespace pgherd::steward {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kShortestRound = 30s;
+constexpr Duration kLongestRound = 1h;
+constexpr Duration kPausePerVisit = 5s;
+constexpr Duration kWithoutWrites = 24h;
+constexpr int kFailedVisits = 3;  // A lock or a DROP can make one fail.
+
+}  // namespace
+
+// The counters of writes lag behind the writes, so rounds go on for a while after the last one.
+asio::awaitable<void> DatabaseWatch::run(std::function<void()> changed) {
+    Instant ended = boottime_now() - kShortestRound;
+    Duration shortest = kShortestRound;
+    while (true) {
+        const Instant due =
+            ended + care::pause_after_pass(ended - server_.last_activity(), shortest, kLongestRound);
+        const bool primary = server_.is_current() && !server_.vitals()->standby;
+        if (server_.is_current() && !primary) databases_.clear();
+        if (!primary || boottime_now() < due) {
+            co_await server_.wait(primary ? due : Instant::max());
+            continue;
+        }
+        const Instant began = boottime_now();
+        const int visits = co_await visit_all();
+        ended = boottime_now();
+        shortest = std::max(
+            {kShortestRound, visits * kPausePerVisit, std::min(20 * (ended - began), kLongestRound)});
+        changed();
+    }
+}
+
+// Gives the number of visits.
+asio::awaitable<int> DatabaseWatch::visit_all() {
+    const auto list = co_await list_open_databases(tools_);
+    if (!list) co_return 0;
+    std::erase_if(databases_, [&](const auto& entry) {
+        return std::ranges::find(*list, entry.first, &ListedDatabase::oid) == list->end();
+    });
+    int visits = 0;
+    for (const ListedDatabase& listed : *list) {
+        const Database& database = databases_[listed.oid];
+        if (database.writes == listed.writes && boottime_now() < database.visit_again) continue;
+        if (!server_.is_current()) break;
+        co_await visit(listed);
+        ++visits;
+    }
+    co_return visits;
+}
+
+asio::awaitable<void> DatabaseWatch::visit(ListedDatabase listed) {
+    auto vitals = co_await read_database_vitals(tools_, listed.name);
+    Database& database = databases_[listed.oid];
+    if (vitals)
+        database = {std::move(*vitals), listed.writes, after(kWithoutWrites)};
+    else if (server_.is_current() && ++database.failures >= kFailedVisits)
+        database.vitals.unknown = vitals.error().message;
+    database.vitals.name = listed.quoted;
+}
+
+std::vector<care::DatabaseVitals> DatabaseWatch::vitals() const {
+    std::vector<care::DatabaseVitals> all;
+    all.reserve(databases_.size());
+    for (const auto& [oid, database] : databases_) all.push_back(database.vitals);
+    return all;
+}
+
+}  // namespace pgherd::steward

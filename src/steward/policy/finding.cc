@@ -1,0 +1,31 @@
+#include "steward/policy/finding.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/base/utf8.h"
+
+namespace pgherd::care {
+
+void Finding::add(Severity level, const std::string& sentence, const std::string& advice) {
+    const auto insert = [first = level > severity](std::string& into, std::string more) {
+        std::ranges::replace_if(more, [](unsigned char c) { return c < ' '; }, '?');
+        if (into.contains(more)) return;
+        into = into.empty() ? more : first ? more + " " + into : into + " " + more;
+    };
+    insert(text, to_utf8(sentence));
+    insert(hint, to_utf8(advice));
+    severity = std::max(severity, level);
+}
+
+std::string abridged_list(std::vector<std::string> items) {
+    constexpr std::size_t kShown = 3;
+    if (items.size() <= kShown) return join(items, ", ");
+    const std::size_t more = items.size() - kShown;
+    items.resize(kShown);
+    return fmt::format("{} and {} more", join(items, ", "), more);
+}
+
+}  // namespace pgherd::care
