@@ -53,7 +53,8 @@ def test_warnings_name_their_causes_and_leave_the_exit_code_at_zero(herd):
         expect(herd, "wraparound", primary, "WARNING", f"a transaction in process {process}.")
     expect(herd, "wal_retention", primary, "WARNING archive_command is failing")
     expect(herd, "durability", primary, "WARNING", "off for the server", "local for role batch", "unlogged tables: 1 in database postgres")
-    found = expect(herd, "capacity", primary, "79 % of the range of sequence public.orders_id_seq", "91 % of the range of column public.narrow.wide")
+    found = expect(herd, "capacity", primary, "79 % of the range of sequence public.orders_id_seq",
+                   "91 % of the range of column public.narrow.wide")
     assert "ring" not in found["capacity", primary]
     wait_for("the exit code 0", lambda: herd.ctl("status"))
     herd.ctl("edit-config", "--force", "-p", "archive_command=exit 0", "-p", "synchronous_commit=on")
@@ -72,8 +73,8 @@ def test_a_new_primary_vacuums_what_the_former_one_left(herd):
 def test_damage_that_no_query_has_met_fails_the_member_until_it_is_reinitialized(herd):
     primary = herd.wait_healthy()
     standby = next(name for name in herd.ports if name != primary)
-    herd.sql(*(f"create table {name} as select generate_series(1, 2000) n" for name in DAMAGED), f"vacuum freeze analyze {', '.join(DAMAGED)}",
-             "checkpoint")
+    herd.sql(*(f"create table {name} as select generate_series(1, 2000) n" for name in DAMAGED),
+             f"vacuum freeze analyze {', '.join(DAMAGED)}", "checkpoint")
     redo = "select redo_lsn from pg_control_checkpoint()"
     on_standby = herd.dsn(members=[standby])
     wait_for("the restartpoint", lambda: herd.psql(on_standby, "checkpoint; " + redo) == herd.sql(redo))

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "steward/policy/damage.h"
-
 namespace pgherd::steward {
 namespace {
 
@@ -17,15 +15,17 @@ constexpr int kFailedVisits = 3;  // A lock or a DROP can make one fail.
 
 }  // namespace
 
-// The counters of writes lag behind the writes, so rounds go on for a while after the last one.
 asio::awaitable<void> DatabaseWatch::run(std::function<void()> changed) {
-    Instant ended = boottime_now() - kShortestRound;
+    Instant ended = boottime_now() - kLongestRound;
     Duration shortest = kShortestRound;
     while (true) {
-        const Instant due =
-            ended + care::pause_after_pass(ended - server_.last_activity(), shortest, kLongestRound);
         const bool primary = server_.is_current() && !server_.vitals()->standby;
-        if (server_.is_current() && !primary) databases_.clear();
+        if (server_.is_current() && !primary) {
+            databases_.clear();
+            rows_written_.reset();
+        }
+        const bool has_work = primary && rows_written_ != server_.vitals()->rows_written;
+        const Instant due = ended + (has_work ? shortest : std::max(shortest, kLongestRound));
         if (!primary || boottime_now() < due) {
             co_await server_.wait(primary ? due : Instant::max());
             continue;
@@ -41,8 +41,10 @@ asio::awaitable<void> DatabaseWatch::run(std::function<void()> changed) {
 
 // Gives the number of visits.
 asio::awaitable<int> DatabaseWatch::visit_all() {
+    const std::int64_t rows_written = server_.vitals()->rows_written;
     const auto list = co_await list_open_databases(tools_);
     if (!list) co_return 0;
+    rows_written_ = rows_written;
     std::erase_if(databases_, [&](const auto& entry) {
         return std::ranges::find(*list, entry.first, &ListedDatabase::oid) == list->end();
     });
@@ -50,8 +52,8 @@ asio::awaitable<int> DatabaseWatch::visit_all() {
     for (const ListedDatabase& listed : *list) {
         const Database& database = databases_[listed.oid];
         if (database.writes == listed.writes && boottime_now() < database.visit_again) continue;
-        if (!server_.is_current()) break;
-        co_await visit(listed);
+        if (server_.is_current()) co_await visit(listed);
+        if (database.writes != listed.writes && database.failures < kFailedVisits) rows_written_.reset();
         ++visits;
     }
     co_return visits;

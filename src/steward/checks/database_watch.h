@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ class DatabaseWatch {
     const Tools& tools_;
     ServerWatch& server_;
     std::map<std::string, Database> databases_;  // by OID
+    std::optional<std::int64_t> rows_written_;   // before the last round; absent if it has left work
 };
 
 }  // namespace pgherd::steward

@@ -8,10 +8,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kWalPoll = 3s;  // News do not announce positions.
-constexpr Duration kBusyLook = 8s;
-constexpr Duration kIdleLook = 54s;
+constexpr Duration kWalPoll = 5s;  // News do not announce positions.
+constexpr Duration kBusyLook = 5s;
+constexpr Duration kIdleLook = 45s;
 constexpr Duration kAfterRoleChange = 1s;  // Clients are served first.
+constexpr std::int64_t kSpareConnections = 5;
 constexpr int kLastingFailures = 3;
 
 Lsn furthest_standby(const Situation& now) {
@@ -57,10 +58,18 @@ asio::awaitable<void> ServerWatch::run(News& news, std::function<void()> changed
     }
 }
 
+// The session is not kept when connections are scarce, because it may then hold one of the reserved ones.
 Async<void> ServerWatch::look() {
-    PGHERD_CO_TRY(const auto session, co_await tools_.connect(std::string(care::kHomeDatabase), after(5s)));
-    PGHERD_CO_TRY(care::ServerVitals vitals, co_await read_server_vitals(*session));
-    if (!vitals_ || vitals_->activity != vitals.activity) last_activity_ = boottime_now();
+    Result<care::ServerVitals> answer = fail("not connected");
+    if (session_) answer = co_await read_server_vitals(*session_);
+    if (!answer) {
+        session_.reset();
+        PGHERD_CO_TRY(session_, co_await tools_.connect(std::string(care::kHomeDatabase), after(5s)));
+        answer = co_await read_server_vitals(*session_);
+    }
+    if (!answer || answer->connections + kSpareConnections > answer->connection_limit) session_.reset();
+    PGHERD_CO_TRY(care::ServerVitals vitals, std::move(answer));
+    if (!vitals_ || vitals_->next_xid != vitals.next_xid) last_activity_ = boottime_now();
     vitals_ = std::move(vitals);
     co_return Status{};
 }

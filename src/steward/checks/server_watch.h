@@ -1,9 +1,11 @@
 // Keeps the vitals of this member's server up to date, for all checks at once.
 //
-// It looks every ten seconds while WAL is being written, and rarely otherwise. It keeps no session open.
+// It looks every few seconds while WAL is being written, and rarely otherwise. It keeps one session in the
+// database `postgres`, because a new one would cost ten times as much as the look.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -26,7 +28,7 @@ class ServerWatch {
     bool is_current() const { return current_; }
     // Why the server cannot be asked, if that persists although it is running.
     const std::string& trouble() const { return trouble_; }
-    // When a write or a checkpoint was last noticed.
+    // When a write was last noticed.
     Instant last_activity() const { return last_activity_; }
     // Until the next look has ended, or the deadline has passed.
     asio::awaitable<void> wait(Instant deadline) { return looked_.wait(deadline); }
@@ -35,6 +37,7 @@ class ServerWatch {
     Async<void> look();
 
     const Tools& tools_;
+    std::unique_ptr<sql::Connection> session_;
     std::optional<care::ServerVitals> vitals_;
     bool current_ = false;
     int failures_ = 0;  // in a row

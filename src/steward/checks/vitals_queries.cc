@@ -12,9 +12,6 @@ using namespace std::chrono_literals;
 constexpr Duration kGuestLogin = 5s;
 constexpr Duration kVitalsTime = 30s;
 
-// A new session pays for each catalog, view and operator that it uses first, and this runs in an idle
-// cluster. So it calls the functions behind the statistics views, and leaves out what does not apply.
-//
 // A datconnlimit of -2 marks a database whose DROP was interrupted. This session overrides
 // synchronous_commit, so the server's value is taken from the files. A promotion writes the history file of
 // the timeline, and a crash resets the archiver's statistics with all others.
@@ -37,7 +34,9 @@ WITH databases AS MATERIALIZED (
 SELECT json_build_object(
  'standby', standby,
  'started', pg_postmaster_start_time(),
- 'activity', concat(pg_snapshot_xmax(pg_current_snapshot()), ' ', c.redo_lsn),
+ 'next_xid', pg_snapshot_xmax(pg_current_snapshot())::text,
+ 'rows_written', (SELECT sum(pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid)
+  + pg_stat_get_db_tuples_deleted(oid))::int8 FROM databases),
  'counters_since', CASE WHEN NOT standby THEN date_part('epoch', greatest(a.stats_reset,
   (pg_stat_file(concat('pg_wal/', left(pg_walfile_name(position), 8), '.history'), true)).modification))::int8 END,
  'settings', (SELECT json_object_agg(name, current_setting(name)) FROM unnest(ARRAY['autovacuum', 'track_counts',
@@ -66,7 +65,7 @@ SELECT json_build_object(
  'checksum_failures', f.failures,
  'last_checksum_failure', date_part('epoch', f.latest)::int8) AS vitals
 FROM (SELECT standby, CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END AS position
-  FROM pg_is_in_recovery() standby) r, pg_control_checkpoint() c, pg_stat_get_archiver() a,
+  FROM pg_is_in_recovery() standby) r, pg_stat_get_archiver() a,
  (SELECT sum(pg_stat_get_db_checksum_failures(oid))::int8 AS failures, max(pg_stat_get_db_checksum_last_failure(oid)) AS latest
   FROM (SELECT oid FROM databases UNION ALL SELECT 0::oid) d) f)";
 
@@ -130,7 +129,8 @@ Result<Vitals> vitals_in(const sql::Table& answer) {
 }  // namespace
 
 Async<care::ServerVitals> read_server_vitals(sql::Connection& session) {
-    PGHERD_CO_TRY(const sql::Table answer, co_await session.query(kServerVitals, after(kVitalsTime)));
+    PGHERD_CO_TRY(const sql::Table answer,
+                  co_await session.query_prepared(kServerVitals, after(kVitalsTime)));
     co_return vitals_in<care::ServerVitals>(answer);
 }
 

@@ -21,6 +21,7 @@ constexpr auto kPageStates = std::to_array<EnumName<PageState>>({
     {PageState::unreadable, "unreadable"},
 });
 
+constexpr Duration kShortestIdlePause = std::chrono::minutes(30);
 constexpr Duration kChecksumFailureIsShown = std::chrono::hours(24);
 
 std::string describe_damage(const Suspect& suspect) {
@@ -139,7 +140,8 @@ Ruling weigh_suspect(const Suspect& suspect, const PageEvidence& evidence) {
 }
 
 Duration pause_after_pass(Duration quiet, Duration shortest, Duration longest) {
-    return std::max(shortest, std::min(4 * quiet, longest));
+    if (quiet < Duration{}) return shortest;
+    return std::max(shortest, std::clamp(4 * quiet, kShortestIdlePause, longest));
 }
 
 Finding judge_integrity(const IntegrityFacts& facts) {

@@ -34,7 +34,8 @@ void fields(Codec& codec, ArchiverVitals& archiver) {
 void fields(Codec& codec, ServerVitals& server) {
     codec.field("standby", server.standby);
     codec.field("started", server.started);
-    codec.field("activity", server.activity);
+    codec.field("next_xid", server.next_xid);
+    codec.field("rows_written", server.rows_written);
     codec.field("counters_since", server.counters_since);
     codec.field("settings", server.settings);
     codec.field("xid", server.xid);

@@ -43,7 +43,8 @@ struct ArchiverVitals {
 struct ServerVitals {
     bool standby = false;
     std::string started;
-    std::string activity;  // changes with each write transaction and each checkpoint
+    std::string next_xid;
+    std::int64_t rows_written = 0;  // in all databases; it lags by some seconds
     // Epoch seconds of the latest promotion, crash or initdb. Autovacuum's counters miss earlier changes.
     std::int64_t counters_since = 0;
     std::map<std::string, std::string> settings;

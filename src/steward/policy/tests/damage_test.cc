@@ -105,7 +105,8 @@ TEST(Damage, ThatPostgresHasCountedFailsTheCheckUntilAllPagesAreVerified) {
 TEST(Damage, IsLookedForLessOftenTheLongerNothingIsWritten) {
     using namespace std::chrono_literals;
     EXPECT_EQ(pause_after_pass(-5s, 30s, 1h), 30s);
-    EXPECT_EQ(pause_after_pass(1min, 30s, 1h), 4min);
+    EXPECT_EQ(pause_after_pass(1s, 30s, 1h), 30min);
+    EXPECT_EQ(pause_after_pass(10min, 30s, 1h), 40min);
     EXPECT_EQ(pause_after_pass(10h, 30s, 1h), 1h);
     EXPECT_EQ(pause_after_pass(10h, 2h, 1h), 2h);
 }
