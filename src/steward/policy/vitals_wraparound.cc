@@ -18,7 +18,8 @@ constexpr std::int64_t kDefaultFreezeAge = 200 * kMillion;
 constexpr std::int64_t kMemberFilesLimit = 82040;
 constexpr std::int64_t kForgottenPreparedSeconds = 3600;
 
-constexpr const char* kVacuumAdvice = "Run VACUUM in that database as a superuser, the oldest tables first.";
+constexpr const char* kVacuumAdvice =
+    "Once nothing holds it back, run VACUUM in that database as a superuser.";
 
 std::int64_t freeze_age(const ServerVitals& server, const std::string& setting) {
     const auto found = server.settings.find(setting);
