@@ -1,6 +1,7 @@
 #include "postgres/host/child.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <utility>
@@ -80,14 +81,34 @@ bool starts_with_any(std::string_view text, std::initializer_list<std::string_vi
     return false;
 }
 
+std::size_t find_lack_of_space(std::string_view text) {
+    return std::min(text.find(std::strerror(ENOSPC)), text.find(std::strerror(EDQUOT)));
+}
+
+std::string_view line_around(std::string_view text, std::size_t position) {
+    text = text.substr(0, text.find_first_of("\n\r", position));
+    return text.substr(text.find_last_of("\n\r") + 1);
+}
+
+// After an error, initdb and pg_basebackup go on to report what they are cleaning up.
+std::string_view line_with_cause(std::string_view text) {
+    std::size_t cause = find_lack_of_space(text);
+    if (cause == std::string_view::npos && line_around(text, text.size()).contains(": removing "))
+        cause = std::min(text.find(": error: "), text.find("FATAL: "));
+    return line_around(text, cause);
+}
+
 }  // namespace
 
+bool ChildResult::ran_out_of_space() const {
+    return find_lack_of_space(output) != std::string::npos;
+}
+
 std::string ChildResult::describe() const {
-    const std::string_view text = trim(output);
-    const auto last_line = text.substr(text.find_last_of("\n\r") + 1);
+    const std::string_view cause = line_with_cause(trim(output));
     const std::string how = WIFSIGNALED(status) ? fmt::format("was terminated by signal {}", WTERMSIG(status))
                                                 : fmt::format("exited with code {}", WEXITSTATUS(status));
-    return last_line.empty() ? how : fmt::format("{}: {}", how, last_line);
+    return cause.empty() ? how : fmt::format("{}: {}", how, cause);
 }
 
 Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant deadline) {

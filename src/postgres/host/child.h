@@ -27,7 +27,9 @@ struct ChildResult {
     std::string output;  // standard output and error; the last 64 kB of them
 
     bool succeeded() const { return status == 0; }
-    // "exited with code 1: <last line>" or "was ended by signal 9"
+    // Whether the output mentions a full volume or an exceeded quota.
+    bool ran_out_of_space() const;
+    // "exited with code 1: <the line with the cause>" or "was terminated by signal 9"
     std::string describe() const;
 };
 

@@ -22,6 +22,7 @@
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "postgres/backups/line.h"
+#include "postgres/host/old_copies.h"
 #include "postgres/host/tablespaces.h"
 
 namespace pgherd::postgres {
@@ -172,10 +173,9 @@ Status clear_incomplete(const std::string& data_dir) {
 namespace {
 
 Status rename_aside(const std::string& data_dir) {
-    const std::string aside = data_dir + ".failed";
-    std::error_code error;
-    std::filesystem::remove_all(aside, error);
-    if (error) return fail(fmt::format("cannot remove {}: {}", aside, error.message()));
+    const std::string aside = old_copy_path(data_dir);
+    PGHERD_CHECK(unlink_shared_tablespaces(data_dir));
+    PGHERD_CHECK(retire_old_copy(data_dir));
     if (::rename(data_dir.c_str(), aside.c_str()) == 0) return move_tablespaces_aside(aside);
     const int why = errno;
     const bool is_mount_point = why == EBUSY;

@@ -58,8 +58,8 @@ std::string secret_path(const std::string& data_dir);
 // Removes the content of an incomplete directory and of the tablespaces in its journal. The directory itself
 // stays.
 Status clear_incomplete(const std::string& data_dir);
-// Renames the directory to <data_dir>.failed, in place of an older one, and does the same with its
-// tablespaces. Clears the journal and the mark of an unregistered cluster.
+// Renames the directory to <data_dir>.failed, in place of an older one (old_copies.h), and does the same with
+// its tablespaces. Clears the journal and the mark of an unregistered cluster.
 //
 // An interrupted clone is removed instead: the older directory may hold the data that it was to replace. An
 // incomplete directory on a mount point is removed, too, as it cannot be renamed.

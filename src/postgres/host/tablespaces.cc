@@ -146,7 +146,65 @@ Status point_link(const fs::path& link, const fs::path& target) {
     return {};
 }
 
+std::string shared_list(const std::string& data_dir) {
+    return data_dir + "/pgherd.shared-tablespaces";
+}
+
 }  // namespace
+
+Result<TablespaceLinks> linked_tablespaces(const std::string& data_dir) {
+    PGHERD_TRY(const auto links, links_of(data_dir));
+    TablespaceLinks locations;
+    for (const Link& link : links) locations[link.path.filename()] = link.tablespace;
+    return locations;
+}
+
+Status check_tablespaces_present(const std::string& data_dir) {
+    PGHERD_TRY(const auto links, links_of(data_dir));
+    const auto is_version = [](const fs::path& entry) { return names_a_version(entry.filename()); };
+    for (const Link& link : links) {
+        PGHERD_TRY(const auto entries, entries_of(link.tablespace));
+        if (std::ranges::any_of(entries, is_version)) continue;
+        PGHERD_TRY(const std::string version, version_directory(data_dir));
+        return fail(
+            fmt::format("tablespace directory {} is missing; mount its volume, or re-clone the member "
+                        "with `pgherd ctl reinit`; if the tablespace had only temporary files or was "
+                        "being dropped, create the directory",
+                        (link.tablespace / version).string()));
+    }
+    return {};
+}
+
+Status record_shared_tablespaces(const Identity& identity, const std::string& data_dir,
+                                 const std::vector<std::string>& oids) {
+    return write_file(identity, shared_list(data_dir), join(oids, "\n"));
+}
+
+Status unlink_shared_tablespaces(const std::string& data_dir) {
+    const auto list = read_file(shared_list(data_dir));
+    if (!list) return list.error().code == ErrorCode::not_found ? Status{} : std::unexpected(list.error());
+    PGHERD_TRY(const auto links, links_of(data_dir));
+    for (const Link& link : links)
+        if (std::ranges::count(split(*list, '\n'), link.path.filename().string()) > 0)
+            PGHERD_CHECK(remove_file(link.path));
+    return {};
+}
+
+std::string local_tablespace_path(const std::string& data_dir, const std::string& oid) {
+    return fmt::format("{}.local-tablespaces/{}", data_dir, oid);
+}
+
+Status rename_old_tablespaces(const std::string& moved_data_dir, const std::string& suffix) {
+    PGHERD_TRY(const auto links, links_of(moved_data_dir));
+    for (const auto& [link, tablespace] : links) {
+        if (!tablespace.string().ends_with(".failed")) continue;
+        const std::string renamed = tablespace.string() + suffix;
+        if (::rename(tablespace.c_str(), renamed.c_str()) != 0 && errno != ENOENT)
+            return cannot("move", tablespace, last_error());
+        PGHERD_CHECK(point_link(link, renamed));
+    }
+    return {};
+}
 
 Status move_tablespaces_aside(const std::string& moved_data_dir) {
     PGHERD_TRY(const auto links, links_of(moved_data_dir));

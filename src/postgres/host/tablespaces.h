@@ -6,18 +6,36 @@
 // this machine uses.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "lib/base/result.h"
+#include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
+
+using TablespaceLinks = std::map<std::string, std::string>;  // the locations, by OID
+Result<TablespaceLinks> linked_tablespaces(const std::string& data_dir);
+// Fails if the directory of a tablespace is missing, as it is when its volume is not mounted. PostgreSQL
+// would start without it, and recovery would create partial files on the underlying file system.
+Status check_tablespaces_present(const std::string& data_dir);
+
+// Records that the files of these tablespaces belong to another server.
+Status record_shared_tablespaces(const Identity& identity, const std::string& data_dir,
+                                 const std::vector<std::string>& oids);
+// Removes a stopped instance's links to them, so that they are not moved or removed with it.
+Status unlink_shared_tablespaces(const std::string& data_dir);
+// Where a clone keeps a tablespace whose location another server on this machine uses.
+std::string local_tablespace_path(const std::string& data_dir, const std::string& oid);
 
 // Moves what a data directory that was moved aside has in its tablespaces to "<tablespace>.failed", in place
 // of an older one. Its links then lead there, so that it cannot write into its successor. Calling this twice
 // does no harm.
 Status move_tablespaces_aside(const std::string& moved_data_dir);
-// Removes the content instead, for a data directory that is removed.
+// Appends `suffix` to these locations, so that the next data directory that is moved aside leaves them alone.
+Status rename_old_tablespaces(const std::string& moved_data_dir, const std::string& suffix);
+// Removes the content of the tablespaces of a data directory that is removed.
 Status remove_linked_tablespaces(const std::string& data_dir);
 // Removes the whole tablespaces of a data directory that lie in directories which pgherd has made for it:
 // their paths begin with `made`.
