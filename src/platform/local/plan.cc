@@ -19,6 +19,7 @@
 #include "platform/local/member_certificates.h"
 #include "platform/local/postgres_choice.h"
 #include "platform/local/tcp_ports.h"
+#include "postgres/host/mounts.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::local {
@@ -172,6 +173,7 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
     Plan plan;
     fs::path dir = fs::absolute(options.dir.empty() ? default_dir() : options.dir).lexically_normal();
     plan.directory = Directory(dir.has_filename() ? dir : dir.parent_path());
+    PGHERD_CHECK(postgres::check_mounted(plan.directory.path()));
     const FormerPostgres former = former_postgres(plan.directory);
     PGHERD_CHECK(read_document(options, refused, former, plan));
     PGHERD_TRY(plan.user, cluster_user());
@@ -206,6 +208,10 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
     const int had = int(before.members.size());
     const int count = members_wanted(options, plan.document, had);
     PGHERD_TRY(plan.description, plan_members(options, before, count, plan.remarks));
+    // The other members can run, and this one's agent will not create data there.
+    for (const LocalMember& member : before.members)
+        if (const Status mounted = postgres::check_mounted(plan.directory.data(member.name)); !mounted)
+            plan.remarks.push_back(fmt::format("{}: {}", member.name, mounted.error().message));
     if (count < had) {
         for (const LocalMember& member : std::span(before.members).subspan(std::size_t(count)))
             plan.leaving.push_back(member.name);

@@ -60,6 +60,7 @@ Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progres
                                           .environment = files_.filling_environment({}),
                                           .on_output = [&](std::string_view piece) { output += piece; }},
                                          after(limit)));
+        out_of_space_ = out_of_space_ || result.ran_out_of_space();
         if (!result.succeeded())
             co_return fail(
                 fmt::format("cannot clone from a backup: pgbackrest {} {}", command, result.describe()));

@@ -2,25 +2,39 @@
 
 #include <algorithm>
 
-#include <sys/statvfs.h>
+#include <sys/stat.h>
 
 #include "lib/base/files.h"
 #include "lib/json/json.h"
+#include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/limits.h"
 #include "postgres/server/local_postgres.h"
 #include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/rendering.h"
+#include "postgres/server/volume_defaults.h"
 #include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
 
 namespace {
 
-std::int64_t size_of_volume(const std::string& path) {
-    struct statvfs volume{};
-    if (::statvfs(path.c_str(), &volume) != 0) return 0;
-    return static_cast<std::int64_t>(volume.f_blocks) * static_cast<std::int64_t>(volume.f_frsize);
+VolumeLimits volume_limits(const std::string& data_dir) {
+    struct stat data{}, wal{};
+    const bool found =
+        ::stat(data_dir.c_str(), &data) == 0 && ::stat((data_dir + "/pg_wal").c_str(), &wal) == 0;
+    return {.wal_volume = wal_volume_size(data_dir),
+            .wal_is_alone = found && data.st_dev != wal.st_dev,
+            .shared_memory = shared_memory_size()};
+}
+
+Parameters parameters_in(const std::string& file) {
+    ConfFiles files;
+    files.read(file);
+    Parameters parameters;
+    for (const auto& [name, setting] : files.settings) parameters[name] = setting.value;
+    return parameters;
 }
 
 std::string dynamic_config_path(const std::string& data_dir) {
@@ -96,7 +110,6 @@ Status Configuration::write_files() {
     RenderInput input = render_input();
     PGHERD_TRY(const std::optional<int> major, data_version(host_.data_dir()));
     input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
-    input.wal_volume = size_of_volume(host_.data_dir() + "/pg_wal");
     if (names_in_force_ != standby_names_) names_in_force_.reset();
     PGHERD_CHECK(make_directory(host_.identity(), host_.config_dir()));
     const std::string conf = host_.config_dir() + "/postgresql.conf";
@@ -111,6 +124,11 @@ Status Configuration::write_files() {
         if (!original && !absent(original.error())) return std::unexpected(original.error());
         PGHERD_CHECK(write_file(host_.identity(), base, original.value_or("")));
     }
+    const VolumeLimits limits = volume_limits(host_.data_dir());
+    input.wal_volume = limits.wal_volume;
+    // merge() leaves the user's own values as they are.
+    input.settings.parameters.merge(fitted_parameters(
+        limits, host_.config().postgres.custom_conf.empty() ? parameters_in(base) : Parameters{}));
     const std::string auto_conf = host_.data_dir() + "/postgresql.auto.conf";
     const auto altered = read_file(auto_conf);
     // A tool that has restored a backup may have left its settings there for the recovery.

@@ -1,5 +1,6 @@
 #include "postgres/server/copying.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -8,6 +9,8 @@
 #include "lib/base/assert.h"
 #include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/neighbors.h"
+#include "postgres/host/old_copies.h"
 #include "postgres/host/tablespaces.h"
 #include "postgres/server/copy_progress.h"
 #include "postgres/server/rendering.h"
@@ -15,10 +18,21 @@
 
 namespace pgherd::postgres {
 
-Copying::Copying(Log& log, const Host& host, ControlFile& control, Process& process, const Settings& settings,
-                 PasswordChange& passwords, Configuration& configuration, const Sessions& sessions,
-                 DataFiles& files, Histories& histories)
-    : log_(log),
+namespace {
+
+std::string mapping_side(std::string_view path) {
+    std::string text;
+    for (const char c : path) text += c == '=' ? std::string("\\=") : std::string(1, c);
+    return text;
+}
+
+}  // namespace
+
+Copying::Copying(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
+                 const Settings& settings, PasswordChange& passwords, Configuration& configuration,
+                 const Sessions& sessions, DataFiles& files, Histories& histories)
+    : runtime_(runtime),
+      log_(runtime.log()),
       host_(host),
       control_(control),
       process_(process),
@@ -44,6 +58,8 @@ Async<void> Copying::run_basebackup(const Upstream& source, const std::string& s
     if (!slot.empty()) argv.push_back("--slot=" + slot);
     const auto& options = host_.config().postgres.basebackup;
     argv.insert(argv.end(), options.begin(), options.end());
+    for (const auto& [location, own] : relocated_)
+        argv.push_back(fmt::format("--tablespace-mapping={}={}", mapping_side(location), mapping_side(own)));
     PGHERD_CO_TRY(const ChildResult result,
                   co_await run_child(host_.identity(),
                                      {.argv = argv,
@@ -52,6 +68,7 @@ Async<void> Copying::run_basebackup(const Upstream& source, const std::string& s
                                       .on_output = reporter(progress)},
                                      after(kCopyLimit)));
     if (result.succeeded()) co_return co_await files_.sync_copy(std::move(place));
+    out_of_space_ = out_of_space_ || result.ran_out_of_space();
     // The leader makes the slot, but it may not have heard of this member yet. A temporary slot does as well.
     // The server's part of the message may be in any language, so this goes by the command that has failed.
     if (!slot.empty() && result.output.contains("START_REPLICATION")) {
@@ -84,6 +101,7 @@ Async<void> Copying::run_method(const ReplicaMethod& method, std::string verb,
             users_command(host_.identity(), method.command, arguments,
                           files_.filling_environment({"PGPASSFILE=" + password_file_path(host_.config())})),
             after(limit)));
+    out_of_space_ = out_of_space_ || result.ran_out_of_space();
     if (!result.succeeded())
         co_return fail(fmt::format("cannot {} using method \"{}\": the command {}", verb, method.name,
                                    result.describe()));
@@ -132,33 +150,45 @@ Async<void> Copying::copy_by_any_method(const Upstream& source, const Postgres::
 
 // Gives the tablespaces outside the data directory that are empty now. If the copy is interrupted, all that
 // is in them belongs to it and may be removed. If the source does not answer, none is known, and an operator
-// has to remove such a rest.
+// has to remove such a rest. A location that another server on this machine uses is replaced by a directory
+// of this member.
 Async<std::vector<std::string>> Copying::tablespaces_to_fill(const Upstream& source) {
     std::vector<std::string> places;
+    relocated_.clear();
     if (source.none()) co_return places;
     const auto session = co_await sessions_.log_in_as_rewind(source);
     if (!session) co_return places;
-    const auto answer = co_await (*session)->query(
-        "SELECT pg_tablespace_location(oid) AS location FROM pg_tablespace", after(std::chrono::seconds(5)));
+    const auto answer =
+        co_await (*session)->query("SELECT oid, pg_tablespace_location(oid) AS location FROM pg_tablespace",
+                                   after(std::chrono::seconds(5)));
     if (!answer) co_return places;
     for (std::size_t row = 0; row < answer->rows.size(); ++row) {
-        const std::string place =
-            mapped_tablespace(answer->at(row, "location"), host_.config().postgres.basebackup);
-        if (place.starts_with('/') && place.find('\n') == std::string::npos && may_be_filled(place))
-            places.push_back(place);
+        const std::string location = answer->at(row, "location");
+        std::string place = mapped_tablespace(location, host_.config().postgres.basebackup);
+        if (!place.starts_with('/') || place.contains('\n')) continue;
+        const auto uses_it = [&](const Neighbor& server) { return server.uses_tablespace(location); };
+        if (place == location && std::ranges::any_of(running_servers(), uses_it))
+            place = relocated_[location] = local_tablespace_path(host_.data_dir(), answer->at(row, "oid"));
+        if (may_be_filled(place)) places.push_back(place);
     }
     co_return places;
 }
 
-Async<void> Copying::clone(Upstream source, Postgres::Progress progress) {
+Async<void> Copying::fill(const Upstream& source, const Postgres::Progress& progress) {
     PGHERD_CO_CHECK(co_await files_.take_directory("copy"));
     PGHERD_CO_CHECK(co_await files_.prepare_directory());
-    // A quarantine may have been interrupted before it had moved the tablespaces.
-    PGHERD_CO_CHECK(move_tablespaces_aside(host_.data_dir() + ".failed"));
     PGHERD_CO_CHECK(co_await passwords_.drop_refused_passwords(source, after(std::chrono::seconds(5))));
     PGHERD_CO_TRY(const auto tablespaces, co_await tablespaces_to_fill(source));
+    PGHERD_CO_CHECK(files_.check_mounts(tablespaces));
     PGHERD_CO_CHECK(write_journal(host_.identity(), host_.data_dir(), "clone", tablespaces));
-    PGHERD_CO_CHECK(co_await copy_by_any_method(source, progress));
+    co_return co_await copy_by_any_method(source, progress);
+}
+
+Async<void> Copying::clone(Upstream source, Postgres::Progress progress) {
+    // A quarantine may have been interrupted before it had moved the tablespaces.
+    PGHERD_CO_CHECK(move_tablespaces_aside(old_copy_path(host_.data_dir())));
+    PGHERD_CO_CHECK(co_await files_.remove_files(finish_discarding));
+    PGHERD_CO_CHECK(co_await fill_making_space(source, progress));
     PGHERD_CO_CHECK(settings_.forget_kept_settings());
     PGHERD_CO_CHECK(write_file(host_.identity(), host_.data_dir() + "/standby.signal", ""));
     configuration_.set_spec(StartSpec{.standby = true, .upstream = source});

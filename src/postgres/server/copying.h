@@ -2,6 +2,7 @@
 // user-defined method. Also moves a data directory aside.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "postgres/server/host.h"
 #include "postgres/server/password_change.h"
 #include "postgres/server/process.h"
+#include "postgres/server/runtime.h"
 #include "postgres/server/sessions.h"
 #include "postgres/server/settings.h"
 
@@ -21,9 +23,9 @@ namespace pgherd::postgres {
 
 class Copying {
   public:
-    Copying(Log& log, const Host& host, ControlFile& control, Process& process, const Settings& settings,
-            PasswordChange& passwords, Configuration& configuration, const Sessions& sessions,
-            DataFiles& files, Histories& histories);
+    Copying(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
+            const Settings& settings, PasswordChange& passwords, Configuration& configuration,
+            const Sessions& sessions, DataFiles& files, Histories& histories);
 
     // See the port Postgres.
     Async<void> clone(Upstream source, Postgres::Progress progress);
@@ -38,6 +40,7 @@ class Copying {
     Async<std::vector<std::string>> tablespaces_to_fill(const Upstream& source);
 
   private:
+    Async<void> fill(const Upstream& source, const Postgres::Progress& progress);
     Async<void> run_replica_method(const ReplicaMethod& method, const Upstream& source);
     Async<void> copy_by_any_method(const Upstream& source, const Postgres::Progress& progress);
 
@@ -45,6 +48,12 @@ class Copying {
     bool copies_backups() const;
     Async<void> copy_backup(const Upstream& source, const Postgres::Progress& progress);
 
+    // clone_space.cc
+    Async<void> fill_making_space(const Upstream& source, const Postgres::Progress& progress);
+    Async<void> check_old_copy_is_redundant(const Upstream& source);
+    Async<void> remove_old_copy();
+
+    Runtime& runtime_;
     Log& log_;
     const Host& host_;
     ControlFile& control_;
@@ -55,6 +64,11 @@ class Copying {
     const Sessions& sessions_;
     DataFiles& files_;
     Histories& histories_;
+
+    // The source's tablespace locations that are in use on this machine, and where the clone puts them
+    // instead.
+    std::map<std::string, std::string> relocated_;
+    bool out_of_space_ = false;  // according to a program of the current attempt
 };
 
 }  // namespace pgherd::postgres

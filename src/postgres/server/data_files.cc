@@ -1,15 +1,22 @@
 #include "postgres/server/data_files.h"
 
+#include <filesystem>
+
 #include <fmt/format.h>
 
+#include "cluster/model/wal_dir.h"
 #include "lib/base/assert.h"
 #include "lib/eventloop/call_on.h"
 #include "lib/eventloop/worker.h"
 #include "postgres/host/child.h"
 #include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/mounts.h"
+#include "postgres/host/tablespaces.h"
 #include "postgres/server/common_wal.h"
 #include "postgres/server/rendering.h"
+#include "postgres/server/room.h"
+#include "postgres/server/wal_volume.h"
 #include "postgres/server/write_back.h"
 
 namespace pgherd::postgres {
@@ -54,8 +61,63 @@ Async<void> DataFiles::prepare_directory() {
                         state == DataDirectory::valid ? "already a data directory"
                                                       : "not empty and not a PostgreSQL data directory"));
     PGHERD_ASSERT(process_.gone(), "the data of a running server is about to be removed");
+    PGHERD_CO_CHECK(check_mounts({host_.data_dir(), wal_dir_of(host_.config())}));
     if (state == DataDirectory::incomplete) PGHERD_CO_CHECK(co_await remove_files(clear_incomplete));
     co_return make_directory(host_.identity(), host_.data_dir());
+}
+
+Status DataFiles::report_volumes(Status status) {
+    if (status)
+        runtime_.troubles().erase(kVolumeTopic);
+    else
+        runtime_.troubles()[kVolumeTopic] = status.error().message;
+    return status;
+}
+
+Status DataFiles::check_mounts(const std::vector<std::string>& directories) {
+    for (const std::string& directory : directories)
+        if (const Status mounted = directory.empty() ? Status{} : check_mounted(directory); !mounted)
+            return report_volumes(
+                std::unexpected(with_context(mounted.error(), "cannot create data in " + directory)));
+    return report_volumes({});
+}
+
+Status DataFiles::check_volumes() {
+    runtime_.troubles().erase(kCloneTopic);
+    const std::string& data_dir = host_.data_dir();
+    const std::string wal_dir = wal_dir_of(host_.config());
+    PGHERD_CHECK(report_volumes(check_linked_wal(data_dir, wal_dir)));
+    if (const Status present = report_volumes(check_tablespaces_present(data_dir)); !present)
+        return fail(ErrorCode::unavailable, "cannot start PostgreSQL: " + present.error().message);
+    std::vector<std::string> places{data_dir, std::filesystem::path(data_dir).parent_path()};
+    if (!wal_dir.empty()) {
+        std::error_code error;
+        // The start is about to move the WAL there.
+        if (!std::filesystem::is_symlink(data_dir + "/pg_wal", error)) PGHERD_CHECK(check_mounts({wal_dir}));
+        places.push_back(wal_dir);
+    }
+    for (const auto& [oid, location] : linked_tablespaces(data_dir).value_or(TablespaceLinks{}))
+        places.insert(places.end(), {location, std::filesystem::path(location).parent_path()});
+    const MountTables tables = read_mount_tables();
+    for (const std::string& place : places)
+        if (const Status recorded = record_mount(host_.identity(), place, tables); !recorded)
+            runtime_.log().warning("mount", recorded.error().message);
+    return {};
+}
+
+// The first attempts leave the steward time to release its reserve, which costs no standby its WAL.
+void DataFiles::make_room(Lsn redo) {
+    constexpr int kAttemptsBeforeRemoval = 2;
+    full_starts_ = lacks_room_to_start(host_.data_dir()) ? full_starts_ + 1 : 0;
+    if (full_starts_ <= kAttemptsBeforeRemoval) return;
+    const auto removed = make_room_to_start(host_.data_dir(), redo);
+    if (!removed)
+        runtime_.log().warning("wal-removed", removed.error().message);
+    else if (*removed > 0)
+        runtime_.log().warning(
+            "wal-removed",
+            fmt::format("the volume is full, so {} WAL files that recovery does not need were removed",
+                        *removed));
 }
 
 std::vector<std::string> DataFiles::filling_environment(std::vector<std::string> extra) const {

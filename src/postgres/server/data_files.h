@@ -14,6 +14,10 @@
 
 namespace pgherd::postgres {
 
+// The topics under which a clone reports that it lacks space, and a missing volume is reported.
+inline constexpr const char* kCloneTopic = "clone";
+inline constexpr const char* kVolumeTopic = "volumes";
+
 class DataFiles {
   public:
     DataFiles(Runtime& runtime, const Host& host, const Process& process, UnarchivedWal& unarchived,
@@ -23,6 +27,12 @@ class DataFiles {
     Async<void> take_directory(std::string_view purpose);
     // Turns an absent or incomplete data directory into an empty one.
     Async<void> prepare_directory();
+    // Fails if one of these directories is on a volume that is not mounted.
+    Status check_mounts(const std::vector<std::string>& directories);
+    // Before a start: fails if the WAL or a tablespace is missing, and records the mount points.
+    Status check_volumes();
+    // Before a start: removes expendable WAL if several attempts in a row have found its volume full.
+    void make_room(Lsn redo);
     // The environment for a tool that fills the data directory. It has a marker by which take_directory()
     // finds leftover processes.
     std::vector<std::string> filling_environment(std::vector<std::string> extra) const;
@@ -34,11 +44,15 @@ class DataFiles {
     Async<void> sync_copy(std::string place);
 
   private:
+    Status report_volumes(Status status);
+
     Runtime& runtime_;
     const Host& host_;
     const Process& process_;
     UnarchivedWal& unarchived_;
     const Configuration& configuration_;
+
+    int full_starts_ = 0;
 };
 
 }  // namespace pgherd::postgres

@@ -9,6 +9,7 @@
 #include "lib/eventloop/call_on.h"
 #include "lib/eventloop/worker.h"
 #include "postgres/backups/line.h"
+#include "postgres/server/data_files.h"
 #include "postgres/server/rendering.h"
 #include "postgres/server/stored_wal.h"
 #include "postgres/server/wal_files.h"
@@ -90,7 +91,10 @@ Async<UpstreamHistory> Histories::upstream_history(Upstream upstream, Instant de
 
 Async<WalOnDisk> Histories::read_wal(WalPosition acknowledged) {
     // An unmounted WAL volume must not be mistaken for lost WAL.
-    PGHERD_CO_CHECK(check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())));
+    if (const Status linked = check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())); !linked) {
+        runtime_.troubles()[kVolumeTopic] = linked.error().message;
+        co_return std::unexpected(linked.error());
+    }
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
     co_return co_await on_wal_thread<WalOnDisk>(runtime_.loop(),
                                                 [dir = host_.data_dir(), control, acknowledged] {

@@ -47,7 +47,7 @@ Instance::Instance(EventLoop& loop, AgentConfig config, guard::Client guard, Log
           .promotion = Promotion(runtime_, host_, process_, configuration_, sessions_, observer_, replay_,
                                  slots_, monitor_.logins())},
       provisioning_{.histories = Histories(runtime_, host_, control_, process_, configuration_.passwords()),
-                    .copying = Copying(log, host_, control_, process_, configuration_.settings(),
+                    .copying = Copying(runtime_, host_, control_, process_, configuration_.settings(),
                                        configuration_.passwords(), configuration_, sessions_,
                                        lifecycle_.files, provisioning_.histories),
                     .rewinding = Rewinding(runtime_, host_, control_, process_, configuration_.settings(),

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "postgres/host/mounts.h"
+#include "postgres/server/data_files.h"
+
 namespace pgherd::postgres {
 
 namespace {
@@ -40,6 +43,7 @@ Monitor::Monitor(Runtime& runtime, const Host& host, Process& process, Unarchive
                  Configuration& configuration, Sessions& sessions, Observer& observer, Replay& replay,
                  Slots& slots)
     : runtime_(runtime),
+      host_(host),
       process_(process),
       unarchived_(unarchived),
       passwords_(configuration.passwords()),
@@ -52,7 +56,9 @@ Monitor::Monitor(Runtime& runtime, const Host& host, Process& process, Unarchive
       logins_(runtime, host, process),
       crashes_(runtime, host, process, sessions),
       installed_(runtime, host),
-      alter_system_(runtime.log(), host, process, configuration.settings(), configuration) {}
+      alter_system_(runtime.log(), host, process, configuration.settings(), configuration),
+      tablespaces_(runtime, host, process, configuration.settings()),
+      log_file_(runtime, host) {}
 
 Async<PostgresState> Monitor::poll(Instant deadline) {
     if (process_.gone()) {
@@ -135,6 +141,16 @@ Async<void> Monitor::act_on_answer(std::unique_ptr<Connection>& session, const S
     co_return repaired;
 }
 
+// A member without data may only be waiting for a leader, and would never find out by trying to clone.
+void Monitor::look_for_unmounted_volume(const PostgresState& state) {
+    const Status mounted = state.data == DataDirectory::absent ? check_mounted(host_.data_dir()) : Status{};
+    if (!mounted)
+        runtime_.troubles()[kVolumeTopic] = mounted.error().message;
+    else if (unmounted_)
+        runtime_.troubles().erase(kVolumeTopic);
+    unmounted_ = !mounted;
+}
+
 // The steps of every round.
 void Monitor::act_on_state(PostgresState& state) {
     if (state.postmaster == Postmaster::starting) replay_.watch_archive();
@@ -143,6 +159,9 @@ void Monitor::act_on_state(PostgresState& state) {
     logins_.look(state);
     unarchived_.resume_archiving(state);
     installed_.look(state);
+    tablespaces_.look(state);
+    log_file_.look();
+    look_for_unmounted_volume(state);
     slots_.complete(state);
 }
 

@@ -10,6 +10,8 @@
 //   Replay::end_cleanup_command            ends archive_cleanup_command after a promotion
 //   LoginWatch::make_room_for_members      frees a WAL sender after a promotion
 //   OwnAccounts::repair                    undoes changes to pgherd's roles, and rotates their passwords
+//   TablespaceWatch::look                  stops a standby that would write into its primary's tablespace
+//   LogWatch::look                         rotates the server's log file
 //   UnarchivedWal::resume_archiving        archives the WAL of a former primary
 //
 // Opening the monitoring session can have side effects, too (sessions.h).
@@ -21,12 +23,14 @@
 #include "postgres/server/alter_system.h"
 #include "postgres/server/crash_watch.h"
 #include "postgres/server/installed_version.h"
+#include "postgres/server/log_watch.h"
 #include "postgres/server/login_watch.h"
 #include "postgres/server/observation.h"
 #include "postgres/server/observer.h"
 #include "postgres/server/own_accounts.h"
 #include "postgres/server/replay.h"
 #include "postgres/server/slots.h"
+#include "postgres/server/tablespace_watch.h"
 
 namespace pgherd::postgres {
 
@@ -53,8 +57,10 @@ class Monitor {
     Async<void> act_on_answer(std::unique_ptr<Connection>& session, const ServerFacts& facts,
                               PostgresState& state, Instant deadline);
     void act_on_state(PostgresState& state);
+    void look_for_unmounted_volume(const PostgresState& state);
 
     Runtime& runtime_;
+    const Host& host_;
     Process& process_;
     UnarchivedWal& unarchived_;
     const PasswordChange& passwords_;
@@ -68,9 +74,12 @@ class Monitor {
     CrashWatch crashes_;
     InstalledVersion installed_;
     AlterSystem alter_system_;
+    TablespaceWatch tablespaces_;
+    LogWatch log_file_;
 
     std::unique_ptr<Connection> session_;  // kept open between rounds
     bool session_in_use_ = false;
+    bool unmounted_ = false;
 };
 
 }  // namespace pgherd::postgres

@@ -14,7 +14,9 @@
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/server_processes.h"
+#include "postgres/server/room.h"
 #include "postgres/server/wal_files.h"
+#include "postgres/sql/own_session.h"
 
 namespace pgherd::postgres {
 
@@ -76,6 +78,8 @@ Async<void> Promotion::promote(Timeline claimed) {
     set_spare_wal_aside(host_.data_dir());
     auto promoted = co_await end_recovery();
     runtime_.spawn(remove_spare_wal());
+    if (promoted && room_left(host_.data_dir()).value_or(kRoomToStart * 2) < kRoomToStart * 2)
+        runtime_.spawn(checkpoint_at_once());
     if (!promoted && !promoted.error().maybe_done())
         PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));
     co_return promoted;
@@ -119,6 +123,13 @@ Async<void> Promotion::end_recovery() {
     replay_.forget();
     logins_.expect_members();
     co_return Status{};
+}
+
+// On a full volume, the server stays up only if it can recycle its WAL files before it needs another one.
+asio::awaitable<void> Promotion::checkpoint_at_once() {
+    const auto done = co_await sessions_.query("CHECKPOINT", after(std::chrono::hours(1)),
+                                               {{"options", sql::superuser_settings()}});
+    if (!done) runtime_.log().warning("checkpoint", done.error().message);
 }
 
 // Slowly, as clients are back by now.

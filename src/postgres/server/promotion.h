@@ -27,6 +27,7 @@ class Promotion {
 
   private:
     Async<void> end_recovery();
+    asio::awaitable<void> checkpoint_at_once();
 
     Runtime& runtime_;
     const Host& host_;

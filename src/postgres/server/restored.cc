@@ -11,14 +11,10 @@
 #include "postgres/backups/line.h"
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/old_copies.h"
 #include "postgres/upgrade/parameters.h"
 
 namespace pgherd::postgres {
-namespace {
-
-constexpr std::string_view kFormer = ".before-";  // and the time
-
-}  // namespace
 
 Result<std::string> keep_former_data(const std::string& data_dir) {
     const auto now = std::chrono::floor<std::chrono::seconds>(wall_now());

@@ -10,6 +10,7 @@
 #include "postgres/server/common_wal.h"
 #include "postgres/server/copy_progress.h"
 #include "postgres/server/rendering.h"
+#include "postgres/server/tablespace_watch.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/upgrade/parameters.h"
 
@@ -176,6 +177,8 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
         co_return fail(
             ErrorCode::invalid,
             "cannot rewind: the instance has not finished starting from a backup (backup_label exists)");
+    PGHERD_CO_CHECK(files_.check_volumes());
+    PGHERD_CO_CHECK(avoid_shared_tablespaces(host_));
     configuration_.set_spec(StartSpec{.standby = true, .upstream = source});
     PGHERD_CO_CHECK(co_await control_.read());
     PGHERD_CO_CHECK(co_await configuration_.write_for_rewind());

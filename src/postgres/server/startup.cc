@@ -13,8 +13,10 @@
 #include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
 #include "postgres/server/common_wal.h"
+#include "postgres/server/log_watch.h"
 #include "postgres/server/rendering.h"
 #include "postgres/server/stored_wal.h"
+#include "postgres/server/tablespace_watch.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/server/wal_volume.h"
 #include "postgres/upgrade/job.h"
@@ -114,11 +116,9 @@ Async<void> Startup::launch_once(bool as_primary, Instant deadline) {
     order.groups.assign(host_.identity().groups.begin(), host_.identity().groups.end());
     for (const auto& [name, value] : command_line(configuration_.render_input()))
         order.argv.push_back(fmt::format("--{}={}", name, value));
-    if (!host_.config().log.dir.empty()) {
-        order.log_file =
-            fmt::format("{}/postgresql-{}.log", host_.config().log.dir, host_.config().name.text());
-        if (!exists(order.log_file)) PGHERD_CO_CHECK(write_file(host_.identity(), order.log_file, ""));
-    }
+    order.log_file = server_log_path(host_.config());
+    if (!order.log_file.empty() && !exists(order.log_file))
+        PGHERD_CO_CHECK(write_file(host_.identity(), order.log_file, ""));
     std::error_code ignored;
     const auto log_begins = std::filesystem::file_size(order.log_file, ignored);
     // If the server exits before it is ready, this operation fails. The agent needs no event for that.
@@ -192,7 +192,9 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
         co_return fail(
             ErrorCode::conflict,
             fmt::format("cannot start PostgreSQL: {} is not a complete data directory", host_.data_dir()));
-    PGHERD_CO_CHECK(check_linked_wal(host_.data_dir(), wal_dir_of(host_.config())));
+    PGHERD_CO_CHECK(files_.check_volumes());
+    if (spec.standby && !spec.upstream.none()) PGHERD_CO_CHECK(avoid_shared_tablespaces(host_));
+    if (const auto control = co_await control_.read()) files_.make_room(control->redo);
     if (has_rewind_scratch(host_.data_dir()))
         PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
     PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));

@@ -128,6 +128,17 @@ std::optional<Lsn> fork_of(const std::vector<WalPosition>& own, Switchpoints oth
     return own_end == kOpen ? std::nullopt : std::optional(own_end);
 }
 
+bool has_wal_after(const WalDirectory& wal, WalPosition position) {
+    if (wal.reaches(wal.name(position.timeline, position.lsn), Lsn{position.lsn.value + 1}) &&
+        !wal.has_nothing_from(position.timeline, position.lsn))
+        return true;
+    return std::ranges::any_of(wal.names, [&](const std::string& file) {
+        const auto begin = wal.beginning_of(file);
+        return begin && begin->timeline == position.timeline && begin->lsn > position.lsn &&
+               wal.reaches(file, Lsn{begin->lsn.value + 1});
+    });
+}
+
 }  // namespace
 
 Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
@@ -172,6 +183,27 @@ Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Sw
                wal.reaches(file, Lsn{begin->lsn.value + 1});
     });
     return goes_on_behind_a_gap || !pages.status() ? own : Timeline{};
+}
+
+Result<Surplus> surplus_over(const std::string& data_dir, const ControlData& control,
+                             const UpstreamHistory& other) {
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    if (wal.file_size == 0) return Surplus::unknown;
+    PGHERD_TRY(const Timeline own, timeline_with_own_commits(data_dir, other.switchpoints, other.timeline));
+    if (own.known()) return Surplus::diverged_commits;
+    const Lsn applied = std::max(control.checkpoint, control.min_recovery_end);
+    const auto fork = fork_of(wal.beginnings, other.switchpoints, other.timeline);
+    if (!fork)
+        return applied > other.position || has_wal_after(wal, {other.timeline, other.position})
+                   ? Surplus::unknown
+                   : Surplus::none;
+    if (applied <= *fork) return Surplus::none;
+    // The tables have changes from after the fork. Only intact WAL shows that none of them was committed.
+    StoredPages pages(wal);
+    WalReader reader(std::ref(pages), wal.file_size, *fork);
+    while (reader.next())
+        if (reader.end() >= applied) return Surplus::none;
+    return Surplus::unknown;
 }
 
 Status forget_later_timelines(const std::string& data_dir) {

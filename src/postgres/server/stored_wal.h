@@ -19,6 +19,15 @@ Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData
 Result<Timeline> timeline_with_own_commits(const std::string& data_dir, const Switchpoints& other,
                                            Timeline others_timeline);
 
+enum class Surplus {
+    none,
+    unknown,           // it is ahead on the same timeline, or lacks the WAL that would tell
+    diverged_commits,  // see UpstreamHistory::own_commits_on
+};
+// What a stopped instance has that another server of the same cluster lacks.
+Result<Surplus> surplus_over(const std::string& data_dir, const ControlData& control,
+                             const UpstreamHistory& other);
+
 // Removes the history files of later timelines than the instance's own. A standby that starts with one of
 // them leaves its own WAL where that timeline branches off.
 Status forget_later_timelines(const std::string& data_dir);

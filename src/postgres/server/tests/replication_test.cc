@@ -332,6 +332,89 @@ TEST_F(ReplicationTest, IsCopiedAnewWithATablespaceElsewhere) {
     EXPECT_EQ(one.sql("SELECT n FROM t"), "7");
 }
 
+TEST_F(ReplicationTest, NeverSharesATablespaceWithAPrimaryOnTheSameFileSystem) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two"),
+        late(loop_, root_.path(), "late");
+    const std::string space = root_.path() + "/space";
+    ASSERT_DONE(make_directory(find_identity("").value(), space));
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(late.clone(one.upstream()));
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_TRUE(two.becomes([](const PostgresState& state) { return state.streaming(); }));
+
+    one.sql("CREATE TABLESPACE shared LOCATION '" + space + "'");
+    ASSERT_EQ(one.sql("CREATE TABLE t (n int) TABLESPACE shared; INSERT INTO t VALUES (7)"), "");
+    EXPECT_TRUE(two.becomes([](const PostgresState& state) {
+        return state.postmaster == Postmaster::stopped && state.data == DataDirectory::incomplete;
+    }));
+    EXPECT_FALSE(late.start_standby(one.upstream()));
+    EXPECT_EQ(late.observe().data, DataDirectory::incomplete);
+
+    ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().quarantine(std::move(done)); }));
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    EXPECT_EQ(two.sql("SELECT n FROM t"), "7");
+    EXPECT_EQ(one.sql("SELECT n FROM t"), "7");
+    const std::string own = two.sql("SELECT max(pg_tablespace_location(oid)) FROM pg_tablespace");
+    ASSERT_TRUE(own.starts_with(two.data_dir())) << own;
+
+    // As if its volume were not mounted.
+    ASSERT_DONE(two.stop(StopMode::fast));
+    std::filesystem::rename(own, own + ".elsewhere");
+    EXPECT_FALSE(two.start_standby(one.upstream()));
+    EXPECT_TRUE(two.observe().troubles["volumes"].contains(own));
+}
+
+TEST_F(ReplicationTest, CreatesNoDataWhereAVolumeIsNotMounted) {
+    Member one(loop_, root_.path(), "one");
+    const std::string record = one.data_dir() + ".pgherd-volume";
+    std::ofstream(record).flush();
+    EXPECT_TRUE(one.observe().troubles["volumes"].contains(record));
+    EXPECT_FALSE(one.bootstrap());
+    EXPECT_FALSE(exists(one.data_dir()));
+    std::filesystem::remove(record);
+    EXPECT_FALSE(one.observe().troubles.contains("volumes"));
+}
+
+TEST_F(ReplicationTest, GivesUpAnOldCopyForSpaceOnlyIfTheSourceHasItsCommits) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    const std::string old_copy = two.data_dir() + ".failed", tool = root_.path() + "/copy";
+    const auto move_aside = [&] {
+        ASSERT_DONE(two.stop(StopMode::fast));
+        ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().quarantine(std::move(done)); }));
+    };
+    const auto copy_with = [&](std::vector<ReplicaMethod> methods) {
+        two.config().postgres.create_replica_methods = std::move(methods);
+        two.postgres().reconfigure(two.config());
+        return two.clone(one.upstream());
+    };
+    std::ofstream(tool) << "echo 'write: No space left on device'; echo 'giving up'; exit 1\n";
+    const ReplicaMethod lacks_space{.name = "full", .command = "/bin/sh " + tool};
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(copy_with({}));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    move_aside();
+    EXPECT_FALSE(copy_with({lacks_space}));
+    EXPECT_FALSE(exists(old_copy));
+
+    ASSERT_DONE(copy_with({}));
+    EXPECT_FALSE(two.observe().troubles.contains("clone"));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_DONE(two.promote());
+    ASSERT_EQ(two.sql("CREATE TABLE only_here ()"), "");
+    move_aside();
+    EXPECT_FALSE(copy_with({lacks_space}));
+    EXPECT_TRUE(exists(old_copy + "/PG_VERSION"));
+    const std::string trouble = two.observe().troubles["clone"];
+    EXPECT_TRUE(trouble.contains(old_copy) && trouble.contains("No space left")) << trouble;
+
+    // Nor does the next old copy replace it.
+    ASSERT_DONE(copy_with({}));
+    move_aside();
+    EXPECT_TRUE(exists(old_copy + "-1/PG_VERSION"));
+}
+
 TEST_F(ReplicationTest, RestartsInTheRoleThatSomebodyHasGivenItByHand) {
     Member one(loop_, root_.path(), "one");
     const auto restart = [&](Done<void> done) { one.postgres().restart(20s, std::move(done)); };
