@@ -1,6 +1,8 @@
 """A primary whose disk is full, or hangs: writes may fail meanwhile, but nothing acknowledged is lost, and all is well in the end."""
+import contextlib
 import json
 import os
+import signal
 import subprocess
 import time
 
@@ -87,12 +89,12 @@ def test_a_primary_whose_disk_hangs_is_replaced(cluster):
     assert report["acknowledged"] > 50
 
 
-def test_the_only_member_gets_the_reserve_when_its_disk_is_full():
-    cluster = Cluster(names=("a",), store="sqlite", dcs={"pgherd": {"disk": {"reserve": "32MB"}}})
+def test_the_only_member_gets_the_reserve_in_two_parts_when_its_disk_is_full():
+    cluster = Cluster(names=("a",), store="sqlite", dcs={"pgherd": {"disk": {"reserve": "64MB"}}})
     steward = None
     try:
         member = cluster.members[0]
-        member.mount_disk("300m")
+        member.mount_disk("400m")
         cluster.start()
         with open(os.path.join(member.directory, "steward.log"), "wb") as log:
             steward = subprocess.Popen(member.host.command([paths.PGHERD, "steward", member.config_file]), stdout=log, stderr=log)
@@ -103,15 +105,27 @@ def test_the_only_member_gets_the_reserve_when_its_disk_is_full():
 
         def writes():
             return member.sql("create table if not exists filled (); create table room as select generate_series(1, 100000); drop table room; select 1")
-        wait_for("a reserve", lambda: os.path.getsize(reserve) == 32 << 20 and state() == "well")
+        wait_for("a reserve", lambda: os.path.getsize(reserve) == 64 << 20 and state() == "well")
 
         member.fill_disk()
-        wait_for("the reserve to be given back", lambda: not os.path.exists(reserve))
+        wait_for("a part of the reserve to be released", lambda: os.path.getsize(reserve) == 48 << 20)
         wait_for("PostgreSQL to write again", writes)
         wait_for("the steward to say that something is wrong", lambda: state() == "failing")
 
+        # Not a byte is left, and PostgreSQL needs some to start.
+        with open(os.path.join(member.disk, "filler"), "ab", buffering=0) as filler, contextlib.suppress(OSError):
+            while filler.write(b"\0" * 4096):
+                pass
+        with open(os.path.join(member.data_dir, "postmaster.pid")) as lock:
+            os.kill(int(lock.readline()), signal.SIGQUIT)
+        wait_for("the rest of the reserve to be released", lambda: not os.path.exists(reserve))
+        wait_for("PostgreSQL to write after its restart", writes, 60)
+
         member.free_disk()
-        wait_for("a new reserve", lambda: os.path.getsize(reserve) == 32 << 20 and state() == "well")
+        wait_for("a new reserve", lambda: os.path.getsize(reserve) == 64 << 20 and state() == "well")
+
+        subprocess.run(["mount", "-o", f"remount,nr_inodes={(volume := os.statvfs(member.disk)).f_files - volume.f_ffree + 8}", member.disk], check=True)
+        wait_for("the lack of inodes to be reported", lambda: "out of inodes" in str(member.request("GET", "/steward")[1]))
     finally:
         if steward:
             processes.end(steward)

@@ -158,9 +158,12 @@ void form(auto& show, BackupWish& backup) {
          "has the same delay.");
     show("queue", Bytes{backup.queue},
          "The maximum amount of WAL to queue while a repository is unreachable. Beyond it, WAL is discarded "
-         "so that the disk does not fill up, and a new backup is taken.");
+         "so that the disk does not fill up, and a new backup is taken. On a WAL volume below 16GB, the "
+         "default value means a quarter of the volume.");
     show("processes", backup.processes,
-         "The number of parallel backup processes; 0 means half of the CPU cores.", Range{0, 999});
+         "The number of parallel processes of a backup or a restore; 0 derives it from the CPU and memory "
+         "limits of the member.",
+         Range{0, 999});
     show("new_members", backup.new_members,
          "Creates new members from the latest backup instead of cloning another member, which reduces disk "
          "and network load on the members.");

@@ -4,6 +4,10 @@
 // can neither finish a checkpoint nor start again, and nobody can repair anything. Then the file is given
 // back. It buys time once, so it goes only when no other member can take over, or one has done so. It is made
 // again when there is room for it twice over.
+//
+// A running primary does not get all of it, because the table that has filled the volume would take that,
+// too. The last part is kept for the restart after PostgreSQL has run out of space for its WAL. What
+// that restart leaves over is taken back at once, for the same reason.
 #pragma once
 
 #include <cstdint>
@@ -36,14 +40,24 @@ struct Volume {
     std::int64_t size = 0;           // bytes
     std::int64_t free = 0;
     std::optional<Duration> full_in;
+    std::int64_t inodes = 0;  // 0 = the file system has no fixed number
+    std::int64_t free_inodes = 0;
+    std::string fault = {};  // why writes fail, if they do
 };
+// It is full, has run out of inodes, or has a fault.
+bool refuses_writes(const Volume& volume);
 // For people. It changes seldom, as each new text is logged.
 std::string describe(const Volume& volume);
-// Less than a tenth is free, or it will be full within a day.
+// Less than a tenth of its space or of its inodes is free, or it will be full within a day.
 bool runs_low(const Volume& volume);
 // When to look again: before a fast writer can have filled the volume.
 Duration next_look(std::span<const Volume> volumes);
 
+enum class LocalServer {
+    in_recovery,
+    primary,  // accepts writes
+    down,
+};
 struct ReserveFacts {
     std::int64_t wished = 0;     // bytes; 0 = no reserve
     std::int64_t held = 0;       // size of the file; 0 = there is none
@@ -51,11 +65,16 @@ struct ReserveFacts {
     Duration full_for{};         // how long the volume has been full
     bool another_leads = false;  // the primary is another member
     bool others_run = false;     // there are members that could take over
+    LocalServer server = LocalServer::in_recovery;
+    bool just_recovered = false;  // it is a primary for the first time since the reserve was released
 };
-enum class ReserveOrder { keep, make, give_back };
+// The bytes of a reserve that a running primary does not get.
+std::int64_t restart_part(std::int64_t wished);
+enum class ReserveOrder { keep, make, hold_a_part, give_back };
 struct ReserveDecision {
     std::string_view rule;
     ReserveOrder order;
+    std::int64_t size;  // of the file afterwards
 };
 ReserveDecision decide_reserve(const ReserveFacts& facts);
 

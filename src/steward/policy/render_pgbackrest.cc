@@ -69,7 +69,20 @@ void put_server(Conf& conf, const BackupSpec::Server& server, const std::string&
     for (const std::string& client : server.clients) conf.set("tls-server-auth", client + "=" + stanza);
 }
 
+// Most of the memory is PostgreSQL's, which runs beside a restore, too.
+int processes(const BackupWish& wish, const BackupSpec& member, int for_the_cores) {
+    constexpr std::int64_t kMemoryForEach = 128 * kMegabyte;
+    if (wish.processes > 0) return wish.processes;
+    const std::int64_t for_the_memory = member.memory > 0 ? member.memory / kMemoryForEach : for_the_cores;
+    return static_cast<int>(std::max<std::int64_t>(1, std::min<std::int64_t>(for_the_cores, for_the_memory)));
+}
+
 }  // namespace
+
+std::int64_t queue_limit(std::int64_t configured, std::int64_t wal_volume) {
+    const bool is_default = configured == BackupWish{}.queue;
+    return is_default && wal_volume > 0 ? std::min(configured, wal_volume / 4) : configured;
+}
 
 Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member) {
     Conf conf;
@@ -91,8 +104,8 @@ Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupS
     // A server that is away is noticed after some seconds instead of minutes.
     conf.set("io-timeout", 10);
     conf.set("archive-async", "y");
-    conf.set("archive-push-queue-max", std::max(wish.queue, 16 * kMegabyte));
-    conf.set("process-max", wish.processes > 0 ? wish.processes : std::max(1, member.cores / 2));
+    conf.set("archive-push-queue-max", std::max(queue_limit(wish.queue, member.wal_volume), 16 * kMegabyte));
+    conf.set("process-max", processes(wish, member, member.cores / 2));
     if (member.server) put_server(conf, *member.server, member.stanza);
     // PostgreSQL waits for its last archive command before it ends, and a switchover for that. The WAL is
     // sent by a process beside it, however long that takes.
@@ -104,7 +117,7 @@ Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupS
     conf.set("io-timeout", 3);
     // Nobody else needs the machine as much as a restore does.
     conf.section("global:restore");
-    conf.set("process-max", std::max(2, 2 * member.cores));
+    conf.set("process-max", processes(wish, member, 2 * member.cores));
     conf.section(member.stanza);
     conf.set("pg1-path", member.data_dir);
     conf.set("pg1-port", member.port);

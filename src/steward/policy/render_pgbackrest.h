@@ -27,7 +27,9 @@ struct BackupSpec {
     std::uint16_t port = 5432;
     std::string superuser;
     std::map<std::string, Secrets> secrets;  // of the repositories that have some
-    int cores = 1;
+    int cores = 1;                           // that this member may use
+    std::int64_t memory = 0;                 // bytes that it may use; 0 = unknown
+    std::int64_t wal_volume = 0;             // bytes; 0 = unknown
     // Lends this member's files to backups that others make.
     struct Server {
         Endpoint listen;
@@ -38,6 +40,9 @@ struct BackupSpec {
     };
     std::optional<Server> server = {};
 };
+// The bytes of WAL that may wait for the archive: `backup.queue`, whose default is lowered to a quarter of a
+// small volume.
+std::int64_t queue_limit(std::int64_t configured, std::int64_t wal_volume);
 // pgbackrest.conf. It holds secrets. A value that does not fit into one line is an error.
 Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
 

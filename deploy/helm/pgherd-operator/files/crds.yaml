@@ -410,11 +410,11 @@ spec:
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   queue:
                     x-kubernetes-int-or-string: true
-                    description: "The maximum amount of WAL to queue while a repository is unreachable. Beyond it, WAL is discarded so that the disk does not fill up, and a new backup is taken. Default: 4GB."
+                    description: "The maximum amount of WAL to queue while a repository is unreachable. Beyond it, WAL is discarded so that the disk does not fill up, and a new backup is taken. On a WAL volume below 16GB, the default value means a quarter of the volume. Default: 4GB."
                     pattern: "^[0-9.]+ ?(B|bytes?|[kKMGT]i?B?)?$"
                   processes:
                     type: integer
-                    description: "The number of parallel backup processes; 0 means half of the CPU cores. Default: 0."
+                    description: "The number of parallel processes of a backup or a restore; 0 derives it from the CPU and memory limits of the member. Default: 0."
                     minimum: 0
                     maximum: 999
                   newMembers:

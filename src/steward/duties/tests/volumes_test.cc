@@ -2,8 +2,10 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include "lib/base/testing/small_disk.h"
 
@@ -45,6 +47,36 @@ TEST_F(Volumes, AreNamedByAllThatTheyHold) {
     ASSERT_TRUE(seen) << seen.error().message;
     EXPECT_EQ(seen->volumes.at(0).holds,
               (std::vector<std::string>{"data", "wal", "tablespace " + (directory_ / "fast").string()}));
+}
+
+TEST_F(Volumes, AreMissedWhenALinkLeadsNowhere) {
+    fs::create_directories(data_ + "/global");
+    fs::create_directories(data_ + "/pg_tblspc");
+    fs::create_directories(directory_ / "unmounted");
+    std::ofstream(data_ + "/PG_VERSION") << "15\n";
+    std::ofstream(data_ + "/global/pg_control") << std::string(16, '\0');
+    fs::create_directory_symlink(directory_ / "gone", data_ + "/pg_wal");
+    fs::create_directory_symlink(directory_ / "unmounted", data_ + "/pg_tblspc/16385");
+    const auto seen = look_at_volumes(data_, reserve_);
+    ASSERT_TRUE(seen) << seen.error().message;
+    ASSERT_EQ(seen->missing.size(), 2u);
+    EXPECT_TRUE(seen->missing[0].contains("/gone"));
+    EXPECT_TRUE(seen->missing[1].contains("/unmounted/PG_15_0"));
+}
+
+TEST_F(Volumes, TheProbeFindsRefusedWritesAndLeavesNoFile) {
+    const postgres::Identity self{.uid = ::geteuid(), .gid = ::getegid()};
+    fs::create_directories(data_ + "/base/5");
+    EXPECT_TRUE(probe_writes(self, data_));
+    EXPECT_EQ(std::distance(fs::directory_iterator(data_), {}), 1);
+    {
+        const SmallDisk small(100);
+        EXPECT_FALSE(probe_writes(self, data_));
+    }
+    fs::permissions(data_ + "/base/5", fs::perms::owner_write, fs::perm_options::remove);
+    const Status probed = probe_writes(self, data_);
+    ASSERT_FALSE(probed);
+    EXPECT_TRUE(probed.error().message.contains("/base/5"));
 }
 
 TEST_F(Volumes, TheReserveTakesItsRoomAndChangesItsSize) {

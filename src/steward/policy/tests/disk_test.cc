@@ -44,6 +44,12 @@ void take_reserve(Situation& situation, std::istringstream& words) {
             facts.full_for = time_in(words);
         else if (what == "another-leads")
             facts.another_leads = true;
+        else if (what == "primary")
+            facts.server = LocalServer::primary;
+        else if (what == "just-recovered")
+            facts.just_recovered = true;
+        else if (what == "down")
+            facts.server = LocalServer::down;
         else if (what == "others-run")
             facts.others_run = true;
         else
@@ -60,6 +66,10 @@ void take(Situation& situation, const std::string& line) {
         volume.size = bytes_in(words);
         volume.free = bytes_in(words);
         for (std::string held; words >> held;) volume.holds.push_back(held);
+    } else if (what == "inodes") {
+        words >> situation.volumes.back().inodes >> situation.volumes.back().free_inodes;
+    } else if (what == "fault") {
+        std::getline(words >> std::ws, situation.volumes.back().fault);
     } else if (what == "read") {
         const Duration at = time_in(words);
         add_reading(situation.readings, {Instant(at), bytes_in(words)});
@@ -71,6 +81,7 @@ void take(Situation& situation, const std::string& line) {
 }
 
 std::string_view to_text(ReserveOrder order) {
+    if (order == ReserveOrder::hold_a_part) return "hold a part";
     return order == ReserveOrder::keep ? "keep" : order == ReserveOrder::make ? "make" : "give back";
 }
 
@@ -78,12 +89,14 @@ std::string answer(Situation situation) {
     std::string text;
     if (!situation.volumes.empty()) situation.volumes.front().full_in = full_in(situation.readings);
     for (const Volume& volume : situation.volumes)
-        text += describe(volume) + (runs_low(volume) ? " (low)\n" : "\n");
+        text += describe(volume) + (refuses_writes(volume) ? " (refuses writes)" : "") +
+                (runs_low(volume) ? " (low)\n" : "\n");
     if (!situation.volumes.empty())
         text += fmt::format("look again in {}\n", pgherd::to_text(next_look(situation.volumes)));
     if (situation.reserve) {
         const ReserveDecision decision = decide_reserve(*situation.reserve);
         text += fmt::format("{}: {}\n", decision.rule, to_text(decision.order));
+        if (decision.order == ReserveOrder::hold_a_part) text += fmt::format("{} MB\n", decision.size >> 20);
     }
     return text;
 }

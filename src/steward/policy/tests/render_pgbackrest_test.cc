@@ -21,6 +21,26 @@ BackupSpec member() {
             .cores = 8};
 }
 
+TEST(PgBackRestConf, RunsAsManyProcessesAsTheMemberCanAfford) {
+    const auto restores_with = [](const BackupWish& wish, const BackupSpec& spec, int count) {
+        return has_line(render_pgbackrest_conf(wish, spec).value(),
+                        "[global:restore]\nprocess-max=" + std::to_string(count));
+    };
+    BackupSpec spec = member();
+    EXPECT_TRUE(restores_with({}, spec, 16));
+    EXPECT_TRUE(restores_with({.processes = 3}, spec, 3));
+    spec.memory = 512 << 20;
+    EXPECT_TRUE(restores_with({}, spec, 4));
+}
+
+TEST(PgBackRestConf, FitsOnlyTheDefaultQueueToTheVolume) {
+    BackupSpec spec = member();
+    spec.wal_volume = std::int64_t{2} << 30;
+    EXPECT_TRUE(has_line(render_pgbackrest_conf({}, spec).value(), "archive-push-queue-max=536870912"));
+    EXPECT_EQ(queue_limit(1 << 30, spec.wal_volume), 1 << 30);
+    EXPECT_EQ(queue_limit(BackupWish{}.queue, std::int64_t{1} << 40), BackupWish{}.queue);
+}
+
 TEST(PgBackRestConf, NumbersTheRepositoriesInTheOrderOfTheirNames) {
     const BackupWish wish{.repositories = {{"disk", {.path = "/backups"}},
                                            {"s3",
