@@ -9,7 +9,9 @@
 #include "postgres/backups/diagnosis.h"
 #include "postgres/backups/window.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/limits.h"
 #include "postgres/server/archive.h"
+#include "steward/policy/render_pgbackrest.h"
 
 namespace pgherd::steward {
 namespace {
@@ -162,6 +164,7 @@ Status ArchiveWatch::read_queue() {
 // pgBackRest has the same limit. But it is not called without the permit, and before version 2.59 it does not
 // count the files behind one that a repository keeps refusing.
 Async<void> ArchiveWatch::limit_queue(std::int64_t most) {
+    most = queue_limit(most, postgres::wal_volume_size(tools_.settings.agent.postgres.data_dir));
     PGHERD_CO_CHECK(read_queue());
     if (waiting() <= most || state_.behind < kStandsStill || !co_await ask_server() ||
         server_.command != postgres::push_command(tools_.settings.agent))
@@ -316,8 +319,9 @@ Async<bool> ArchiveWatch::look_once(const Archive::Look& look) {
     if (permits) PGHERD_CO_CHECK(permit_archiving(tools_, true));
     bool changed = permits && !state_.ready.empty();
     // pgBackRest discards all that waits when the queue is full, so new WAL must still fit in.
-    const auto room =
-        std::max(look.now->care.backup.queue / 2, static_cast<std::int64_t>(server_.segment_size));
+    const std::int64_t most = queue_limit(look.now->care.backup.queue,
+                                          postgres::wal_volume_size(tools_.settings.agent.postgres.data_dir));
+    const auto room = std::max(most / 2, static_cast<std::int64_t>(server_.segment_size));
     for (care::Repository& repository : repositories_.all()) {
         if (!repository.trouble.empty()) continue;
         const auto completed = co_await complete(repository, room);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <thread>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 #include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/identity.h"
+#include "postgres/host/limits.h"
 #include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
 #include "steward/policy/render_pgbackrest.h"
@@ -111,7 +111,9 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
                     .socket_dir = socket_directory(agent.postgres),
                     .port = agent.postgres.port,
                     .superuser = agent.postgres.superuser.username,
-                    .cores = int(std::thread::hardware_concurrency())};
+                    .cores = postgres::usable_cores(),
+                    .memory = postgres::usable_memory(),
+                    .wal_volume = postgres::wal_volume_size(agent.postgres.data_dir)};
     if (tools_.settings.lends_files())
         spec.server = {.listen = tools_.settings.backup_server,
                        .certificate = tools_.settings.backup_tls.cert_file,

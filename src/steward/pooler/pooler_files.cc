@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <thread>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/host/identity.h"
+#include "postgres/host/limits.h"
 #include "postgres/sql/own_session.h"
 #include "steward/policy/pooler.h"
 #include "steward/pooler/pooler_duty.h"
@@ -232,7 +232,7 @@ Status PoolerFiles::write_users() {
 
 PgBouncer::Setup PoolerFiles::setup(const Situation& now, const Endpoint& listen,
                                     std::vector<Endpoint> servers) const {
-    static const int cores = static_cast<int>(std::thread::hardware_concurrency());
+    static const int cores = postgres::usable_cores();
     const care::PoolSizes sizes =
         care::pool_sizes(now.care.pooler, {.cores = cores,
                                            .max_connections = max_connections(now),
