@@ -26,7 +26,7 @@ MOMENTS = {
     # In the rehearsal, on every member, while a scratch server runs.
     "pg_ctl": 'case "$*" in *" stop") gate rehearsing;; esac',
     # On the leader, while pg_upgrade has a server running on the former data.
-    "pg_dumpall": 'case "$*" in *--globals-only*) gate dumping;; esac',
+    "pg_dumpall": 'case "$*" in *--globals-only*) [ -e "$data.upgrade/trial" ] || gate dumping;; esac',
     # On the leader, when pg_upgrade has renamed pg_control and linked the tables.
     "pg_resetwal": '[ ! -e "$data/global/pg_control.old" ] || gate linked',
     # On a standby that has fetched the catalogs, and has not linked its tables yet.

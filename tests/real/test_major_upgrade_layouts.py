@@ -259,7 +259,7 @@ def test_an_object_that_the_new_version_refuses_is_named_with_its_database(debia
     member.sql("CREATE SCHEMA reports; CREATE VIEW reports.pauses AS SELECT checkpoints_timed FROM pg_stat_bgwriter", "monitoring")
     said = refusal(debian, 18)
     member.sql("DROP DATABASE monitoring", timeout=120)
-    assert 'view reports.pauses in the database "monitoring"' in said
+    assert 'view reports.pauses in database "monitoring"' in said
     assert "checkpoints_timed" in said
 
 
@@ -312,6 +312,10 @@ def test_the_programs_of_a_failed_attempt_are_not_the_default_of_the_next(debian
         done = subprocess.run(on_leader(debian)("upgrade", "--to", "18", "--check"), capture_output=True, text=True, check=False)
         assert not gate.path.read_text()
     assert done.returncode == 0 or "--postgres-bin" in done.stderr
+
+
+def test_the_rehearsal_warns_against_purging_the_old_package(debian):
+    assert "purging the package postgresql-15" in attempt(debian, 18, "--check")[1]
 
 
 HOSTILE = {"default_transaction_read_only": "on", "statement_timeout": "1", "lock_timeout": "1", "idle_session_timeout": "1",

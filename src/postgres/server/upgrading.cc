@@ -5,15 +5,9 @@
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
-#include "lib/base/text.h"
 #include "lib/eventloop/wakeup.h"
 #include "postgres/host/child.h"
-#include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
-#include "postgres/server/parameters.h"
-#include "postgres/server/rendering.h"
-#include "postgres/upgrade/parameters.h"
-#include "postgres/upgrade/pg_upgrade.h"
 #include "postgres/upgrade/statistics.h"
 
 namespace pgherd::postgres {
@@ -21,7 +15,6 @@ namespace pgherd::postgres {
 namespace {
 
 constexpr Duration kSurveyLimit = std::chrono::seconds(30);
-constexpr Duration kRestartpointLimit = std::chrono::minutes(1);
 constexpr Duration kCancelAgain = std::chrono::milliseconds(200);
 constexpr Duration kPieceLimit = std::chrono::minutes(1);  // the agent's own limit is shorter
 
@@ -46,13 +39,6 @@ Async<std::string> fetch_piece(const UpgradePlan& plan, std::size_t number) {
 Result<Binaries> noted_programs(PostgresConfig config, int major) {
     config.bin_dir.clear();
     return find_binaries(config, major);
-}
-
-ConfFiles read_settings(const std::string& config_dir, const std::string& data_dir) {
-    ConfFiles files;
-    files.read(config_dir + "/postgresql.conf");
-    if (const std::string altered = data_dir + "/postgresql.auto.conf"; exists(altered)) files.read(altered);
-    return files;
 }
 
 }  // namespace
@@ -110,10 +96,9 @@ Async<void> Upgrade::step(UpgradeStep step, UpgradePlan plan, Postgres::Progress
 Async<void> Upgrade::run(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress) {
     if (step == UpgradeStep::discard) co_return co_await discard();
     if (step == UpgradeStep::exchange) co_return exchange();
-    PGHERD_CO_TRY(const upgrade::Job job, job_for(step, plan.upgrade, std::move(progress)));
-    if (step == UpgradeStep::rehearse) co_return co_await rehearse(job, plan);
-    if (step == UpgradeStep::convert) co_return co_await convert(job);
-    if (step == UpgradeStep::copy) co_return co_await copy(job, plan);
+    PGHERD_CO_TRY(const upgrade::Job job, job_for(step, plan, std::move(progress)));
+    if (step == UpgradeStep::rehearse || step == UpgradeStep::convert || step == UpgradeStep::copy)
+        co_return co_await run_logged(step, job, plan);
     if (step == UpgradeStep::statistics) {
         if (!rehearsed_) co_return fail("the planner statistics were discarded");
         co_return co_await upgrade::restore_statistics(job, *rehearsed_);
@@ -123,8 +108,9 @@ Async<void> Upgrade::run(UpgradeStep step, UpgradePlan plan, Postgres::Progress 
     co_return co_await copying_.quarantine();
 }
 
-Result<upgrade::Job> Upgrade::job_for(UpgradeStep step, const UpgradeRecord& upgrade,
+Result<upgrade::Job> Upgrade::job_for(UpgradeStep step, const UpgradePlan& plan,
                                       Postgres::Progress progress) const {
+    const UpgradeRecord& upgrade = plan.upgrade;
     PGHERD_TRY(Binaries former, host_.binaries());
     // The record may be of a later attempt than the upgrade that this member has missed.
     const PostgresConfig& config = host_.config().postgres;
@@ -143,108 +129,37 @@ Result<upgrade::Job> Upgrade::job_for(UpgradeStep step, const UpgradeRecord& upg
                         .superuser = host_.config().postgres.superuser.username,
                         .password_file = password_file_path(host_.config()),
                         .progress = std::move(progress),
+                        .remark = plan.remark,
                         .cancelled = cancelled_};
-}
-
-// --- settings
-
-Result<upgrade::Settings> Upgrade::settings_in_files() const {
-    const ConfFiles files = read_settings(host_.config_dir(), host_.data_dir());
-    if (!files.faults.empty()) return fail(join(files.faults, "; "));
-    upgrade::Settings settings;
-    for (const auto& [name, setting] : files.settings) settings[name] = setting.value;
-    return settings;
-}
-
-Status Upgrade::write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const {
-    if (sockets.empty()) return fail("cannot create a directory in /tmp");
-    const upgrade::ScratchPlace place{.hba_file = workspace_.path("hba.conf"),
-                                      .ident_file = workspace_.path("ident.conf"),
-                                      .socket_dir = sockets};
-    PGHERD_TRY(const upgrade::Settings settings, settings_in_files());
-    // The former server keeps its archive_mode, and so the WAL that it has not archived.
-    const upgrade::Settings former = upgrade::for_scratch_server(settings, place);
-    upgrade::Settings target = upgrade::for_version(former, job.target.major());
-    target["archive_mode"] = "off";
-    // All of its WAL would go to the standbys.
-    target["wal_keep_size"] = "0";
-    const auto write = [&](const std::string& path, const std::string& text) {
-        return write_file(job.identity, path, text, 0600, Sync::later);
-    };
-    PGHERD_CHECK(write(workspace_.path(upgrade::kSocketsNote), sockets));
-    PGHERD_CHECK(write(place.hba_file, "local all all trust\n"));
-    PGHERD_CHECK(write(place.ident_file, "\n"));
-    PGHERD_CHECK(write(workspace_.path(upgrade::kFormerConf), conf_lines(former)));
-    return write(workspace_.path(upgrade::kTargetConf), conf_lines(target));
-}
-
-// pgherd converts what it writes itself, and the files in the data directory. Others belong to their owners.
-Async<void> Upgrade::check_settings(const upgrade::Job& job) {
-    const ConfFiles files = read_settings(host_.config_dir(), host_.data_dir());
-    const std::string own_file = host_.config_dir() + "/postgresql.conf:";
-    upgrade::Settings converted;
-    upgrade::Settings as_they_are;
-    for (const auto& [name, setting] : files.settings) {
-        const bool converts =
-            setting.place.starts_with(own_file) || setting.place.starts_with(host_.data_dir() + "/");
-        (converts ? converted : as_they_are)[name] = setting.value;
-    }
-    as_they_are.merge(upgrade::for_version(std::move(converted), job.target.major()));
-    as_they_are.erase("data_directory");
-    PGHERD_CO_TRY(const Parameters refused,
-                  co_await refused_by(job.identity, job.target.path("postgres"),
-                                      workspace_.path("check.conf"), std::move(as_they_are)));
-    std::vector<std::string> sentences;
-    for (const auto& [name, why] : refused) {
-        const auto found = files.settings.find(name);
-        const bool in_own_file = found == files.settings.end() || found->second.place.starts_with(own_file);
-        sentences.push_back(fmt::format("PostgreSQL {} rejects parameter {}: {}. Change or remove it in {}.",
-                                        job.target.major(), name, why,
-                                        in_own_file ? "the cluster's configuration" : found->second.place));
-    }
-    if (!sentences.empty()) co_return fail(join(sentences, " "));
-    co_return Status{};
 }
 
 // --- steps
 
-Async<void> Upgrade::rehearse(const upgrade::Job& job, const UpgradePlan& plan) {
-    PGHERD_CO_CHECK(co_await discard());
-    upgrade::RunningServer running{.socket_dir = settings_.socket_dir(),
-                                   .port = host_.config().postgres.port};
-    {
-        PGHERD_CO_TRY(const auto session,
-                      co_await sessions_.connect(after(kSurveyLimit), {{"dbname", "postgres"}}));
-        PGHERD_CO_TRY(running.survey, co_await upgrade::survey(*session, after(kSurveyLimit)));
-    }
-    const auto obstacles = upgrade::obstacles(running.survey, job.former.major(), plan.member_slots);
-    if (!obstacles.empty()) co_return fail(join(obstacles, " "));
-    PGHERD_CO_CHECK(make_directory(job.identity, workspace_.root()));
-    PGHERD_CO_CHECK(co_await check_settings(job));
-    const upgrade::SocketDirectory sockets(job.identity);
-    PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
-    PGHERD_CO_CHECK(co_await upgrade::rehearse(job, running, sockets.path()));
-    if (plan.upgrade.check_only) co_return Status{};
-    // A standby makes a restartpoint now, so that its stop does not compete with pg_upgrade for the disk. One
-    // with an archive_cleanup_command does not, because a restartpoint waits for that command.
-    if (!running.survey.primary && !observer_.has_cleanup_command())
-        if (const Status done = co_await checkpoints_.write_dirty_buffers(after(kRestartpointLimit)); !done)
-            runtime_.log().warning("checkpoint", done.error().message);
-    rehearsed_ = std::move(running);
-    // From now on the agent's file may name either version, whichever this member's data has.
-    co_return remember_programs(job.identity, host_.data_dir(),
-                                {job.former.directory(), job.target.directory()});
+Async<void> Upgrade::run_logged(UpgradeStep step, const upgrade::Job& job, const UpgradePlan& plan) {
+    Status done;
+    if (step == UpgradeStep::rehearse) done = co_await rehearse(job, plan);
+    if (step == UpgradeStep::convert) done = co_await convert(job, plan);
+    if (step == UpgradeStep::copy) done = co_await copy(job, plan);
+    co_await job.log(done ? "This step is complete." : "This step failed: " + done.error().message);
+    if (!done && exists(workspace_.log()))
+        done.error().message += fmt::format(" (log: {})", workspace_.log());
+    co_return done;
 }
 
-Async<void> Upgrade::convert(const upgrade::Job& job) {
+Async<void> Upgrade::convert(const upgrade::Job& job, const UpgradePlan& plan) {
     PGHERD_CO_TRY(const bool used, process_.in_use());
     if (used) co_return fail(ErrorCode::conflict, "cannot upgrade: PostgreSQL is running");
+    if (!rehearsed_) co_return fail("cannot upgrade: this member has not passed a rehearsal");
+    const upgrade::RunningServer rehearsed = *rehearsed_;
     // Afterwards the repository takes only WAL of the new version.
     PGHERD_CO_CHECK(co_await unarchived_.archive_complete_files());
     PGHERD_CO_TRY(while_converting_, co_await observe(after(kSurveyLimit)));
     const upgrade::SocketDirectory sockets(job.identity);
-    PGHERD_CO_CHECK(write_scratch_settings(job, sockets.path()));
-    PGHERD_CO_TRY(upgrade::Manifest manifest, co_await upgrade::convert(job, sockets.path()));
+    PGHERD_CO_CHECK(write_scratch_settings(job, rehearsed, sockets.path()));
+    const auto recheck = [&](upgrade::Survey last) {
+        return recheck_primary(job, plan, rehearsed, std::move(last));
+    };
+    PGHERD_CO_TRY(upgrade::Manifest manifest, co_await upgrade::convert(job, sockets.path(), recheck));
     manifest_ = std::make_shared<const upgrade::Manifest>(std::move(manifest));
     co_return Status{};
 }
@@ -255,6 +170,8 @@ Async<void> Upgrade::copy(const upgrade::Job& job, const UpgradePlan& plan) {
     // An agent that was restarted may find half a copy.
     PGHERD_CO_CHECK(co_await job.with_files([this] { return workspace_.discard(); }));
     PGHERD_CO_CHECK(make_directory(job.identity, workspace_.root()));
+    PGHERD_CO_CHECK(recheck_standby(plan));
+    PGHERD_CO_CHECK(co_await check_settings(job));
     co_return co_await upgrade::copy(job, plan.upgrade.system_id,
                                      [&plan](std::size_t number) { return fetch_piece(plan, number); });
 }

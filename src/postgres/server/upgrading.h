@@ -38,17 +38,29 @@ class Upgrade {
     Async<std::string> piece(std::size_t number);
 
   private:
-    Result<upgrade::Job> job_for(UpgradeStep step, const UpgradeRecord& upgrade,
+    Result<upgrade::Job> job_for(UpgradeStep step, const UpgradePlan& plan,
                                  Postgres::Progress progress) const;
-    Result<upgrade::Settings> settings_in_files() const;
-    Status write_scratch_settings(const upgrade::Job& job, const std::string& sockets) const;
-    Async<void> check_settings(const upgrade::Job& job);
     Async<void> run(UpgradeStep step, UpgradePlan plan, Postgres::Progress progress);
-    Async<void> rehearse(const upgrade::Job& job, const UpgradePlan& plan);
-    Async<void> convert(const upgrade::Job& job);
+    Async<void> run_logged(UpgradeStep step, const upgrade::Job& job, const UpgradePlan& plan);
+    Async<void> convert(const upgrade::Job& job, const UpgradePlan& plan);
     Async<void> copy(const upgrade::Job& job, const UpgradePlan& plan);
     Status exchange();
     Async<void> discard();
+
+    // --- upgrading_checks.cc
+    Async<void> rehearse(const upgrade::Job& job, const UpgradePlan& plan);
+    Async<upgrade::Survey> survey_server();
+    Async<upgrade::RunningServer> describe_server();
+    Result<upgrade::OwnArchive> own_archive() const;
+    Result<upgrade::Settings> settings_in_files() const;
+    Status write_scratch_settings(const upgrade::Job& job, const upgrade::RunningServer& server,
+                                  const std::string& sockets) const;
+    Async<void> check_settings(const upgrade::Job& job);
+    Async<void> check_obstacles(const upgrade::Job& job, const UpgradePlan& plan,
+                                const upgrade::Survey& survey);
+    Async<void> recheck_primary(const upgrade::Job& job, const UpgradePlan& plan,
+                                upgrade::RunningServer rehearsed, upgrade::Survey last);
+    Status recheck_standby(const UpgradePlan& plan) const;
 
     Runtime& runtime_;
     const Host& host_;

@@ -7,6 +7,7 @@
 #include "postgres/host/lineage.h"
 #include "postgres/upgrade/own_files.h"
 #include "postgres/upgrade/pg_upgrade.h"
+#include "postgres/upgrade/scratch_server.h"
 #include "postgres/upgrade/steps.h"
 
 namespace pgherd::postgres::upgrade {
@@ -34,9 +35,11 @@ Status complete(const Job& job, const ControlData& upgraded, SystemId former) {
 
 }  // namespace
 
-Async<Manifest> convert(const Job& job, std::string sockets) {
+Async<Manifest> convert(const Job& job, std::string sockets, std::function<Async<void>(Survey)> recheck) {
     const Instances instances = instances_of(job);
     PGHERD_CO_TRY(const ControlData before, co_await job.control(job.former, instances.former));
+    PGHERD_CO_TRY(Survey last, co_await survey_stopped_server(job, sockets));
+    PGHERD_CO_CHECK(co_await recheck(std::move(last)));
     PGHERD_CO_TRY(std::vector<PastUpgrade> lineage, read_lineage(instances.former));
     PGHERD_CO_CHECK(co_await job.with_files([&] { return claim_tablespaces(job); }));
     PGHERD_CO_CHECK(co_await link_stopped_server(job, std::move(sockets)));

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <thread>
 #include <utility>
 
 #include <fmt/format.h>
 #include <sys/fsuid.h>
 
+#include "lib/base/text.h"
 #include "lib/eventloop/call_on.h"
 #include "lib/eventloop/worker.h"
 #include "postgres/host/controldata.h"
@@ -21,8 +23,12 @@ constexpr unsigned kMostJobs = 8;
 
 }  // namespace
 
+unsigned parallel_jobs() {
+    return std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs);
+}
+
 std::string jobs_option() {
-    return fmt::format("--jobs={}", std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs));
+    return fmt::format("--jobs={}", parallel_jobs());
 }
 
 Async<void> with_files(EventLoop& loop, Identity identity, std::function<Status()> work) {
@@ -49,13 +55,17 @@ std::string Job::session_options() const {
 }
 
 Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how, Duration limit) const {
+    co_await log("$ " + join(argv, " "));
     if (*cancelled) co_return fail(ErrorCode::cancelled, "the upgrade is no longer running");
     how.argv = std::move(argv);
-    how.working_directory = workspace.root();
+    if (how.working_directory == ChildSpec{}.working_directory) how.working_directory = workspace.root();
     how.environment =
         tool_environment(identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
                                     "PGOPTIONS=" + session_options()});
-    co_return co_await run_child(identity, std::move(how), after(limit));
+    auto result = co_await run_child(identity, std::move(how), after(limit));
+    co_await log(result ? fmt::format("{}\n{}", result->succeeded() ? "succeeded" : "failed", result->output)
+                        : result.error().message);
+    co_return result;
 }
 
 Async<void> Job::must_run(std::vector<std::string> argv, Duration limit) const {
@@ -76,6 +86,15 @@ Async<ControlData> Job::control(const Binaries& programs, std::string directory)
 
 Async<void> Job::with_files(std::function<Status()> work) const {
     co_return co_await upgrade::with_files(*loop, identity, std::move(work));
+}
+
+asio::awaitable<void> Job::log(std::string text) const {
+    const std::string entry = fmt::format("{} {}\n", to_iso(loop->clock().wall()), trim(text));
+    static_cast<void>(co_await with_files([&]() -> Status {
+        // The rehearsal creates the file, with a mode that keeps it private.
+        std::fstream(workspace.log(), std::ios::in | std::ios::out | std::ios::ate) << entry;
+        return {};
+    }));
 }
 
 }  // namespace pgherd::postgres::upgrade

@@ -20,8 +20,9 @@ namespace pgherd::postgres::upgrade {
 // A schema of millions of objects takes hours. Who does not want to wait cancels the upgrade.
 inline constexpr Duration kLongestStep = std::chrono::hours(24);
 
-// "--jobs=N", by the cores of this machine.
-std::string jobs_option();
+// The number of parallel jobs, in the rehearsal and in the upgrade alike.
+unsigned parallel_jobs();
+std::string jobs_option();  // "--jobs=N"
 
 // Calls `work` on a thread with the rights of PostgreSQL's user, so that what it makes is that user's. An
 // error of std::filesystem becomes the result.
@@ -36,17 +37,20 @@ struct Job {
     std::string superuser;
     std::string password_file;
     std::function<void(std::string)> progress;  // may be empty
+    std::function<void(std::string)> remark;    // tells the user something that is no obstacle
     std::shared_ptr<const bool> cancelled;      // then no further program is started
 
     // The settings of pgherd's own sessions, as libpq takes them in `options`.
     std::string session_options() const;
-    // Runs in the workspace, with these settings. Whatever it exits with is a result.
+    // Runs in the workspace, with these settings, and is logged. Whatever it exits with is a result.
     Async<ChildResult> run(std::vector<std::string> argv, ChildSpec how = {},
                            Duration limit = kLongestStep) const;
     // The same, and it has to succeed.
     Async<void> must_run(std::vector<std::string> argv, Duration limit = kLongestStep) const;
     Async<ControlData> control(const Binaries& programs, std::string directory) const;
     Async<void> with_files(std::function<Status()> work) const;
+    // Appends to Workspace::log(). An upgrade does not fail because its log cannot be written.
+    asio::awaitable<void> log(std::string text) const;
 };
 
 }  // namespace pgherd::postgres::upgrade

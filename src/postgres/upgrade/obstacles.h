@@ -2,6 +2,7 @@
 // instance has to be made with.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -15,12 +16,24 @@ struct Survey {
         std::string name;
         bool logical = false;
         bool active = false;
+        bool synced = false;  // by sync_replication_slots
+    };
+    // A parameter that makes a server or a session load libraries, and its value.
+    struct Preload {
+        std::string parameter;
+        std::string libraries;
+        bool operator==(const Preload&) const = default;
     };
     bool primary = false;
     std::vector<Slot> slots;  // but temporary ones
     std::vector<std::string> subscriptions;
     bool archive_fails = false;
     std::vector<std::string> databases;  // that take connections
+    std::vector<Preload> preloads;       // of roles and databases, and archive_library
+    Duration apply_delay{};              // recovery_min_apply_delay
+    std::uint64_t replay_backlog = 0;    // bytes of WAL that a standby has received but not replayed
+    std::string hba_file;
+    bool has_lz4 = false;
     // Options of initdb.
     std::string encoding;
     std::string collate;
@@ -31,7 +44,7 @@ struct Survey {
 
 Async<Survey> survey(sql::Connection& session, Instant deadline);
 
-// One or two sentences for each, which say what to do. `member_slots` are those that the agents make anew.
+// One or two sentences for each, which say what to do. `member_slots` are those that the agents re-create.
 std::vector<std::string> obstacles(const Survey& server, int from,
                                    const std::vector<std::string>& member_slots);
 

@@ -36,6 +36,11 @@ constexpr std::array<std::string_view, 13> kOutward{"data_directory",
                                                     "unix_socket_group",
                                                     "stats_temp_directory"};
 
+constexpr int kFirstWithWorkerSlots = 18;
+constexpr std::uint64_t kDefaultLocksPerProcess = 64;
+constexpr std::uint64_t kDefaultWorkerSlots = 16;
+constexpr std::uint64_t kMostWorkerSlots = 20'000;
+
 const Renamed* renamed(std::string_view name, int major) {
     const auto* const found = std::ranges::find(kRenamed, name, &Renamed::former);
     return found != kRenamed.end() && major >= found->since ? found : nullptr;
@@ -84,6 +89,19 @@ Settings for_scratch_server(Settings settings, const ScratchPlace& place) {
                  {"max_worker_processes", "0"}};
     own.merge(settings);
     return own;
+}
+
+// The lock table has max_locks_per_transaction entries for each possible process. That parameter and
+// max_connections are recorded in WAL, and a standby with lower values could not replay it. The number of
+// autovacuum workers is not recorded, and none of them is started in binary upgrade mode.
+Settings with_room_for_locks(Settings settings, int major, std::uint64_t locks) {
+    const auto found = settings.find("max_locks_per_transaction");
+    const std::uint64_t each =
+        parse_uint(found == settings.end() ? "" : found->second).value_or(kDefaultLocksPerProcess);
+    const std::uint64_t slots = kDefaultWorkerSlots + (locks / std::max<std::uint64_t>(each, 1));
+    settings[major >= kFirstWithWorkerSlots ? "autovacuum_worker_slots" : "autovacuum_max_workers"] =
+        std::to_string(std::min(slots, kMostWorkerSlots));
+    return settings;
 }
 
 }  // namespace pgherd::postgres::upgrade

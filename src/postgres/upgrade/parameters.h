@@ -1,6 +1,7 @@
 // Parameters across major versions, and those of the servers that only an upgrade runs.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -23,5 +24,7 @@ struct ScratchPlace {
 // The users' settings for a server that nobody can reach, that archives nothing, and in which nothing runs by
 // itself.
 Settings for_scratch_server(Settings settings, const ScratchPlace& place);
+// Enlarges the lock table of a scratch server of this version by that many entries.
+Settings with_room_for_locks(Settings settings, int major, std::uint64_t locks);
 
 }  // namespace pgherd::postgres::upgrade

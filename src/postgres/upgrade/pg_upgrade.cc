@@ -1,12 +1,12 @@
 #include "postgres/upgrade/pg_upgrade.h"
 
 #include <algorithm>
+#include <fstream>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "lib/base/files.h"
 #include "lib/base/text.h"
 
 namespace pgherd::postgres::upgrade {
@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t kMostLines = 6;
 constexpr std::size_t kLongestLine = 300;
+constexpr std::streamoff kKeptOfALog = 64 << 10;  // bytes
 
 std::vector<std::string> filled_lines(std::string_view text) {
     std::vector<std::string> lines;
@@ -47,6 +48,35 @@ std::string last_step(std::string_view output) {
     return lines.back().substr(0, lines.back().find("  "));
 }
 
+std::string tail_of(const std::string& path) {
+    std::ifstream file(path, std::ios::ate);
+    file.seekg(std::max<std::streamoff>(0, file.tellg() - kKeptOfALog));
+    std::string text(kKeptOfALog, '\0');
+    text.resize(static_cast<std::size_t>(file.read(text.data(), kKeptOfALog).gcount()));
+    return text;
+}
+
+// The files that pg_upgrade refers to are removed with the workspace, so they are copied into the log.
+Async<void> explain_failure(const Job& job, std::string output) {
+    std::string files;
+    std::string rejection;
+    const auto read = [&](const std::string& path) {
+        std::string tail = tail_of(path);
+        files += fmt::format("{} ends with:\n{}\n", path, tail);
+        std::ifstream whole(path);
+        // The other jobs fail later, when pg_upgrade stops their server.
+        if (const std::string object = rejected_object(whole); !object.empty() && rejection.empty())
+            rejection = schema_rejection(job.target.major(), object, gist_of(tail));
+        return tail;
+    };
+    const Status failure = co_await job.with_files([&]() -> Status {
+        const std::string complaint = complaint_in(output, job.workspace.beside(), read);
+        return fail(rejection.empty() ? "pg_upgrade failed: " + complaint : rejection);
+    });
+    if (!files.empty()) co_await job.log(std::move(files));
+    co_return failure;
+}
+
 Async<void> run_pg_upgrade(const Job& job, std::vector<std::string> options) {
     std::vector<std::string> argv{job.target.path("pg_upgrade"),
                                   "--link",
@@ -64,8 +94,7 @@ Async<void> run_pg_upgrade(const Job& job, std::vector<std::string> options) {
     PGHERD_CO_TRY(const ChildResult result, co_await job.run(std::move(argv), {.on_output = tell}));
     if (result.succeeded()) co_return Status{};
     if (!result.output.contains("Failure, exiting")) co_return fail("pg_upgrade " + result.describe());
-    const auto read = [](const std::string& path) { return read_file(path).value_or(""); };
-    co_return fail("pg_upgrade failed: " + complaint_in(result.output, job.workspace.beside(), read));
+    co_return co_await explain_failure(job, result.output);
 }
 
 }  // namespace
@@ -81,6 +110,35 @@ std::string gist_of(std::string_view log) {
         line += "…";
     }
     return (cut ? "… " : "") + join(lines, " ");
+}
+
+std::string rejected_object(std::istream& log) {
+    constexpr std::string_view kConnecting = "pg_restore: connecting to new database ";
+    constexpr std::string_view kCreating = "pg_restore: creating ";
+    std::string database;
+    std::string object;
+    for (std::string line; std::getline(log, line);) {
+        if (line.starts_with(kConnecting)) database = " in database " + line.substr(kConnecting.size());
+        if (line.starts_with(kCreating)) object = line.substr(kCreating.size());
+        const auto name = object.find('"');
+        if (line.starts_with("pg_restore: error: could not execute query") && name != std::string::npos)
+            return fmt::format("the {}{}{}", to_lower(object.substr(0, name)),
+                               object.substr(name + 1, object.size() - name - 2), database);
+    }
+    return {};
+}
+
+std::string schema_rejection(int major, const std::string& object, const std::string& gist) {
+    // 15.20, 17.12 and the other releases of their day give each new column this hidden option.
+    if (gist.contains("unrecognized parameter \"pg_attver\""))
+        return fmt::format(
+            "This PostgreSQL {0} was released before the version that the cluster runs, and does not "
+            "recognize its column option pg_attver. Install the latest minor release of PostgreSQL {0}.",
+            major);
+    const auto error = gist.find("ERROR:");
+    return fmt::format("PostgreSQL {} rejects the schema. Change or drop {}. {}", major,
+                       object.empty() ? "the rejected object" : object,
+                       error == std::string::npos ? gist : gist.substr(error));
 }
 
 std::string complaint_in(std::string_view output, const std::string& folder,

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <istream>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,10 @@ Async<void> link_stopped_server(const Job& job, std::string socket_dir);
 // pg_upgrade's complaint with the gist of the files below `folder` that it refers to, which `read` gives.
 std::string complaint_in(std::string_view output, const std::string& folder,
                          const std::function<std::string(const std::string&)>& read);
+// 'the view s.v in database "d"', if this log of pg_upgrade's pg_restore ends with a statement that failed.
+std::string rejected_object(std::istream& log);
+// Tells the user to change `object`, which may be empty. `gist` has the server's error.
+std::string schema_rejection(int major, const std::string& object, const std::string& gist);
 // The lines of a log that tell of an error, or else its last ones, as one line.
 std::string gist_of(std::string_view log);
 

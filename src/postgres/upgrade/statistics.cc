@@ -23,23 +23,13 @@ std::string dump_file(const Job& job, std::size_t database) {
     return fmt::format("{}/{}", job.workspace.statistics(), database);
 }
 
-// Commits do not wait for the disk, because pg_restore commits once for each table.
-std::string login(const Job& job, const RunningServer& server, std::size_t database) {
-    const std::string options = job.session_options() + " -c synchronous_commit=off";
-    return "--dbname=" + sql::conninfo_text({{"host", server.socket_dir},
-                                             {"port", std::to_string(server.port)},
-                                             {"user", job.superuser},
-                                             {"options", options},
-                                             {"dbname", server.survey.databases.at(database)}});
-}
-
 Async<void> restore_database(const Job& job, const RunningServer& server, std::size_t database) {
     const std::string file = dump_file(job, database);
     std::error_code unknown;
     const std::uintmax_t bytes = fs::file_size(file, unknown);
     const Duration patience = kLeastPatience + std::chrono::seconds(unknown ? 0 : bytes >> 20);
     co_return co_await job.must_run(
-        {job.target.path("pg_restore"), login(job, server, database), "--no-password", jobs_option(), file},
+        {job.target.path("pg_restore"), server.login(job, database), "--no-password", jobs_option(), file},
         patience);
 }
 
@@ -52,7 +42,7 @@ Async<void> dump_statistics(const Job& job, const RunningServer& server) {
     PGHERD_CO_CHECK(make_directory(job.identity, folder));
     for (std::size_t database = 0; database < databases; ++database)
         PGHERD_CO_CHECK(
-            co_await job.must_run({job.target.path("pg_dump"), login(job, server, database), "--no-password",
+            co_await job.must_run({job.target.path("pg_dump"), server.login(job, database), "--no-password",
                                    "--statistics-only", "--format=custom", "--lock-wait-timeout=30s",
                                    "--no-sync", "--file=" + dump_file(job, database)}));
     co_return co_await job.with_files([&]() -> Status {

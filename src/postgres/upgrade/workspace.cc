@@ -62,6 +62,12 @@ std::string tablespace_prefix(int major) {
     return fmt::format("PG_{}_", major);
 }
 
+Workspace Workspace::for_trial() const {
+    Workspace trial = *this;
+    trial.data_dir_ = path("trial");
+    return trial;
+}
+
 Result<std::optional<UpgradedData>> Workspace::upgraded(const std::optional<ControlData>& control) const {
     const auto text = read_file(path(kNote));
     if (!text && text.error().code == ErrorCode::not_found) return std::nullopt;

@@ -24,7 +24,9 @@ inline constexpr std::string_view kSocketsNote = "sockets";
 // Functions that take long, and throw std::filesystem's errors, are for with_files() of job.h.
 class Workspace {
   public:
-    explicit Workspace(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+    explicit Workspace(std::string data_dir) : data_dir_(std::move(data_dir)), member_dir_(data_dir_) {}
+    // For the rehearsal's copy of the schema. It lies inside this workspace, and has the same mark and log.
+    Workspace for_trial() const;
 
     const std::string& data_dir() const { return data_dir_; }
     std::string root() const { return data_dir_ + ".upgrade"; }
@@ -34,7 +36,9 @@ class Workspace {
     // The directory with the dumped planner statistics. It is removed when their restore has ended.
     std::string statistics() const { return path("statistics"); }
     // In the environment of every process that an upgrade starts.
-    std::string mark() const { return "PGHERD_UPGRADES=" + data_dir_; }
+    std::string mark() const { return "PGHERD_UPGRADES=" + member_dir_; }
+    // The log of the latest attempt. It outlives the workspace.
+    std::string log() const { return member_dir_ + ".upgrade.log"; }
 
     // Nothing: no complete instance lies beside the data. `control` is that of the data directory.
     Result<std::optional<UpgradedData>> upgraded(const std::optional<ControlData>& control) const;
@@ -57,6 +61,7 @@ class Workspace {
 
   private:
     std::string data_dir_;
+    std::string member_dir_;  // the member's real data directory
 };
 
 // Of the directories that this version makes in a tablespace: "PG_18_".

@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/utf8.h"
+#include "postgres/upgrade/remarks.h"
 #include "postgres/upgrade/workspace.h"
 #include "steward/upgrade/upgrade_work.h"
 
@@ -59,6 +60,11 @@ Async<Report> UpgradeDuty::attend(News& news) {
         tools_.settings.postgres, running, lineage.empty() ? running : lineage.front().from);
     append(report.text, advice.text);
     append(report.gist, advice.text);
+    const auto& paths = tools_.settings.agent.postgres;
+    const std::string debian =
+        lineage.empty() ? "" : postgres::upgrade::debian_warning(paths.config_dir, paths.data_dir, running);
+    append(report.text, debian);
+    append(report.gist, debian);
     report.trouble = report.trouble || advice.trouble;
     co_return report;
 }
