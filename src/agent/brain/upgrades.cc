@@ -8,6 +8,7 @@
 #include "agent/brain/rest_auth.h"
 #include "agent/ha/slots.h"
 #include "cluster/patroni/record_upgrade.h"
+#include "cluster/spec/cluster_document.h"
 
 namespace pgherd::agent {
 
@@ -28,7 +29,16 @@ const UpgradeRecord* upgrade_in(const AgentState& state) {
 std::vector<std::string> member_slots(const ClusterView& view, std::vector<std::string> retained) {
     retained.insert(retained.end(), view.status.retain_slots.begin(), view.status.retain_slots.end());
     for (const auto& [name, member] : view.members) retained.push_back(ha::slot_name(name));
+    if (view.config)
+        for (const auto& [name, slot] : view.config->slots)
+            if (slot.logical) retained.push_back(name);
     return retained;
+}
+
+std::optional<Duration> pooler_hold(const ClusterView& view) {
+    if (!view.config) return std::nullopt;
+    const auto care = read_care(view.config->document);
+    return care && care->pooler.enabled ? std::optional(care->pooler.hold) : std::nullopt;
 }
 
 }  // namespace
@@ -142,7 +152,11 @@ UpgradePlan Upgrades::plan() {
     };
     return {.upgrade = *upgrade,
             .member_slots = member_slots(*state_.seen.cluster, state_.retained_slots),
-            .fetch = scope_.bind(std::move(fetch))};
+            .fetch = scope_.bind(std::move(fetch)),
+            .hold = pooler_hold(*state_.seen.cluster),
+            .remark = scope_.bind([this, began = upgrade->began](const std::string& text) {
+                if (rehearsal_ && rehearsal_->began == began) remark(text);
+            })};
 }
 
 void Upgrades::run(UpgradeStep step, std::string_view rule) {
@@ -163,16 +177,27 @@ std::string Upgrades::backups_refusal(int to) const {
     return obstacles && obstacles->contains(version) ? obstacles->at(version) : "";
 }
 
+void Upgrades::remark(const std::string& text) {
+    log_.info("upgrade", text);
+    if (rehearsal_) rehearsal_->remarks += (rehearsal_->remarks.empty() ? "" : " ") + text;
+}
+
 void Upgrades::rehearse() {
     const UpgradeRecord* upgrade = upgrade_in(state_);
     if (upgrade == nullptr) return;
     rehearsal_ = {.began = upgrade->began, .over = false, .refusal = backups_refusal(upgrade->to)};
     if (!rehearsal_->refusal.empty()) return instance_.observe();
     log_.info("upgrade", describe(*upgrade));
+    if (upgrade->leader == state_.config.name && state_.steward.report.duty("backup").newest_backup.empty())
+        remark(fmt::format(
+            "Warning: pgherd knows of no backup of this cluster, and once PostgreSQL {} has started, a "
+            "backup is the only way back.",
+            upgrade->to));
     instance_.port().upgrade(
         UpgradeStep::rehearse, plan(), {}, scope_.bind([this, began = upgrade->began](const Status& passed) {
             if (!rehearsal_ || rehearsal_->began != began) return;
-            rehearsal_ = {.began = began, .over = true, .refusal = passed ? "" : passed.error().message};
+            rehearsal_->over = true;
+            rehearsal_->refusal = passed ? "" : passed.error().message;
             if (!passed) log_.warning("upgrade", "the rehearsal failed: " + passed.error().message);
             instance_.observe();
         }));

@@ -34,6 +34,7 @@ class Upgrades final : public UpgradeCommands {
 
   private:
     UpgradePlan plan();
+    void remark(const std::string& text);
     void rehearse();
     void restore_statistics();
     void discard();

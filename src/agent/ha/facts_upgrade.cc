@@ -6,6 +6,7 @@
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
 #include "agent/syncrep/receivers.h"
+#include "lib/base/text.h"
 
 namespace pgherd::ha {
 
@@ -113,6 +114,28 @@ bool standbys_are_through(const Facts& f) {
     });
 }
 
+// A standby's remarks are left out if another member has made the same ones.
+std::string rehearsal_remarks(const Facts& f) {
+    const Rehearsal* own = own_rehearsal(f.seen, *f.upgrade.record);
+    std::string all = own != nullptr ? own->remarks : "";
+    for (const MemberName& name : f.upgrade.record->standbys)
+        if (const UpgradeReport* report = report_of(f, name); report != nullptr && !all.contains(report->why))
+            all += fmt::format("{}On {}: {}", all.empty() ? "" : " ", name.text(), report->why);
+    return all;
+}
+
+// What is amiss if the upgrade ends now.
+std::string closing_remarks(const Facts& f) {
+    const UpgradeRecord& upgrade = *f.upgrade.record;
+    if (f.upgrade.leaderless || f.down)
+        return fmt::format("The primary on {} failed during the last step.", upgrade.leader.text());
+    std::vector<std::string> behind;
+    for (const MemberName& name : upgrade.standbys)
+        if (f.view.member(name) == nullptr || !streams_from_here(f, name)) behind.push_back(name.text());
+    if (behind.empty()) return {};
+    return fmt::format("{} did not start streaming before clients were resumed.", join(behind, ", "));
+}
+
 // A standby shares its tables with the upgraded primary only if it has stopped exactly where that one has.
 void judge_standby(Facts& f) {
     const UpgradeRecord& upgrade = *f.upgrade.record;
@@ -183,6 +206,8 @@ void derive_upgrade(Facts& f) {
     if (u.follows) judge_standby(f);
     u.obstacle = obstacle(f);
     u.standbys_are_through = u.leads && standbys_are_through(f);
+    if (u.record->phase == UpgradePhase::rehearse) u.remarks = rehearsal_remarks(f);
+    if (u.record->phase == UpgradePhase::open) u.remarks = closing_remarks(f);
 }
 
 std::optional<UpgradeReport> upgrade_report(const Observation& seen, const Memory& memory) {
@@ -200,8 +225,8 @@ std::optional<UpgradeReport> upgrade_report(const Observation& seen, const Memor
     const auto& upgraded = seen.pg.upgraded;
     if (seen.pg.data == DataDirectory::valid && upgraded && upgraded->system_id == upgrade->system_id)
         return report(State::ready);
-    const bool rehearsed = upgrade->holds() || (rehearsal != nullptr && rehearsal->over);
-    return report(rehearsed ? State::rehearsed : State::rehearsing);
+    if (rehearsal != nullptr && rehearsal->over) return report(State::rehearsed, rehearsal->remarks);
+    return report(upgrade->holds() ? State::rehearsed : State::rehearsing);
 }
 
 }  // namespace pgherd::ha

@@ -40,6 +40,8 @@ UpgradeRecord in_next_phase(const Facts& f, UpgradePhase phase) {
     if (phase == UpgradePhase::open && f.view.initialize)
         next.former_system_ids.push_back(*f.view.initialize);
     if (phase == UpgradePhase::failed) next.why = f.upgrade.obstacle;
+    if (phase == UpgradePhase::checked || phase == UpgradePhase::stop || phase == UpgradePhase::done)
+        next.why = f.upgrade.remarks;
     return next;
 }
 

@@ -10,6 +10,9 @@
 namespace pgherd::ctl {
 namespace {
 
+constexpr Duration kStreamingPatience = std::chrono::minutes(2);
+constexpr Duration kStreamingPoll = std::chrono::milliseconds(250);
+
 struct UpgradeOptions {
     std::string to;
     std::string postgres_bin;
@@ -44,6 +47,35 @@ Status ask_for_consent(Context& context, const ClusterView& view, std::int64_t t
                    "upgrade");
 }
 
+// Of the members that took part in the upgrade. The leader may have changed in its last step.
+std::vector<std::string> members_not_replicating(const ClusterView& view, const UpgradeRecord& upgrade) {
+    std::vector<MemberName> all = upgrade.standbys;
+    all.push_back(upgrade.leader);
+    std::vector<std::string> names;
+    for (const MemberName& name : all) {
+        const Member* member = view.member(name);
+        if (member == nullptr || !(view.led_by(name) ? member->takes_writes() : member->streams()))
+            names.push_back(name.text());
+    }
+    return names;
+}
+
+// The agents resume the clients without a standby that is late, so the end of an upgrade proves nothing.
+Status await_replication(Context& context, std::int64_t to) {
+    std::string why = "the store is unreachable";
+    for (Duration waited{}; waited < kStreamingPatience; waited += kStreamingPoll) {
+        if (const auto loaded = context.remote.load(); loaded && loaded->view.upgrade) {
+            const auto names = members_not_replicating(loaded->view, *loaded->view.upgrade);
+            if (names.empty()) return {};
+            why = "replication is not running on " + join(names, ", ");
+        }
+        if (context.remote.interrupts() > 0) break;
+        context.remote.sleep(kStreamingPoll);
+    }
+    return fail(
+        fmt::format("the cluster was upgraded to PostgreSQL {}, but {}; see `pgherd ctl status`", to, why));
+}
+
 Status upgrade_major(Context& context, const ClusterView& view, const UpgradeOptions& options) {
     const auto to = parse_int(options.to);
     if (!to) return invalid(fmt::format("--to takes a major version such as 18, not \"{}\"", options.to));
@@ -57,10 +89,11 @@ Status upgrade_major(Context& context, const ClusterView& view, const UpgradeOpt
     context.remote.catch_interrupts();
     PGHERD_CHECK(follow_upgrade(context, view,
                                 view.upgrade.transform([](const auto& former) { return former.began; })));
-    if (!options.check)
-        context.say(
-            "Statistics, extension updates and a full backup follow. `pgherd ctl status` shows their "
-            "progress.");
+    if (options.check) return {};
+    PGHERD_CHECK(await_replication(context, *to));
+    context.say(
+        "Statistics, extension updates and a full backup follow. `pgherd ctl status` shows their "
+        "progress.");
     return {};
 }
 

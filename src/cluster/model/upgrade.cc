@@ -30,15 +30,18 @@ std::string describe(const UpgradeRecord& upgrade) {
     const auto step = [&](std::string_view what) {
         return fmt::format("{} is at step {} of 6: {}.", name, std::to_underlying(upgrade.phase) + 1, what);
     };
+    const std::string remarks = upgrade.why.empty() ? "" : " " + upgrade.why;
     switch (upgrade.phase) {
         case UpgradePhase::rehearse: return step("each member rehearses it while the cluster stays online");
         case UpgradePhase::stop: return step(fmt::format("clients are paused, and {} shuts down", leader));
-        case UpgradePhase::convert: return step(fmt::format("pg_upgrade runs on {}", leader));
+        // Whoever polls an upgrade sees this phase, because it lasts for seconds.
+        case UpgradePhase::convert: return step(fmt::format("pg_upgrade runs on {}", leader)) + remarks;
         case UpgradePhase::copy: return step("the standbys fetch the new catalogs");
         case UpgradePhase::switch_over: return step(fmt::format("{} starts the new version", leader));
         case UpgradePhase::open: return step("the standbys start the new version");
-        case UpgradePhase::done: return name + " is complete.";
-        case UpgradePhase::checked: return name + " has passed its rehearsal. Nothing was changed.";
+        case UpgradePhase::done:
+            return name + (remarks.empty() ? " is complete." : " has ended with a warning." + remarks);
+        case UpgradePhase::checked: return name + " has passed its rehearsal. Nothing was changed." + remarks;
         case UpgradePhase::failed:
             return fmt::format("{} was aborted, and the cluster stays on {}. {}", name, upgrade.from,
                                upgrade.why);

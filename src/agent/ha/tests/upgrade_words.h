@@ -24,31 +24,34 @@ inline void set_upgrade(World& w, const std::vector<std::string>& words) {
         upgrade.former_system_ids = {SystemId(1)};
     w.seen.rehearsal = Rehearsal{.began = kUpgradeBegan, .over = true};
     w.memory.upgrade = {.began = kUpgradeBegan, .phase = *phase, .phase_since = at(99)};
-    Words({{"leader", [&](auto& v) { upgrade.leader = MemberName(v); }},
-           {"standbys", [&](auto& v) { upgrade.standbys = names(v); }},
-           {"check", [&](auto&) { upgrade.check_only = true; }},
-           {"former_id", [&](auto& v) { upgrade.former_system_ids = {SystemId(std::stoull(v))}; }},
-           {"since", [&](auto& v) { w.memory.upgrade.phase_since = instant(v); }},
-           {"failure", [&](auto&) { w.memory.upgrade.failure = "It has failed."; }},
-           {"unrehearsed", [&](auto&) { w.seen.rehearsal.reset(); }},
-           {"rehearsing", [&](auto&) { w.seen.rehearsal = Rehearsal{.began = kUpgradeBegan}; }},
-           {"refused", [&](auto&) { w.seen.rehearsal = Rehearsal{kUpgradeBegan, true, "It was refused."}; }}})
+    Words(
+        {{"leader", [&](auto& v) { upgrade.leader = MemberName(v); }},
+         {"standbys", [&](auto& v) { upgrade.standbys = names(v); }},
+         {"check", [&](auto&) { upgrade.check_only = true; }},
+         {"former_id", [&](auto& v) { upgrade.former_system_ids = {SystemId(std::stoull(v))}; }},
+         {"since", [&](auto& v) { w.memory.upgrade.phase_since = instant(v); }},
+         {"failure", [&](auto&) { w.memory.upgrade.failure = "It has failed."; }},
+         {"unrehearsed", [&](auto&) { w.seen.rehearsal.reset(); }},
+         {"rehearsing", [&](auto&) { w.seen.rehearsal = Rehearsal{.began = kUpgradeBegan}; }},
+         {"remarks", [&](auto&) { w.seen.rehearsal = Rehearsal{kUpgradeBegan, true, "", "It takes long."}; }},
+         {"refused", [&](auto&) { w.seen.rehearsal = Rehearsal{kUpgradeBegan, true, "It was refused."}; }}})
         .apply({words.begin() + 1, words.end()});
 }
 
 // What the other members say of the upgrade.
 inline void set_reports(World& w, const std::vector<std::string>& words) {
     using State = UpgradeReport::State;
-    const auto report = [&](State state, WallTime began = kUpgradeBegan) {
-        return [&w, state, began](const std::string& members) {
+    const auto report = [&](State state, WallTime began = kUpgradeBegan, const char* why = "") {
+        return [&w, state, began, why](const std::string& members) {
             for (const MemberName& name : names(members))
-                w.view.members.at(name).upgrade = {.began = began, .state = state, .why = "It was refused."};
+                w.view.members.at(name).upgrade = {.began = began, .state = state, .why = why};
         };
     };
     Words({{"rehearsing", report(State::rehearsing)},
            {"rehearsed", report(State::rehearsed)},
            {"ready", report(State::ready)},
-           {"failed", report(State::failed)},
+           {"remarked", report(State::rehearsed, kUpgradeBegan, "It lags.")},
+           {"failed", report(State::failed, kUpgradeBegan, "It was refused.")},
            {"ready_before", report(State::ready, WallTime{})}})  // in an earlier attempt
         .apply(words);
 }
