@@ -45,7 +45,8 @@ struct UpgradeRecord {
     SystemId system_id;  // from `copy` on: of the upgraded data
     // Those that the cluster had before its upgrades. Each attempt takes them over from the one before.
     std::vector<SystemId> former_system_ids;
-    std::string why;  // it has failed
+    // Why it has failed. In `done`: what was amiss at the end. Otherwise: the remarks of the rehearsal.
+    std::string why;
     Revision modified;
 
     bool was_upgraded_from(SystemId id) const { return std::ranges::count(former_system_ids, id) > 0; }
@@ -62,7 +63,7 @@ struct UpgradeReport {
     enum class State : std::uint8_t { rehearsing, rehearsed, ready, failed };
     WallTime began;
     State state = State::rehearsing;
-    std::string why;  // it has failed
+    std::string why;  // it has failed; in `rehearsed`: the remarks of the rehearsal
 };
 
 // What a member does to its files.
