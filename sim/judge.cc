@@ -195,13 +195,6 @@ bool Judge::forgotten(const Server& server) const {
     return store_lost_ || std::ranges::count(upgrade_->former_system_ids, disk.system_id) == 0;
 }
 
-bool Judge::stranded(const Server& server) const {
-    const auto leader = upgrade_ ? member_number(upgrade_->leader.text()) : std::nullopt;
-    if (!store_lost_ || !leader || server.process() != Server::Process::running) return false;
-    return server.disk().major > major_ &&
-           servers_[static_cast<std::size_t>(*leader)]->disk().major == major_;
-}
-
 void Judge::deposed(int member) {
     const Instant now = deposed_[member] = clock_.now();
     clock_.after(ttl_ + seconds(1), [this, member, now] {

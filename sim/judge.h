@@ -78,8 +78,6 @@ class Judge final : public Witness {
     bool switching() const { return upgrading() && upgrade_->phase >= UpgradePhase::switch_over; }
     // It has missed an upgrade, and the store has lost the record that says so.
     bool forgotten(const Server& server) const;
-    // It runs the new version, and the loss of the store has sent the leader back to the former one.
-    bool stranded(const Server& server) const;
     bool paused() const;
     // Also by a configuration that a restored store has brought back.
     bool store_says_paused() const { return store_says_paused_; }

@@ -101,7 +101,7 @@ void StoreLosses::strike(Dice& dice) {
 // A recalled member that has lost its data cannot tell what it knew.
 void StoreLosses::answer_calls(Faults& faults) {
     for (const auto& member : cluster_.members)
-        if (cluster_.judge.forgotten(member->server()) || cluster_.judge.stranded(member->server()))
+        if (cluster_.judge.forgotten(member->server()))
             member->change_disk([](Server& server) { server.repair_disk(); });
     const Instant now = cluster_.world.clock.now();
     if (!cluster_.judge.store_is_lost() || now < answered_ + seconds(30)) return;

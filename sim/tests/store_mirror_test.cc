@@ -108,6 +108,35 @@ TEST_F(Mirrored, UpgradedDataInAnEmptyStoreIsANewCluster) {
     EXPECT_TRUE(store.written.empty());
 }
 
+TEST_F(Mirrored, DataThatPgherdHasUpgradedRecallsTheSynchronousStandbys) {
+    store.show(101, 1, {});
+    trust.step(SystemId(8), SystemId(7));
+    EXPECT_TRUE(trust.doubt());
+    EXPECT_EQ(mirror.view()->initialize, SystemId(8));
+    EXPECT_EQ(mirror.view()->sync.standbys, std::vector{MemberName("b")});
+}
+
+TEST_F(Mirrored, UpgradedDataOverrulesTheMarkOfOldData) {
+    store.show(101, 101, {{"era", R"({"era":1,"lost":true,"system_id":"7"})"}});
+    trust.step(SystemId(8), SystemId(7));
+    EXPECT_TRUE(trust.doubt());
+    EXPECT_EQ(store.written, std::vector<std::string>{"era"});
+}
+
+TEST_F(Mirrored, TheUpgradeRecordIsKeptWithoutItsSecretAndWrittenAgain) {
+    Texts records = known;
+    records["upgrade"] =
+        R"({"began":"2026-01-01T00:00:00+00:00","phase":"done","secret":"sesame","former_system_ids":["6"]})";
+    store.show(101, 90, records);
+    trust.step(SystemId(7));
+    EXPECT_FALSE(kept.text().contains("sesame"));
+    const agent::KeptRecollection reread(kept.text(), {});
+    EXPECT_TRUE(reread.upgrade().value_or(UpgradeRecord{}).was_upgraded_from(SystemId(6)));
+    store.show(110, 110, {{"era", R"({"era":1,"lost":true,"system_id":"7"})"}, {"config", "{}"}});
+    trust.put_right("{}", {});
+    EXPECT_EQ(store.written, std::vector<std::string>{"upgrade"});
+}
+
 TEST_F(Mirrored, ACopyOfTheDiskRecallsNothingInAnotherCluster) {
     config.scope = "copy-of-shop";
     EXPECT_TRUE(trust.own().empty());

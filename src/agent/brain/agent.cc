@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "agent/brain/upgrade_recollection.h"
 #include "agent/ha/failsafe.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/json/fields.h"
@@ -91,7 +92,8 @@ void Agent::tick() {
 // that is an event with a round of its own: a failover is some five rounds of the members that take part.
 void Agent::step() {
     // See: everything that a decision may depend on comes into one value, state_.seen.
-    if (instance_.observed()) trust_.step(data_system_id(instance_.state()));
+    if (instance_.observed())
+        trust_.step(data_system_id(instance_.state()), superseded_system_id(instance_.state()));
     apply_config();
     requests_.step();
     observe();

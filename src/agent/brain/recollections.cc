@@ -6,9 +6,11 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/recollection.h"
+#include "cluster/patroni/record_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/hash.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 
 namespace pgherd::agent {
 
@@ -123,11 +125,26 @@ KeptRecollection::KeptRecollection(std::string earlier, std::function<void(const
     : text_(std::move(earlier)), keep_(std::move(keep)) {
     const auto object = parse_json_object(text_);
     value_ = object ? parse_recollection(*object) : parse_names(text_);
+    if (auto upgrade = parse_upgrade(object ? text_in(*object, "upgrade") : ""))
+        upgrade_ = std::move(*upgrade);
 }
 
 void KeptRecollection::set(Recollection value) {
     value_ = std::move(value);
-    const std::string text = to_text(write_recollection(value_)) + "\n";
+    save();
+}
+
+void KeptRecollection::set_upgrade(std::optional<UpgradeRecord> upgrade) {
+    if (upgrade) upgrade->secret.clear();
+    if (upgrade.transform(write_upgrade) == upgrade_.transform(write_upgrade)) return;
+    upgrade_ = std::move(upgrade);
+    save();
+}
+
+void KeptRecollection::save() {
+    JsonObject fields = write_recollection(value_);
+    if (upgrade_) fields["upgrade"] = write_upgrade(*upgrade_);
+    const std::string text = to_text(fields) + "\n";
     if (std::exchange(text_, text) != text) keep_(text_);
 }
 

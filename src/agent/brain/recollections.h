@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "cluster/model/cluster.h"
@@ -28,9 +29,15 @@ class KeptRecollection {
     const Recollection& value() const { return value_; }
     const std::string& text() const { return text_; }
     void set(Recollection value);
+    // The record `upgrade` without its secret. It is kept in the same file, but not shown to other members.
+    const std::optional<UpgradeRecord>& upgrade() const { return upgrade_; }
+    void set_upgrade(std::optional<UpgradeRecord> upgrade);
 
   private:
+    void save();
+
     Recollection value_;
+    std::optional<UpgradeRecord> upgrade_;
     std::string text_;
     std::function<void(const std::string&)> keep_;
 };

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "agent/brain/upgrade_recollection.h"
+#include "cluster/patroni/record_upgrade.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -30,7 +32,7 @@ StoreTrust::StoreTrust(const AgentConfig& config, KeptRecollection& kept, StoreM
 
 // --- what is known
 
-// Data with another identifier in an empty store is a new cluster, as after pg_upgrade.
+// Data with another identifier in an empty store is a new cluster, as after a manual pg_upgrade.
 SystemId StoreTrust::system_id() const {
     if (stored_ && stored_->initialize) return *stored_->initialize;
     if (data_) return *data_;
@@ -41,7 +43,8 @@ SystemId StoreTrust::system_id() const {
 // address.
 const Recollection& StoreTrust::own() const {
     static const Recollection nothing;
-    const Recollection& kept = kept_.value();
+    const Recollection& kept =
+        !upgraded_.empty() && upgraded_.system_id == system_id() ? upgraded_ : kept_.value();
     const auto self = kept.members.find(config_.name);
     const auto is_at = [&](bool encrypted) {
         return self != kept.members.end() && self->second == config_.restapi.url(encrypted);
@@ -120,6 +123,9 @@ void StoreTrust::judge(std::int64_t era_before, bool new_history) {
     const auto lost_in = [&](std::int64_t number) { lost_in_ = std::max(lost_in_.value_or(0), number); };
     if (new_history || era < era_before) lost_in(era_before);
     if (marked() ? era <= known.era : outdates(known, *stored_)) lost_in(known.era);
+    // A member that still has the data from before an upgrade may have marked the store first.
+    if (stored_->era.lost && !stored_->initialize && stored_->era.system_id.value() < known.system_id.value())
+        lost_in(era);
     if (known.empty() || (lost_in_ && era > *lost_in_) || led_by_another_program()) lost_in_.reset();
 }
 
@@ -147,15 +153,27 @@ StoreTrust::View StoreTrust::without_old_records() const {
     return view;
 }
 
-void StoreTrust::step(std::optional<SystemId> data) {
-    if (std::exchange(data_, data) != data) mirror_.vet_again();
+void StoreTrust::step(std::optional<SystemId> data, std::optional<SystemId> superseded) {
+    upgraded_ =
+        data && superseded == kept_.value().system_id ? after_upgrade(kept_.value(), *data) : Recollection{};
+    const bool other_data = std::exchange(data_, data) != data;
+    if (std::exchange(superseded_, superseded) != superseded || other_data) mirror_.vet_again();
     if (!stored_) return;
     check_rumour();
     if (doubted_since_) return sweep();
-    if (marked()) end_doubt();
+    if (marked()) return end_doubt();
+    recall_store();
+}
+
+void StoreTrust::recall_store() {
+    // During an upgrade the store and the data have different identifiers for a moment.
+    if (stored_->upgrade && !own().empty()) kept_.set_upgrade(stored_->upgrade);
     const bool ours = stored_->initialize && stored_->config && (!data_ || data_ == stored_->initialize);
-    if (!ours || marked() || (stored_->unlocked() && is_newcomer())) return;
-    if (std::exchange(recalled_, stored_) != stored_) kept_.set(recall(own(), *stored_, config_.scope));
+    if (!ours || (stored_->unlocked() && is_newcomer())) return;
+    if (std::exchange(recalled_, stored_) == stored_) return;
+    kept_.set(recall(own(), *stored_, config_.scope));
+    kept_.set_upgrade(stored_->upgrade);
+    upgraded_ = {};
 }
 
 // --- other members
@@ -205,6 +223,14 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
     return false;
 }
 
+// Without that record, a member that has missed an upgrade could not tell that its data was this cluster's.
+bool StoreTrust::has_upgrade_record() {
+    const auto& upgrade = kept_.upgrade();
+    if (!upgrade || own().empty() || mirror_.record("upgrade") != nullptr) return true;
+    replace("upgrade", write_upgrade(after_loss(*upgrade, system_id(), superseded_)));
+    return false;
+}
+
 void StoreTrust::put_right(const std::string& config, const ha::PutStoreRight& how) {
     const View view = mirror_.view();
     if (!doubted_since_ || lost_in_) return;
@@ -215,7 +241,7 @@ void StoreTrust::put_right(const std::string& config, const ha::PutStoreRight& h
     const auto when = [](bool wanted, std::string text) {
         return wanted ? std::optional(std::move(text)) : std::nullopt;
     };
-    if (is_rewritten("initialize", std::to_string(system_id().value())) &&
+    if (has_upgrade_record() && is_rewritten("initialize", std::to_string(system_id().value())) &&
         is_rewritten("timeline", when(claim.timeline.value > 1, write_timeline(claim))) &&
         is_rewritten("sync", when(!sync.empty(), write_sync(sync))))
         end_doubt();

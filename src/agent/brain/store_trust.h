@@ -27,7 +27,8 @@ class StoreTrust {
                std::function<void()> on_break);
 
     // Before each decision. `data`: the cluster that the data directory belongs to, if that is known.
-    void step(std::optional<SystemId> data);
+    // `superseded`: see superseded_system_id().
+    void step(std::optional<SystemId> data, std::optional<SystemId> superseded = std::nullopt);
     // What another member recalls. Gives whether its configuration is newer than the one that is known here.
     bool hear(const Recollection& theirs);
     // Each call makes one write, until the records are as recalled. `config` is used if the store has none.
@@ -54,7 +55,9 @@ class StoreTrust {
     bool is_old(Revision modified) const;
     bool led_by_another_program() const;
     void check_rumour();
+    void recall_store();
     void sweep();
+    bool has_upgrade_record();
     bool is_rewritten(const std::string& key, std::optional<std::string> value);
     void replace(const std::string& key, std::optional<std::string> value);
 
@@ -67,6 +70,8 @@ class StoreTrust {
     View stored_;    // as the store has it
     View recalled_;  // the last one that went into `kept_`
     std::optional<SystemId> data_;
+    std::optional<SystemId> superseded_;
+    Recollection upgraded_;  // `kept_` as it applies to upgraded data, until the store names that data
     Recollection heard_;
     Recollection rumour_;  // heard, but the copy of the store may merely lag
     Instant rumour_since_;

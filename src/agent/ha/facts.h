@@ -184,6 +184,7 @@ struct UpgradeFacts {
     std::string obstacle;                   // why it is to be given up
     bool rehearsal_due = false;
     bool rehearsed = false;
+    std::string remarks;                // for the record, when the rehearsal or the whole upgrade ends
     bool standbys_are_through = false;  // with their part of this phase
     bool has_replayed_all = false;      // this standby has the primary's last checkpoint …
     bool stopped_at_the_end = false;    // … and has stopped there

@@ -177,7 +177,8 @@ struct Asked {
 struct Rehearsal {
     WallTime began;
     bool over = false;
-    std::string refusal;  // empty: none so far
+    std::string refusal;       // empty: none so far
+    std::string remarks = {};  // what the user should know, although the upgrade is possible
 };
 
 struct Observation {

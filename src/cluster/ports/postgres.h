@@ -81,8 +81,10 @@ struct LogicalSlot {
 
 struct UpgradePlan {
     UpgradeRecord upgrade;
-    std::vector<std::string> member_slots;  // physical slots that the agents make again afterwards
+    std::vector<std::string> member_slots;                      // slots that the agents make again afterwards
     std::function<void(std::size_t, Done<std::string>)> fetch;  // asks the leader's upgrade_piece()
+    std::optional<Duration> hold;                               // pooler.hold, if there is a pooler
+    std::function<void(std::string)> remark;  // gets what a rehearsal reports without refusing the upgrade
 };
 
 enum class PostgresEvent {
