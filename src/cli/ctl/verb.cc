@@ -1,8 +1,10 @@
 #include "cli/ctl/verb.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "agent/health/ailment.h"
+#include "cluster/model/apply_delay.h"
 #include "lib/base/text.h"
 
 namespace pgherd::ctl {
@@ -102,7 +104,8 @@ Result<const Member*> one_member(const ClusterView& view, std::optional<RoleFilt
         found = view.member(MemberName(name));
     } else if (auto members = members_with_role(view, role.value_or(RoleFilter::leader)); !members.empty()) {
         found = std::ranges::max(members, {}, [](const Member* member) {
-            return std::pair(member->running(), !health::turns_clients_away(health::ailment_in(*member)));
+            return std::tuple(member->running(), !health::turns_clients_away(health::ailment_in(*member)),
+                              !is_delayed(member->tags));
         });
     }
     if (!found)

@@ -130,6 +130,8 @@ struct PostgresState {
     std::optional<std::uint64_t> room;
     Logins logins = Logins::accepted;
     Troubles troubles;
+    // Which commits a recent rewind has discarded, and where their WAL is, as sentences. Empty: none.
+    std::string discarded_wal;
     // From here on: answers of the running server; absent when it does not answer.
     std::optional<bool> in_recovery;
     Timeline timeline;
@@ -143,6 +145,7 @@ struct PostgresState {
     bool reads_own_wal = false;
     std::optional<WallTime> replayed_timestamp;
     bool replay_paused = false;
+    std::optional<std::string> apply_delay;  // recovery_min_apply_delay: "0", "1h"
     // A standby has more WAL than it has replayed, and replay has stood still for two seconds or more.
     std::optional<ReplayObstacle> replay_held;
     bool in_archive_recovery = false;

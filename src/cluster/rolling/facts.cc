@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/model/apply_delay.h"
 #include "cluster/model/server_version.h"
 
 namespace pgherd::rolling {
@@ -16,6 +17,8 @@ bool is_small(std::optional<std::int64_t> lag) {
 // A standby that has received the WAL can confirm commits, however far its replay is behind.
 bool is_ready(const api::ClusterMember& member) {
     if (member.leads() || member.tags.nostream) return member.runs();
+    // A restarted delayed standby does not stream until its delay is over.
+    if (is_delayed(member.tags) && !member.tags.may_lead() && !member.tags.may_sync()) return member.runs();
     return member.streams() && is_small(member.positions.furthest.lag);
 }
 

@@ -4,6 +4,7 @@
 
 #include <boost/json/array.hpp>
 
+#include "cluster/model/apply_delay.h"
 #include "cluster/patroni/records.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
@@ -15,6 +16,11 @@ namespace {
 bool makes_its_data(MemberState state) {
     return state == MemberState::initdb || state == MemberState::custom_bootstrap ||
            state == MemberState::bootstrap_starting || state == MemberState::creating_replica;
+}
+
+// A delayed standby is ready like any other, so only its label keeps it out of the replicas' Service.
+bool hides_old_data(const Member& member) {
+    return is_delayed(member.tags) && member.tags.noloadbalance;
 }
 
 JsonObject to_json(const KubernetesPort& port) {
@@ -61,7 +67,8 @@ AnnotationChanges role_labels(const KubernetesConfig& config, const std::optiona
         role = parsed->role == Role::standby_leader ? config.standby_leader_label_value
                                                     : config.leader_label_value;
         tmp_role = "primary";
-    } else if (parsed && !leads && parsed->running() && parsed->role == Role::replica) {
+    } else if (parsed && !leads && parsed->running() && parsed->role == Role::replica &&
+               !hides_old_data(*parsed)) {
         role = config.follower_label_value;
         tmp_role = "replica";
     }

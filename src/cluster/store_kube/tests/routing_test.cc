@@ -25,6 +25,16 @@ TEST(Routing, ThePrimaryIsWhoRunsAsOneAndHoldsTheLock) {
     EXPECT_EQ(role_labels({}, "no JSON", true).at("role"), std::nullopt);
 }
 
+TEST(Routing, ADelayedStandbyIsNoReplicaUnlessItIsToGetReaders) {
+    const auto role = [](const std::string& tags) {
+        return role_labels({}, R"({"role":"replica","state":"running","tags":{)" + tags + "}}", false)
+            .at("role");
+    };
+    EXPECT_EQ(role(R"("recovery_min_apply_delay":"1h","noloadbalance":true)"), std::nullopt);
+    EXPECT_EQ(role(R"("recovery_min_apply_delay":"1h")"), "replica");
+    EXPECT_EQ(role(R"("noloadbalance":true)"), "replica");
+}
+
 TEST(Routing, LabelsAreCalledAsConfigured) {
     KubernetesConfig config;
     config.role_label = "spilo-role";
