@@ -135,7 +135,8 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
 // A shutdown that this agent has not seen may be that of a server which was started by hand after a loss of
 // WAL. The standbys would lag behind its position for ever.
 void Agent::publish_final_position() {
-    if (memory_.was_primary) publisher_.publish_final_position(state_.seen.pg.control);
+    if (memory_.was_primary && memory_.wal.trusted())
+        publisher_.publish_final_position(state_.seen.pg.control);
 }
 
 void Agent::release_lock() {

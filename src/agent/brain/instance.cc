@@ -60,6 +60,7 @@ void Instance::observation(Result<PostgresState> result) {
                             result->position == state_.position;
         state_ = std::move(*result);
         if (state_.postmaster != Postmaster::stopped || state_.data != DataDirectory::valid) forget_wal();
+        if (state_.in_recovery && state_.postmaster_start_time != adopted_postmaster_) adopted_wal_.reset();
         // After a restart of the agent, the value that an earlier agent has set is in force.
         if (!sync_names_ && state_.in_recovery) sync_names_ = state_.synchronous_standby_names;
         state_.crashed = state_.crashed || crashed;
@@ -169,6 +170,7 @@ void Instance::hurry_replay() {
 }
 
 void Instance::read_wal(WalPosition acknowledged) {
+    if (state_.primary()) return read_adopted_wal(acknowledged);
     if (reading_wal_ != Reading::no) return;
     reading_wal_ = Reading::under_way;
     postgres_.read_wal(acknowledged, scope_.bind([this](const Result<WalOnDisk>& read) {
@@ -177,6 +179,21 @@ void Instance::read_wal(WalPosition acknowledged) {
         if (std::exchange(reading_wal_, Reading::no) == Reading::under_way)
             stored_wal_ = {.end = wal.end, .read_at = clock_.now(), .rewritten = wal.rewritten};
         changed_();
+    }));
+}
+
+// The end of the WAL is taken from the server, because a checkpoint may remove files while they are read.
+void Instance::read_adopted_wal(WalPosition known) {
+    if (std::exchange(reading_adopted_wal_, true)) return;
+    adopted_postmaster_ = state_.postmaster_start_time;
+    postgres_.read_wal(known, scope_.bind([this, known](const Result<WalOnDisk>& read) {
+        if (!read) log_.warning("wal-unreadable", with_context(read.error(), "cannot check the WAL").message);
+        observe_anew([this, known, wal = read.value_or(WalOnDisk{})] {
+            reading_adopted_wal_ = false;
+            if (!state_.primary() || state_.postmaster_start_time != adopted_postmaster_) return;
+            adopted_wal_ = {.checked = known, .intact = !wal.rewritten && state_.position >= known.lsn};
+            changed_();
+        });
     }));
 }
 

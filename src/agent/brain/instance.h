@@ -39,6 +39,7 @@ class Instance {
     // Sessions wait for the WAL to reach the disk, and between the last two observations nothing has.
     bool wal_stands_still() const { return wal_stands_still_; }
     const std::optional<ha::StoredWal>& stored_wal() const { return stored_wal_; }
+    const std::optional<ha::AdoptedWal>& adopted_wal() const { return adopted_wal_; }
     std::optional<Lsn> sync_noted() const { return sync_noted_; }
     // synchronous_standby_names as last set here. Nothing: the agent has just started and does not know.
     const std::optional<std::string>& sync_names() const { return sync_names_; }
@@ -53,7 +54,7 @@ class Instance {
     void will_start_with(const std::string& sync_names) { sync_names_ = sync_names; }
     void set_sync_names(std::string names);
     void hurry_replay();
-    // Finds stored_wal(), which holds until the next operation or start.
+    // Finds stored_wal(), which holds until the next operation or start; of a running primary, adopted_wal().
     void read_wal(WalPosition acknowledged);
     Postgres::Progress progress_sink();
     Postgres& port() { return postgres_; }
@@ -62,6 +63,7 @@ class Instance {
     void on_event(PostgresEvent event);
     void observation(Result<PostgresState> result);
     void forget_wal();
+    void read_adopted_wal(WalPosition known);
 
     Postgres& postgres_;
     Clock& clock_;
@@ -77,6 +79,9 @@ class Instance {
     bool hurrying_ = false;
     enum class Reading { no, under_way, outdated } reading_wal_ = Reading::no;
     std::optional<ha::StoredWal> stored_wal_;
+    std::optional<ha::AdoptedWal> adopted_wal_;
+    std::optional<WallTime> adopted_postmaster_;  // the start time of the one that this is about
+    bool reading_adopted_wal_ = false;
     std::optional<ha::RunningOperation> running_;
     std::optional<ha::FinishedOperation> finished_;
     std::optional<ha::FinishedOperation> ended_;  // becomes `finished_` with the next observation

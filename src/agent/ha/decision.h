@@ -69,7 +69,8 @@ struct AskUpstream {
     MemberName member;
     bool briefly = false;
 };
-// Finds where the WAL of the stopped instance ends, and whether it has replaced acknowledged WAL.
+// Finds where the WAL of a stopped instance or an adopted primary ends, and whether it has replaced
+// acknowledged WAL.
 struct ReadWal {
     WalPosition acknowledged;
 };

@@ -114,7 +114,8 @@ void derive_synchronous(Facts& f) {
                          .user_names = configured == f.seen.config.parameters.end() ? "" : configured->second,
                          .naming = {f.seen.self.qualifier, &f.view.members}};
     if (f.standby) f.before_promotion = syncrep::before_promotion(input);
-    if (!f.seen.pg.primary()) return;
+    // A primary that may lack commits must not remove the standbys that have them from the set.
+    if (!f.seen.pg.primary() || !f.memory.wal.trusted()) return;
     f.synchronous_step = syncrep::next_step(input);
     f.impersonated = syncrep::impersonated(input);
 }

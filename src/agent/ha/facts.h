@@ -80,6 +80,7 @@ struct RequestFacts {
     bool may_become_possible = false;  // a candidate lacks WAL or does not answer, but the request is new
     std::optional<MemberName> candidate_lives;  // nobody leads: the wanted member is there, wait for it
     bool wants_me = false;                      // nobody leads: this member is wanted
+    bool yields_to_more_wal = false;            // … but by a switchover, which must not lose commits
     bool ignores_lag = false;                   // nobody leads: maximum_lag_on_failover does not count
 };
 
@@ -127,6 +128,9 @@ struct WalFacts {
     WalPosition position;               // of this member
     WalPosition acknowledged;           // according to the store; timeline 0: it does not say
     bool behind_store = false;          // that is beyond `position`
+    // The primary was started outside the agent.
+    std::optional<WalPosition> to_check;  // the end of a record that it must have
+    bool replaced = false;                // it has other WAL there, or none
 };
 
 // The standby here hangs, or its replay does, and only a restart can end that.

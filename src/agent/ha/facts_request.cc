@@ -87,6 +87,18 @@ void judge_candidates(Facts& f) {
     }
 }
 
+// The primary may have died before it has sent everything to the candidate of an asynchronous switchover. The
+// member with more WAL then leads. One that runs Patroni waits for the candidate, which therefore yields only
+// for a moment.
+void prefer_more_wal(Facts& f) {
+    if (f.synchronous || f.standby_cluster || !f.standby) return;
+    RequestFacts& request = f.request;
+    request.yields_to_more_wal = f.now < f.memory.unlocked_since.value_or(f.now) + kBetterPlaced;
+    if (!request.candidate_lives) return;
+    const WalPosition theirs = f.seen.peers.answers.at(*request.candidate_lives).position;
+    if (theirs.lsn.valid() && is_ahead(f.position, theirs)) request.candidate_lives.reset();
+}
+
 // Nobody leads: whether the request is for this member or for another one.
 void judge_turn(Facts& f) {
     RequestFacts& request = f.request;
@@ -107,6 +119,7 @@ void judge_turn(Facts& f) {
     bool chance_is_over = since && f.now >= *since + chance;
     if (!request.due || !f.race.answered || wanted.candidate == f.self() || chance_is_over)
         request.candidate_lives.reset();
+    if (switchover) prefer_more_wal(f);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
+#include "cluster/model/apply_delay.h"
 
 namespace pgherd::ha {
 
@@ -99,7 +100,8 @@ std::set<MemberName> other_copies(const Facts& f) {
 bool is_starting(const Facts& f, const MemberName& name) {
     const Member* member = f.view.member(name);
     if (!member || member->state == MemberState::start_failed) return false;
-    if (member->running()) return answer_of(f, name).reachable;
+    // A restarted delayed standby knows its position only when its delay is over.
+    if (member->running()) return answer_of(f, name).reachable && !waits_out_delay(*member);
     // A primary that has handed over stays down until its successor leads.
     return member->role == Role::replica || member->state == MemberState::starting;
 }
@@ -144,8 +146,8 @@ void compare_with_members(Facts& f, Instant since) {
 
 void judge_stopped_instance(Facts& f) {
     WalFacts& wal = f.wal;
-    wal.incomplete = is_incomplete(f.seen);
-    wal.rewritten = f.seen.stored_wal->rewritten;
+    wal.rewritten = f.seen.stored_wal->rewritten || f.memory.wal.adoption == WalMemory::Adoption::replaced;
+    wal.incomplete = wal.rewritten || is_incomplete(f.seen);
     if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
     if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
     if (!f.rejoin.upstream_known) return;
@@ -153,6 +155,41 @@ void judge_stopped_instance(Facts& f) {
         !f.clean && std::ranges::any_of(f.seen.upstream->switchpoints, [&](const auto& left) {
             return left.first == wal.position.timeline && left.second > wal.position.lsn;
         });
+}
+
+// How far the other members have replayed this primary's timeline. Patroni may publish its leader's timeline.
+WalPosition replayed_by_standbys(const Facts& f) {
+    WalPosition most;
+    for (const auto& [name, member] : f.view.members)
+        if (name != f.self() && member.era && member.replay_lsn && member.timeline == f.position.timeline)
+            most = std::max(most, WalPosition{*member.timeline, *member.replay_lsn});
+    return most;
+}
+
+// An administrator accepts a loss by a failover to this member, or by starting the last copy in a pause.
+bool accepts_the_loss(const Facts& f) {
+    return is_forced_here(f) || (f.paused && replayed_by_standbys(f) < f.seen.adopted_wal->checked);
+}
+
+// A primary that was started by hand has recovered whatever WAL was left, and gone on from there.
+void judge_adopted_primary(Facts& f) {
+    using Adoption = WalMemory::Adoption;
+    Adoption& adoption = f.memory.wal.adoption;
+    const PostgresState& pg = f.seen.pg;
+    if (f.standby || !f.data_valid || (f.down && adoption != Adoption::replaced)) adoption = Adoption::none;
+    if (!pg.primary() || adoption == Adoption::accepted) return;
+    adoption = Adoption::none;
+    if (pg.ours || !f.registered) return;
+    if (!f.seen.adopted_wal) {
+        WalPosition known = replayed_by_standbys(f);
+        if (f.wal.acknowledged.timeline == f.position.timeline) known = std::max(known, f.wal.acknowledged);
+        if (!known.lsn.valid()) return;
+        adoption = Adoption::unchecked;
+        f.wal.to_check = known;
+    } else if (!f.seen.adopted_wal->intact) {
+        f.wal.replaced = !accepts_the_loss(f);
+        adoption = f.wal.replaced ? Adoption::replaced : Adoption::accepted;
+    }
 }
 
 void look_for_proof(Facts& f, Instant since) {
@@ -214,7 +251,11 @@ void derive_wal(Facts& f) {
     compare_with_store(f);
     note_catching_up(f);
     forget_what_is_over(f);
-    if (f.standby_cluster) return;
+    if (f.standby_cluster) {
+        f.memory.wal.adoption = WalMemory::Adoption::none;
+        return;
+    }
+    judge_adopted_primary(f);
     if (f.down && f.seen.stored_wal) judge_stopped_instance(f);
     if (f.standby && (!f.another_leads || f.takeover.misses_leader)) judge_candidate(f);
 }

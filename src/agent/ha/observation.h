@@ -147,6 +147,12 @@ struct StoredWal {
     bool rewritten = false;
 };
 
+// Whether a running primary that somebody else has started has the WAL up to a position of its cluster.
+struct AdoptedWal {
+    WalPosition checked;
+    bool intact = true;
+};
+
 // The configuration of this member.
 struct Self {
     MemberName name;
@@ -231,8 +237,9 @@ struct Observation {
 
     // --- PostgreSQL here
     PostgresState pg;
-    std::optional<StoredWal> stored_wal;  // absent: not read since the last operation
-    bool wal_stands_still = false;        // sessions of the primary wait, and it writes no WAL to its disk
+    std::optional<StoredWal> stored_wal;    // absent: not read since the last operation
+    std::optional<AdoptedWal> adopted_wal;  // absent: not read since this postmaster started
+    bool wal_stands_still = false;          // sessions of the primary wait, and it writes no WAL to its disk
     std::optional<RunningOperation> running;
     std::optional<FinishedOperation> finished;  // the latest one
     // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
@@ -288,6 +295,11 @@ struct WalMemory {
     WalPosition end_on_disk;      // before the latest start
     Revision claim_before_start;  // the disk may have lost a promotion that has used this claim
     bool vouched = false;         // see WalFacts
+    // Of a primary that was started outside the agent. `replaced` outlasts its stop.
+    enum class Adoption { none, unchecked, replaced, accepted };
+    Adoption adoption = Adoption::none;
+
+    bool trusted() const { return adoption == Adoption::none || adoption == Adoption::accepted; }
     bool operator==(const WalMemory&) const = default;
 };
 

@@ -37,14 +37,16 @@ bool full(const Facts& f) {
 
 constexpr Rule kLeader[] = {
     {"primary-lacks-acknowledged-commits",
-     "PostgreSQL was restarted outside the agent, and has less WAL than was acknowledged. It is stopped "
-     "immediately.",
-     "A disk that has lost WAL", false, [](const Facts& f) { return f.primary && f.wal.behind_store; },
+     "PostgreSQL was restarted outside the agent, and lacks WAL that was acknowledged or replicated. It is "
+     "stopped immediately.",
+     "A disk that has lost WAL", false,
+     [](const Facts& f) { return f.primary && (f.wal.behind_store || f.wal.replaced); },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (!f.paused) return act(d, Stop{StopKind::immediate});
          d.text =
-             "This primary has less WAL than was acknowledged. Stop it, or resume the cluster, so that a "
+             "This primary lacks WAL that was acknowledged or replicated. Stop it, or resume the cluster, so "
+             "that a "
              "standby can take over.";
          d.needs_operator = true;
      }},
@@ -293,6 +295,12 @@ constexpr Rule kDuties[] = {
          act(d, std::move(ask));
          act(d, AskUpstream{f.leader, true});
      }},
+
+    {"read-the-wal-of-an-adopted-primary",
+     "This primary was started outside the agent. Its WAL is compared with what the store and the standbys "
+     "know.",
+     "A disk that has lost WAL", false, [](const Facts& f) { return f.wal.to_check && !f.another_leads; },
+     [](const Facts& f, Decision& d) { act(d, ReadWal{*f.wal.to_check}); }},
 
     {"ask-who-would-serve-sooner",
      "The primary has crashed, and a failover would lose no commits. The standbys are asked for their WAL "

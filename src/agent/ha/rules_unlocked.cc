@@ -75,6 +75,24 @@ constexpr Rule kDown[] = {
     {"role-unknown",
      "PostgreSQL is running, but has not yet reported whether it is a primary. The agent waits.", "One cycle",
      false, [](const Facts& f) { return !f.primary && !f.standby; }, nothing},
+
+    {"adopted-primary-waits-for-its-check",
+     "This primary was started outside the agent. It does not take the lock until its WAL has been checked.",
+     "A disk that has lost WAL", false, [](const Facts& f) { return f.wal.to_check.has_value(); }, nothing},
+
+    {"adopted-primary-lacks-commits",
+     "This primary was started outside the agent, after a loss of WAL or pg_resetwal. It does not take the "
+     "lock, and is stopped immediately.",
+     "A disk that has lost WAL", false, [](const Facts& f) { return f.wal.replaced; },
+     [](const Facts& f, Decision& d) {
+         stay_out(f, d);
+         if (!f.paused) return;
+         say(d,
+             "This primary lacks commits that a standby has. Stop it and resume the cluster, so that the "
+             "standby can take over. To accept their loss instead, run pgherd ctl failover --candidate {}.",
+             join_command({f.self().text()}));
+         d.needs_operator = true;
+     }},
 };
 
 constexpr Rule kRace[] = {
@@ -232,7 +250,8 @@ constexpr Rule kRace[] = {
      }},
 
     {"ahead-peer-blocks-promotion", "Another eligible member has more WAL. It takes precedence.",
-     "Who may take the lock", true, [](const Facts& f) { return f.race.ahead && !f.request.wants_me; },
+     "Who may take the lock", true,
+     [](const Facts& f) { return f.race.ahead && (!f.request.wants_me || f.request.yields_to_more_wal); },
      [](const Facts& f, Decision& d) { stay_out_because(f, d, *f.race.ahead, "has more WAL"); }},
 
     {"peer-reads-its-own-wal",

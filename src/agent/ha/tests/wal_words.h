@@ -13,6 +13,19 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
     Words({{"unread", [&](auto&) { w.wal_unread = true; }},
            {"ends", [&](auto& v) { w.seen.stored_wal = {wal(v), at(99)}; }},
            {"rewritten", [&](auto&) { w.seen.stored_wal->rewritten = true; }},
+           {"adopted",
+            [&](auto& v) {
+                w.seen.pg.ours = false;
+                if (!v.empty()) w.seen.adopted_wal = {wal("0/800"), v == "intact"};
+            }},
+           {"was_replaced", [&](auto&) { memory.adoption = WalMemory::Adoption::replaced; }},
+           {"b_replayed",
+            [&](auto& v) {
+                Member& b = w.view.members[MemberName("b")];
+                b.era = 0;
+                b.timeline = wal(v).timeline;
+                b.replay_lsn = wal(v).lsn;
+            }},
            {"needs", [&](auto& v) { w.seen.pg.control->min_recovery_end = lsn(v); }},
            {"restarted",
             [&](auto& v) {

@@ -1,6 +1,7 @@
 // The one list of all words with which a case changes its world. More are in upgrade_words.h and wal_words.h.
 #pragma once
 
+#include "cluster/model/apply_delay.h"
 #include "upgrade_words.h"
 #include "wal_words.h"
 #include "world.h"
@@ -109,6 +110,7 @@ inline void set_member(World& w, std::vector<std::string> words) {
     m.name = name;
     Words({{"nofailover", [&](auto&) { m.tags.nofailover = true; }},
            {"nosync", [&](auto&) { m.tags.nosync = true; }},
+           {"waits_out_delay", [&](auto&) { note_waiting_out_delay(m); }},
            {"clonefrom", [&](auto&) { m.tags.clonefrom = true; }},
            {"nostream", [&](auto&) { m.tags.nostream = true; }},
            {"replicatefrom", [&](auto& v) { m.tags.replicatefrom = MemberName(v); }},

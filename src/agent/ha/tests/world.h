@@ -64,6 +64,7 @@ inline World::World() {
     seen.store_ok = true;
     seen.failsafe_listed = seen.failsafe_list_certain = true;
     seen.pg.data = DataDirectory::valid;
+    seen.pg.ours = true;
     seen.pg.timeline = Timeline{1};
     seen.pg.position = Lsn{0x1000};
     seen.pg.system_id = SystemId(1);
