@@ -49,6 +49,7 @@ constexpr Verb kVerbs[] = {
      [](Director& d, const Names& n) { d.member(n[0]).continue_brain(); }},
     {"pause", 1, Effect::none, [](Director& d, const Names& n) { d.config(n[0], {{"pause", true}}); }},
     {"resume", 1, Effect::none, [](Director& d, const Names& n) { d.config(n[0], {{"pause", nullptr}}); }},
+    {"force-resume", 1, Effect::none, [](Director& d, const Names& n) { d.force_resume(n[0]); }},
     {"synchronous", 2, Effect::none,
      [](Director& d, const Names& n) { d.config(n[0], {{"synchronous_mode", n[1] == "on"}}); }},
     {"promote-cluster", 1, Effect::none,
@@ -229,6 +230,10 @@ void Director::isolate(const Names& names) {
 
 void Director::config(const std::string& at, JsonObject patch) {
     faults_.request(static_cast<int>(index(at)), "PATCH", "/config", patch);
+}
+
+void Director::force_resume(const std::string& at) {
+    faults_.request(static_cast<int>(index(at)), "PATCH", "/config?force", {{"pause", nullptr}});
 }
 
 void Director::remove(const std::string& key) {

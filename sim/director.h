@@ -65,6 +65,7 @@ class Director {
     void heal(const Names& names);
     void isolate(const Names& names);
     void config(const std::string& member, JsonObject patch);
+    void force_resume(const std::string& at);
     void remove(const std::string& key);
     void switchover(const std::string& at);
     void restart(const std::string& at);

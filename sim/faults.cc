@@ -446,7 +446,8 @@ void Faults::request(int target, std::string method, std::string path, const Jso
     if (path == "/reinitialize") cluster_.judge.may_discard(target);
     HttpRequest request;
     request.method = std::move(method);
-    request.path = std::move(path);
+    if (path.ends_with("?force")) request.query.emplace_back("force", "true");
+    request.path = path.substr(0, path.find('?'));
     request.body = to_text(Json(body));
     request.headers["content-length"] = std::to_string(request.body.size());
     request.headers["content-type"] = "application/json";
@@ -494,7 +495,8 @@ void Faults::reinitialize(int i) {
 
 void Faults::pause(int i) {
     request(i, "PATCH", "/config", {{"pause", true}});
-    for_a_while(seconds(20), {}, [this] { request(anybody(), "PATCH", "/config", {{"pause", nullptr}}); });
+    for_a_while(seconds(20), {},
+                [this] { request(anybody(), "PATCH", "/config?force", {{"pause", nullptr}}); });
 }
 
 void Faults::change_sync_mode(int i) {

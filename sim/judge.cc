@@ -346,9 +346,8 @@ void Judge::check_history(const Server& server, std::string_view how) {
 // Without synchronous replication a failover may lose commits that no candidate has. But a candidate that has
 // more, is well and can be asked must not be passed over.
 void Judge::check_choice(const Server& server) {
-    // A candidate that an operator has named goes first, also when the leader has died meanwhile. Patroni
-    // does the same.
-    if (sync_mode_ || promise_ != 0 || paused() || wanted(server)) return;
+    // The candidate of a forced failover goes first.
+    if (sync_mode_ || promise_ != 0 || paused() || (wanted(server) && wanted_by_force_)) return;
     const auto now = clock_.now();
     if (!is_well(server)) return;
     for (const Server* other : servers_) {

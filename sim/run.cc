@@ -301,7 +301,7 @@ void Run::live_on() {
             disks_.answer_calls(faults_);
         }
         if ((judge_.paused() || judge_.store_says_paused()) && (clock_.now() - begin) / seconds(1) % 10 == 9)
-            faults_.request(static_cast<int>(dice_.below(members_.size())), "PATCH", "/config",
+            faults_.request(static_cast<int>(dice_.below(members_.size())), "PATCH", "/config?force",
                             {{"pause", nullptr}});
     }
     if (going()) judge_.check_at_rest(members_[static_cast<std::size_t>(*judge_.leader())]->server());

@@ -1,5 +1,7 @@
 #include "sim/postgres/port.h"
 
+#include <utility>
+
 namespace pgherd::sim {
 
 using std::chrono::microseconds;
@@ -22,6 +24,9 @@ void PostgresPort::observe(Instant deadline, Done<PostgresState> done) {
     Done<PostgresState> tell = [this, done = std::move(done)](Result<PostgresState> state) mutable {
         if (state->writes_no_more() || state->process_crashed || !control_) control_ = state->control;
         state->control = control_;
+        // The real guard keeps its postmaster when only the brain restarts. Here each new agent adopts it.
+        if (!std::exchange(observed_, true)) found_ = state->postmaster_start_time;
+        if (found_ && state->postmaster_start_time == found_) state->ours = false;
         done(std::move(state));
     };
     world_.clock.after(delay, [&server = server_, silent, done = gate_->through(std::move(tell))]() mutable {

@@ -69,6 +69,8 @@ class PostgresPort final : public Postgres {
     Server& server_;
     GatePtr gate_;
     std::optional<ControlData> control_;  // as last read
+    std::optional<WallTime> found_;       // the start time of a postmaster that is older than this agent
+    bool observed_ = false;
 };
 
 }  // namespace pgherd::sim

@@ -121,7 +121,9 @@ def test_a_pause_that_ends_while_the_primary_has_no_agent_makes_no_second_primar
     wait_for("the pause", lambda: all(member.status().get("pause") for member in cluster.members), 30)
     processes.send(leader.guard, signal.SIGTERM)
     assert leader.process.wait(30) == 0
-    standbys[0].request("PATCH", "/config", {"pause": False})
+    wait_for("the end of its lease", lambda: standbys[0].status().get("cluster_unlocked"), 30)
+    assert standbys[0].request("PATCH", "/config", {"pause": False})[0] == 409
+    standbys[0].request("PATCH", "/config?force=true", {"pause": False})
     wait_for("a call for an administrator",
              lambda: all("The cluster was resumed" in member.status().get("needs_operator", "") for member in standbys), 30)
     assert [member.sql("select pg_is_in_recovery()::text") for member in standbys] == ["true", "true"]

@@ -145,7 +145,8 @@ def wait_until_it_refuses_its_wal(cluster):
     wait_for("the refusal to lead", lambda: "Acknowledged commits are missing here" in " ".join(ctl(cluster, "status").stdout.split()))
 
 
-def test_a_primary_that_was_started_by_hand_after_its_loss_does_not_lead_although_its_position_is_higher(cluster):
+@pytest.mark.parametrize("still_running", [False, True])
+def test_a_primary_that_was_started_by_hand_after_its_loss_does_not_lead_although_its_position_is_higher(cluster, still_running):
     old, standbys = cluster.leader(), cluster.standbys()
     lose = commit_one_row(old)
     committed = position(old)
@@ -154,7 +155,8 @@ def test_a_primary_that_was_started_by_hand_after_its_loss_does_not_lead_althoug
     lose(old)
     start_by_hand(old)
     old.sql("select pg_logical_emit_message(false, '', repeat('x', 9000)), pg_switch_wal()")
-    run_by_hand(old, "pg_ctl", "stop")
+    if not still_running:
+        run_by_hand(old, "pg_ctl", "stop")
 
     old.start()
     wait_until_it_refuses_its_wal(cluster)
@@ -181,6 +183,20 @@ def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(clus
     assert cluster.wait_leader() is old
     assert ctl(cluster, "resume", "--wait").returncode == 0
     wait_for("writes", lambda: old.sql("insert into t values (2) returning n") == "2")
+
+
+def test_a_primary_whose_wal_was_reset_in_a_pause_yields_to_its_running_standbys(cluster):
+    old = cluster.leader()
+    commit_one_row(old)
+    assert ctl(cluster, "pause", "--wait").returncode == 0
+    run_by_hand(old, "pg_ctl", "stop", "--mode", "immediate")
+    wait_for("the release of the lock", lambda: old.status().get("cluster_unlocked"))
+    run_by_hand(old, "pg_resetwal", "--force")
+    start_by_hand(old)
+    wait_for("the report", lambda: "lacks commits that a standby has" in ctl(cluster, "status", "--format", "json").stdout)
+    assert "without the leader lock" in ctl(cluster, "resume").stderr
+    assert ctl(cluster, "resume", "--force").returncode == 0
+    assert rows(cluster.wait_leader(other_than=old)) == 1
 
 
 def test_standbys_that_have_lost_a_commit_get_it_from_a_primary_that_may_no_longer_lead(cluster):
@@ -227,6 +243,35 @@ def test_a_former_primary_keeps_a_commit_that_both_standbys_have_lost_until_forc
     assert old.request("POST", "/reinitialize", {})[0] == 503
     assert ctl(cluster, "reinit", old.name, "--force").returncode == 0
     all_have(cluster, 0)
+
+
+def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and_a_deleted_wal_file():
+    def status():
+        return " ".join(row["Text"] for row in json.loads(ctl(cluster, "status", "--format", "json").stdout))
+
+    with contextlib.closing(Cluster(dcs={"postgresql": {"parameters": {"autovacuum": "off"}}})) as cluster:
+        cluster.start()
+        old = cluster.leader()
+        old.sql("create table t (n int)")
+        wait_for_replay(old)
+        for sender in old.sql("select string_agg(pid::text, ' ') from pg_stat_replication").split():
+            processes.send(int(sender), signal.SIGSTOP)
+        for n in range(3):
+            old.sql(f"insert into t values ({n})")
+        with faults.everything_killed(cluster, old):
+            new = cluster.wait_leader(other_than=old)
+        all_have(cluster, 0)
+        wait_for("the report", lambda: "has discarded 3 commits" in status())
+        assert ctl(cluster, "status").returncode == 0
+        assert "Replication was asynchronous" in ctl(cluster, "why").stdout
+        [kept] = pathlib.Path(f"{old.data_dir}.discarded-wal").glob("0*")
+        assert kept.stat().st_size == SEGMENT
+
+        file = new.sql("select pg_walfile_name(pg_current_wal_lsn())")
+        os.unlink(f"{new.data_dir}/pg_wal/{file}")
+        wait_for("the cause", lambda: f"{file} was deleted" in status())
+        new.sql("insert into t values (1)")
+        assert f"{file} was deleted" in status()
 
 
 def test_up_leaves_a_member_with_an_old_snapshot_running_so_that_the_loss_can_be_accepted():

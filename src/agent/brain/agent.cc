@@ -49,6 +49,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     questions_.hear = [this](const Recollection& theirs) { return trust_.hear(theirs); };
     state_.config = std::move(config);
     own_postgres_ = state_.config.postgres;
+    delay_.configure(state_.config.tags);
     state_.started = ports_.clock.now();
     state_.seen.now = state_.started;
     state_.seen.failsafe_unsure_until = state_.started + DynamicConfig{}.ttl;
@@ -143,6 +144,7 @@ void Agent::observe() {
     seen.watchdog_usable = lease_.enforced();
     seen.pg = instance_.state();
     seen.stored_wal = instance_.stored_wal();
+    seen.adopted_wal = instance_.adopted_wal();
     seen.wal_stands_still = instance_.wal_stands_still();
     seen.running = instance_.running();
     seen.finished = instance_.finished();
@@ -160,8 +162,9 @@ void Agent::observe() {
         for (const auto& [name, member] : seen.cluster->members) seen.last_in_store[name] = seen.now;
     seen.peers = questions_.peers();
     seen.upstream = questions_.upstream();
-    observe_self();
     observe_trust();
+    delay_.see(state_);
+    observe_self();
     observe_leader();
     observe_sync_record();
     observe_failsafe();
@@ -294,7 +297,9 @@ void Agent::reload(AgentConfig config) {
     config.namespace_ = state_.config.namespace_;
     state_.config = std::move(config);
     own_postgres_ = state_.config.postgres;
+    delay_.configure(state_.config.tags);
     complete_config();
+    delay_.see(state_);
     configure_postgres();
     reload_.ask();
     changed();

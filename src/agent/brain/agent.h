@@ -12,6 +12,7 @@
 
 #include "agent/brain/callbacks.h"
 #include "agent/brain/commands.h"
+#include "agent/brain/delayed_standby.h"
 #include "agent/brain/events.h"
 #include "agent/brain/instance.h"
 #include "agent/brain/journal.h"
@@ -157,6 +158,7 @@ class Agent {
     Publisher publisher_;
     SlotKeeper slots_;
     TakeoverClock takeover_clock_;
+    DelayedStandby delay_;
     ha::Memory memory_;
     Timer timer_;
     bool step_pending_ = false;

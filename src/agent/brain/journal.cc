@@ -172,6 +172,10 @@ void Journal::decided(const ha::Decision& decision, const AgentState& state) {
         fields["position"] = seen.pg.position.value;
         fields["asked"] = answers_of(seen.peers);
     }
+    if (seen.cluster && seen.cluster->unlocked() && seen.cluster->sync.empty() && seen.pg.standby() &&
+        !state.standby_cluster())
+        fields["asynchronous_lag"] =
+            bytes_between(seen.pg.position, seen.cluster->status.optime.value_or(Lsn{}));
     note(state, story::kDecision, std::move(fields));
 }
 

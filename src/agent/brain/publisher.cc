@@ -6,7 +6,9 @@
 #include <fmt/format.h>
 
 #include "agent/brain/own_health.h"
+#include "agent/health/discarded_wal.h"
 #include "agent/syncrep/syncrep.h"
+#include "cluster/model/apply_delay.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -180,6 +182,8 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     // made one.
     if (member.role == Role::primary && (memory.checkpoint_due || !pg.primary()))
         member.checkpoint_after_promote = false;
+    if (state.waits_out_delay) note_waiting_out_delay(member);
+    health::note_discarded_wal(member, pg.discarded_wal);
     health::note_ailment(member, own_ailment(state, member));
     return member;
 }
@@ -218,7 +222,8 @@ void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slo
     if (leader && leader->name != state.config.name) listed_ = false;
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
     if (!state.leads() || !in_office || state.seen.doubt) return;
-    if (positions_due) publish_status(state, slots);
+    // The position of a primary with other WAL would erase the evidence of what it lacks.
+    if (positions_due && state.decision.memory.wal.trusted()) publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);
     publish_failsafe(state);

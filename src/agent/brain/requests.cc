@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agent/ha/failsafe.h"
+#include "agent/health/risky_steps.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
@@ -173,6 +174,7 @@ std::optional<CommandAnswer> Requests::refuse_restored(const RestartRequest& req
                              Reason::not_leader};
     if (view->claim.member != state_.config.name || view->claim.timeline != request.restored_timeline)
         return CommandAnswer{409, "another timeline was claimed after the restore started"};
+    if (auto why = health::why_not_restore(*view)) return CommandAnswer{409, std::move(*why)};
     return std::nullopt;
 }
 
@@ -180,6 +182,7 @@ void Requests::claim_timeline(Answer answer) {
     auto view = mirror_.view();
     const std::string key(kTimeline);
     if (!view || !state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
+    if (auto why = health::why_not_restore(*view)) return answer({409, std::move(*why)});
     if (mirror_.writing(key)) return answer({409, "another timeline is being claimed"});
     const Timeline claimed = ha::unused_timeline(state_.seen);
     const Record* record = mirror_.record(key);

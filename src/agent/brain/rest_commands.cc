@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "agent/brain/rest_bodies.h"
+#include "agent/health/risky_steps.h"
 #include "cluster/patroni/peer.h"
 #include "lib/base/text.h"
 #include "lib/json/section.h"
@@ -108,6 +109,20 @@ std::expected<std::string, CommandAnswer> read_postgres_version(const Json& valu
     return text;
 }
 
+// `pause` is the new value of that key; null if it is removed.
+std::optional<HttpResponse> refuse_to_resume(const WriteCall& call, const Json* pause) {
+    const AgentState& state = call.state;
+    const bool stays_paused = pause && scalar_bool(*pause).value_or(false);
+    const bool forced = scalar_bool(Json(call.request.parameter("force").value_or(""))).value_or(false);
+    if (!state.paused() || stays_paused || forced || !state.seen.cluster) return std::nullopt;
+    return health::why_not_resume(*state.seen.cluster, state.recalls.leader)
+        .transform([](const std::string& why) {
+            return text_answer(
+                409,
+                fmt::format("cannot resume: {}. To resume anyway, run `pgherd ctl resume --force`", why));
+        });
+}
+
 void hand_over(WriteCall& call, bool failover) {
     with_body(call, false, [&](const JsonObject& body, Reply reply) {
         auto wanted = read_switchover(body, failover, call.state.seen.wall);
@@ -178,18 +193,24 @@ std::expected<RestartRequest, CommandAnswer> read_restart(const JsonObject& body
 
 void patch_config(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
+        if (const Json* pause = body.if_contains("pause"))
+            if (auto refusal = refuse_to_resume(call, pause)) return reply(std::move(*refusal));
         call.commands.patch_config(std::move(body), as_json_answer(std::move(reply)));
     });
 }
 
 void put_config(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
+        if (auto refusal = refuse_to_resume(call, body.if_contains("pause")))
+            return reply(std::move(*refusal));
         call.commands.put_config(std::move(body), as_json_answer(std::move(reply)));
     });
 }
 
 void check_config(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
+        if (auto refusal = refuse_to_resume(call, body.if_contains("pause")))
+            return reply(std::move(*refusal));
         call.commands.check_config(std::move(body), as_answer(std::move(reply)));
     });
 }

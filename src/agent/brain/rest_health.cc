@@ -9,6 +9,7 @@
 #include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
 #include "agent/brain/rest_routes.h"
+#include "cluster/model/apply_delay.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -183,16 +184,17 @@ int readiness_status(const AgentState& state, const HttpRequest& request) {
     // All members are down for a major upgrade, and their poolers must stay in their Service to hold clients.
     if (state.upgrade_holds()) return kYes;
     const bool by_received = request.parameter("mode") == "write";
+    const bool delayed = is_delayed(state.config.tags);
     if (const auto ailment = own_ailment(state);
         turns_clients_away(ailment) && !(by_received && stops_replay(ailment)))
         return kNo;
-    if (!answers(state) || state.published.state != MemberState::running || !state.published.streams())
-        return kNo;
+    if (!answers(state) || state.published.state != MemberState::running) return kNo;
+    if (!state.published.streams()) return state.waits_out_delay ? kYes : kNo;
     bool can_measure = (state.seen.store_ok && state.seen.cluster) ||
                        state.seen.now < state.seen.failsafe_leader_until ||
                        (pg.receiver && pg.receiver->latest_end.valid());
     std::int64_t allowed = lag_parameter(request, state.seen.config.maximum_lag_on_failover);
-    Lsn position = by_received ? std::max(pg.received, pg.replayed) : pg.replayed;
+    Lsn position = by_received || delayed ? std::max(pg.received, pg.replayed) : pg.replayed;
     bool close = allowed < 0 || lag_behind_leader(state, position) <= std::uint64_t(allowed);
     return can_measure && close ? kYes : kNo;
 }

@@ -38,6 +38,7 @@ struct AgentState {
     std::optional<ScheduledRestart> scheduled_restart;
     // This standby is about to restart with copies of logical slots, so no commit shall wait for it.
     bool restarts_for_slots = false;
+    bool waits_out_delay = false;               // see cluster/model/apply_delay.h
     std::vector<std::string> retained_slots;    // slots of members, also of some that are away
     std::vector<std::string> uncopied_slots;    // permanent logical ones that a promotion here would lose
     std::map<std::string, Lsn> failsafe_slots;  // as the leader has last told them without the store

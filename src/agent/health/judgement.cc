@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agent/ha/slots.h"
+#include "cluster/model/apply_delay.h"
 #include "lib/json/fields.h"
 
 namespace pgherd::health {
@@ -154,7 +155,8 @@ class Inspection {
         if (!leader.running() || is_silent(leader.name)) return;
         if (stops_replay(ailment) && config_.standby_cluster)
             problems_.push_back(ailing(Kind::replay, leader.name, ailment));
-        if (leader.role == Role::standby_leader && leader.replication_state.empty())
+        if (leader.role == Role::standby_leader && leader.replication_state.empty() &&
+            !waits_out_delay(leader))
             add(Kind::not_streaming, leader.name,
                 fmt::format("The standby leader {} is not receiving WAL.", leader.name.text()),
                 "Check the source cluster and PostgreSQL's log.");
@@ -185,6 +187,8 @@ class Inspection {
         else if (ailment != Ailment::none)
             problems_.push_back(
                 ailing(stops_replay(ailment) ? Kind::replay : Kind::member_down, member.name, ailment));
+        else if (waits_out_delay(member))
+            return;
         else if (!gets_wal(member))
             add(Kind::not_streaming, member.name,
                 fmt::format("{} is not streaming{}.", name,
@@ -269,7 +273,9 @@ class Inspection {
             nobody("no standby is replicating from it", "Bring a standby back online.");
         else if (!any([](const Member& member) { return member.tags.may_lead(); }))
             nobody("the tags of all its standbys prevent their promotion",
-                   "Remove the nofailover tag from one of them.");
+                   any([](const Member& member) { return is_delayed(member.tags); })
+                       ? "Add a standby without a delay, or set the tag nofailover to false on one of them."
+                       : "Remove the nofailover tag from one of them.");
         else if (is_synchronous(config_)) {
             if (!any([&](const Member& member) { return view_.sync.contains(member.name); }))
                 nobody("no standby is synchronous", "Check their lag and their tags.");

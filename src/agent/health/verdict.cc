@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "agent/health/discarded_wal.h"
+#include "cluster/model/apply_delay.h"
 #include "cluster/model/server_version.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -109,6 +111,11 @@ std::string describe_healthy(const ClusterView& view) {
     std::string text = fmt::format(
         "{} {}, with {} standby{}", view.unlocked() ? "" : view.leader->name.text(),
         standby_cluster ? "is the standby leader" : "accepts writes", standbys, standbys == 1 ? "" : "s");
+    for (const auto& [name, member] : view.members)
+        if (is_delayed(member.tags) && (standby_cluster || !view.led_by(name)))
+            text +=
+                fmt::format(". {} is delayed by {}{}", name.text(), text_in(member.tags.all, kApplyDelay),
+                            waits_out_delay(member) ? ", and will stream once it has replayed its WAL" : "");
     if (view.upgrade && !view.upgrade->check_only) text += ". " + describe(*view.upgrade);
     return text;
 }
@@ -154,8 +161,10 @@ std::vector<Check> check_cluster(const ClusterView& view, const ClusterAnswers& 
         if (whole || answers.contains(problem.member))
             add(problem.member, Level::failed, std::move(problem.text), std::move(problem.hint));
     if (whole && checks.empty()) add({}, Level::ok, describe_healthy(view), "");
-    for (const auto& [name, member] : answers)
+    for (const auto& [name, member] : answers) {
+        if (auto discarded = check_discarded_wal(view, name)) checks.push_back(std::move(*discarded));
         std::ranges::move(check_member(name.text(), member, needed), std::back_inserter(checks));
+    }
     return checks;
 }
 

@@ -17,6 +17,7 @@ Status ask_a_member(Context& context, const ClusterView& view, const JsonObject&
         if (answer && answer->status == 200) return {};
         if (answer && answer->status == 400)
             return fail(ErrorCode::invalid, "nothing was changed: " + answer->body);
+        if (answer && answer->status == 409) return fail("nothing was changed: " + answer->body);
     }
     context.terminal.complain(
         "No member could validate the PostgreSQL parameters; any that PostgreSQL rejects will be ignored and "
@@ -30,14 +31,15 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
         return fail(ErrorCode::invalid,
                     "the new configuration is invalid, nothing was changed: " + why.message);
     };
-    if (auto understood = parse_dynamic_config(wanted); !understood) return refused(understood.error());
-    if (auto understood = check_new_care(wanted, live.document); !understood)
-        return refused(understood.error());
+    const auto understood = parse_dynamic_config(wanted);
+    if (!understood) return refused(understood.error());
+    if (auto care = check_new_care(wanted, live.document); !care) return refused(care.error());
     const auto postgresql = [](const JsonObject& document) {
         const Json* found = document.if_contains("postgresql");
         return found ? *found : Json();
     };
-    if (postgresql(live.document) == postgresql(wanted)) return {};
+    const bool resumes = live.view.config && live.view.config->pause && !understood->pause;
+    if (!resumes && postgresql(live.document) == postgresql(wanted)) return {};
     return ask_a_member(context, live.view, wanted);
 }
 

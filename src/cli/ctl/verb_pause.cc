@@ -8,6 +8,11 @@ namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(500);
 
+struct PauseOptions {
+    bool wait = false;
+    bool force = false;
+};
+
 std::vector<std::string> not_yet(const ClusterView& view, bool pause) {
     std::vector<std::string> names;
     for (const auto& [name, member] : view.members)
@@ -28,23 +33,24 @@ Status wait_for_all(Context& context, bool pause, Duration loop_wait) {
         fmt::format("{} did not acknowledge the change within {}", join(missing, ", "), to_text(loop_wait)));
 }
 
-Status toggle(Context& context, bool pause, bool wait) {
+Status toggle(Context& context, bool pause, const PauseOptions& options) {
     PGHERD_TRY(auto loaded, context.remote.load());
     bool paused = loaded.view.config && loaded.view.config->pause;
     if (paused == pause) return fail(pause ? "the cluster is already paused" : "the cluster is not paused");
     Duration loop_wait =
         loaded.view.config ? loaded.view.config->loop_wait : Duration(std::chrono::seconds(10));
     for (const Member* member : leader_first(loaded.view)) {
-        auto answer = context.remote.call(
-            *member, {"PATCH", "config", pause ? R"({"pause":true})" : R"({"pause":null})"});
+        auto answer = context.remote.call(*member, {"PATCH", options.force ? "config?force=true" : "config",
+                                                    pause ? R"({"pause":true})" : R"({"pause":null})"});
         if (!answer) {
             context.terminal.complain(answer.error().message);
             continue;
         }
+        if (answer->status == 409) return fail(answer->body);
         if (answer->status != 200)
             return fail(fmt::format("{} cluster management status code={}, ({})", pause ? "pause" : "resume",
                                     answer->status, answer->body));
-        if (wait) PGHERD_CHECK(wait_for_all(context, pause, loop_wait));
+        if (options.wait) PGHERD_CHECK(wait_for_all(context, pause, loop_wait));
         context.say("Success: cluster management is {}", pause ? "paused" : "resumed");
         return {};
     }
@@ -52,11 +58,14 @@ Status toggle(Context& context, bool pause, bool wait) {
 }
 
 void add(CommandLine& line, const std::string& name, const std::string& about, bool pause) {
-    auto wait = std::make_shared<bool>(false);
+    auto options = std::make_shared<PauseOptions>();
     VerbLine verb = line.verb(name, about);
-    verb.flag("--wait", *wait, "Wait until every member has seen the change");
+    verb.flag("--wait", options->wait, "Wait until every member has seen the change");
+    if (!pause)
+        verb.flag("--force", options->force,
+                  "Resume even if a primary may be running without the leader lock");
     verb.examples(fmt::format("  pgherd ctl {} --wait\n", name));
-    verb.runs([wait, pause](Context& context) { return toggle(context, pause, *wait); });
+    verb.runs([options, pause](Context& context) { return toggle(context, pause, *options); });
 }
 
 }  // namespace

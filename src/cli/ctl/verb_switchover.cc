@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "agent/health/judgement.h"
+#include "agent/health/risky_steps.h"
 #include "cli/ctl/verb.h"
+#include "cluster/model/apply_delay.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
@@ -45,6 +47,11 @@ Status complete(Context& context, const ClusterView& view, SwitchoverOptions& op
             return fail(fmt::format("\"{}\" is not the leader of the cluster; the leader is \"{}\"",
                                     options.leader, leader));
     }
+    if (const Member* named = view.member(MemberName(options.candidate));
+        named && is_delayed(named->tags) && !named->tags.may_lead())
+        return fail(fmt::format(
+            "\"{}\" is a delayed standby; to promote it, set its tag nofailover to false and reload it",
+            options.candidate));
     if (eligible.empty())
         return fail(fmt::format("no candidate to {} to: all other members are missing or tagged nofailover",
                                 options.action()));
@@ -194,6 +201,10 @@ Status change_leader(Context& context, SwitchoverOptions options) {
     PGHERD_TRY(auto at, parse_scheduled(options.scheduled));
     if (at && loaded.view.config && loaded.view.config->pause)
         return fail("a switchover cannot be scheduled while the cluster is paused");
+    if (const Member* candidate = loaded.view.member(MemberName(options.candidate));
+        options.failover && candidate)
+        for (const std::string& risk : health::failover_risks(loaded.view, *candidate))
+            context.terminal.complain("Warning: " + risk);
     PGHERD_CHECK(ask_whether(context, loaded.view, options, at));
     auto performed = perform(context, loaded, options, at);
     if (auto after = context.remote.load()) show_list(context, after->view);

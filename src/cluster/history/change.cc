@@ -242,6 +242,17 @@ std::vector<Answer> answers(const Window& window, std::string_view cause) {
     return all;
 }
 
+// The former primary publishes its position only every few seconds, so the amount is a lower bound.
+std::string asynchronous_loss(const Window& window, std::string_view cause) {
+    const Note* race = window.first(kDecision, window.now.member, window.since, [](const Note& note) {
+        return text_in(note.fields, "rule") == "take-the-lock" && note.fields.contains("asynchronous_lag");
+    });
+    if (!race || window.from.empty() || window.from == window.now.member || is_planned(cause)) return {};
+    const std::int64_t lag = number_in(race->fields, "asynchronous_lag");
+    return fmt::format(" Replication was asynchronous, so any commits that {} had not received are lost{}.",
+                       window.now.member, lag > 0 ? fmt::format(" (at least {} bytes of WAL)", lag) : "");
+}
+
 Change change(const Window& window) {
     Evidence evidence = gather(window);
     auto [cause, text] = find_cause(evidence);
@@ -252,8 +263,8 @@ Change change(const Window& window) {
         change.phases = phases(window, end, cause);
         change.asked = answers(window, cause);
     }
+    change.text = text + asynchronous_loss(window, cause);
     change.cause = std::move(cause);
-    change.text = std::move(text);
     for (const Note& note : window.notes)
         if (note.time > window.since && note.time <= window.now.time) change.notes.push_back(note);
     return change;

@@ -193,5 +193,23 @@ TEST(RestCommands, ACandidateIsToldApartFromOthersWhoAsk) {
     EXPECT_EQ(api.commands.calls, std::vector<std::string>{"asked by a candidate"});
 }
 
+TEST(RestCommands, APauseEndsOnlyByForceWhileTheLastLeaderIsMissing) {
+    Api api(replica());
+    ClusterView view = three_members();
+    view.leader.reset();
+    view.members.erase(MemberName("c1"));
+    show(api.state, view);
+    api.state.recalls.leader = MemberName("c1");
+    api.state.seen.config.pause = true;
+    EXPECT_EQ(api.ask("PATCH", "/config", R"({"pause":null})").status, 409);
+    EXPECT_EQ(api.ask("PATCH", "/config", R"({"pause":false})").status, 409);
+    EXPECT_EQ(api.ask("PUT", "/config", R"({"ttl":30})").status, 409);
+    EXPECT_EQ(api.ask("POST", "/config/check", R"({"ttl":30})").status, 409);
+    EXPECT_TRUE(api.commands.calls.empty());
+    EXPECT_EQ(api.ask("PATCH", "/config", R"({"ttl":30})").status, 200);
+    EXPECT_EQ(api.ask("PUT", "/config", R"({"pause":true})").status, 200);
+    EXPECT_EQ(api.ask("PATCH", "/config?force=true", R"({"pause":null})").status, 200);
+}
+
 }  // namespace
 }  // namespace pgherd::agent

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "cluster/model/apply_delay.h"
 #include "lib/base/text.h"
 
 namespace pgherd::health {
@@ -72,6 +73,12 @@ struct Case {
 // clang-format off
 const Case kCases[] = {
     {"all is well", [](World&) {}, ""},
+    {"a delayed standby replays its WAL before it follows a new leader",
+     [](World& w) {
+         w.member("b").replication_state = "";
+         w.member("b").timeline = Timeline{1};
+         note_waiting_out_delay(w.member("b"));
+     }, ""},
     {"all say that all is well",
      [](World& w) { w.says("a", kPrimary + kTwoSenders); w.says("b", kStandby); w.says("c-1", kStandby); }, ""},
 

@@ -277,6 +277,19 @@ TEST_F(Verbs, FailoverWithoutALeaderAsksTheCandidate) {
     };
     EXPECT_EQ(run({"failover", "--force", "--candidate", "b"}), 0) << terminal.complaints;
     EXPECT_EQ(remote.calls, (std::vector<std::string>{R"(b: POST failover {"candidate":"b"})"}));
+    EXPECT_TRUE(terminal.complaints.starts_with("Warning: Replication is asynchronous"))
+        << terminal.complaints;
+}
+
+TEST_F(Verbs, ResumeShowsARefusalAndPassesForceOn) {
+    fill(remote, {.pause = true});
+    remote.answer = [](const Member&, const api::Request& call) {
+        return call.path == "config?force=true" ? answer(200, "{}") : answer(409, "cannot resume");
+    };
+    EXPECT_EQ(run({"resume"}), 1);
+    EXPECT_EQ(terminal.complaints, "cannot resume\n");
+    EXPECT_EQ(run({"edit-config", "-s", "pause=false", "--force"}), 1);
+    EXPECT_EQ(run({"resume", "--force"}), 0);
 }
 
 TEST_F(Verbs, RestartSaysForEachMemberHowItWentAndFailsIfOneDid) {

@@ -178,5 +178,13 @@ TEST(Story, LeavesOutLinesThatWereCutOff) {
     EXPECT_EQ(read_notes("{\"time\":\"2026-01-01T00:00:01Z\",\"mem\n{}\n\nx").size(), 0u);
 }
 
+TEST(Story, SaysWhatAnAsynchronousFailoverHasLost) {
+    std::vector<Note> all = notes(fmt::format("{}\n{}", kBegin, kTakeover));
+    EXPECT_FALSE(tell(all).back().text.contains("asynchronous"));
+    for (Note& note : all)
+        if (text_in(note.fields, "rule") == "take-the-lock") note.fields["asynchronous_lag"] = 800;
+    EXPECT_TRUE(tell(all).back().text.ends_with("b had not received are lost (at least 800 bytes of WAL)."));
+}
+
 }  // namespace
 }  // namespace pgherd::story
