@@ -127,7 +127,7 @@ spec:
   - name: pgherd-replication
     rules:
     - alert: PgherdStandbyDoesNotFollow
-      expr: patroni_replica == 1 and patroni_postgres_running == 1 and patroni_postgres_streaming == 0 and patroni_postgres_in_archive_recovery == 0
+      expr: patroni_replica == 1 and patroni_postgres_running == 1 and patroni_postgres_streaming == 0 and patroni_postgres_in_archive_recovery == 0 unless pgherd_apply_delay_seconds > 0
       for: 2m
       labels:
         severity: warning
@@ -141,14 +141,14 @@ spec:
       annotations:
         summary: A standby of {{ $labels.scope }} is not replaying the WAL that it has received.
     - alert: PgherdStandbyLagsBytes
-      expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () (patroni_xlog_replayed_location and patroni_replica == 1) > 256 * 1024 ^ 2
+      expr: max by (scope) (patroni_xlog_location) - on (scope) group_right () (patroni_xlog_replayed_location and patroni_replica == 1 unless pgherd_apply_delay_seconds > 0) > 256 * 1024 ^ 2
       for: 5m
       labels:
         severity: warning
       annotations:
         summary: '{{ $labels.name }} is {{ $value | humanize1024 }}B behind.'
     - alert: PgherdStandbyLagsSeconds
-      expr: pg_replication_lag_seconds > 60
+      expr: pg_replication_lag_seconds > 60 unless on (instance) pg_replication_lag_seconds <= on (instance) group_left () 60 + pg_settings_recovery_min_apply_delay_seconds
       for: 5m
       labels:
         severity: warning

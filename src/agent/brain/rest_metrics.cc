@@ -6,6 +6,7 @@
 
 #include "agent/brain/own_health.h"
 #include "agent/brain/rest_bodies.h"
+#include "cluster/model/apply_delay.h"
 #include "lib/base/text.h"
 #include "lib/metrics/exposition.h"
 
@@ -106,6 +107,7 @@ void add_own(Exposition& out, const AgentState& state) {
     for (const health::Kind kind : health::kKindsInRecords)
         out.sample(std::ranges::count(problems, kind, &health::Problem::kind), {{"kind", to_string(kind)}});
     add_checks(out, state);
+    out.single("pgherd_apply_delay_seconds", seconds(apply_delay(state.config.tags)));
     out.flag("pgherd_synchronous_mode", state.seen.config.synchronous_mode != SynchronousMode::off);
     if (!state.rule_counts.empty()) {
         out.family("pgherd_decisions_total");

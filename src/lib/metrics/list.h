@@ -169,6 +169,8 @@ inline constexpr auto kMetrics = std::to_array<Metric>({
      "Users."},
     {"pgbouncer_version_info", "gauge", "version",
      "PgBouncer's version."},
+    {"pgherd_apply_delay_seconds", "gauge", "",
+     "The member's recovery_min_apply_delay."},
     {"pgherd_build_info", "gauge", "version, commit",
      "Always 1. The labels identify the pgherd build that this member's agent runs."},
     {"pgherd_check_result", "gauge", "check",

@@ -10,8 +10,10 @@
 #include "lib/eventloop/worker.h"
 #include "postgres/backups/line.h"
 #include "postgres/server/data_files.h"
+#include "postgres/server/discarded_wal.h"
 #include "postgres/server/rendering.h"
 #include "postgres/server/stored_wal.h"
+#include "postgres/server/unreplayed_wal.h"
 #include "postgres/server/wal_files.h"
 #include "postgres/server/wal_volume.h"
 #include "postgres/sql/connection.h"
@@ -87,6 +89,22 @@ Async<UpstreamHistory> Histories::upstream_history(Upstream upstream, Instant de
                       }));
         co_return history;
     }
+}
+
+Async<bool> Histories::set_own_wal_aside(Upstream source) {
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    PGHERD_CO_TRY(const UpstreamHistory history,
+                  co_await upstream_history(std::move(source), after(std::chrono::seconds(5))));
+    const auto kept = co_await on_wal_thread<std::string>(
+        runtime_.loop(), [identity = host_.identity(), dir = host_.data_dir(), history] {
+            return keep_discarded_wal(identity, dir, history);
+        });
+    if (!kept || !kept->empty())
+        runtime_.log().warning("wal-discarded",
+                               kept ? *kept : "cannot keep the WAL: " + kept.error().message);
+    co_return co_await on_wal_thread<bool>(runtime_.loop(), [dir = host_.data_dir(), control, history] {
+        return cut_unreplayed_wal(dir, control, history);
+    });
 }
 
 Async<WalOnDisk> Histories::read_wal(WalPosition acknowledged) {

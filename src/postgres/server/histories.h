@@ -18,6 +18,8 @@ class Histories {
     // See the port Postgres.
     Async<UpstreamHistory> upstream_history(Upstream upstream, Instant deadline);
     Async<WalOnDisk> read_wal(WalPosition acknowledged);
+    // The first step of a rewind (discarded_wal.h, unreplayed_wal.h). True if no other is needed.
+    Async<bool> set_own_wal_aside(Upstream source);
 
   private:
     Runtime& runtime_;

@@ -4,6 +4,7 @@
 
 #include "postgres/host/mounts.h"
 #include "postgres/server/data_files.h"
+#include "postgres/server/discarded_wal.h"
 
 namespace pgherd::postgres {
 
@@ -162,6 +163,8 @@ void Monitor::act_on_state(PostgresState& state) {
     tablespaces_.look(state);
     log_file_.look();
     look_for_unmounted_volume(state);
+    current_wal_.look(host_.data_dir(), state, runtime_.troubles());
+    state.discarded_wal = recently_discarded_wal(host_.data_dir());
     slots_.complete(state);
 }
 

@@ -22,6 +22,7 @@
 
 #include "postgres/server/alter_system.h"
 #include "postgres/server/crash_watch.h"
+#include "postgres/server/current_wal.h"
 #include "postgres/server/installed_version.h"
 #include "postgres/server/log_watch.h"
 #include "postgres/server/login_watch.h"
@@ -76,6 +77,7 @@ class Monitor {
     AlterSystem alter_system_;
     TablespaceWatch tablespaces_;
     LogWatch log_file_;
+    CurrentWal current_wal_;
 
     std::unique_ptr<Connection> session_;  // kept open between rounds
     bool session_in_use_ = false;

@@ -121,6 +121,7 @@ std::string_view observation_query() {
  'workers', (SELECT json_agg(pid) FROM pg_stat_activity WHERE (datid IS NOT NULL OR backend_type IN ('checkpointer', 'walwriter'))
   AND pid <> pg_backend_pid()),
  'synchronous_standby_names', current_setting('synchronous_standby_names'),
+ 'apply_delay', current_setting('recovery_min_apply_delay'),
  'primary_conninfo', current_setting('primary_conninfo'),
  'primary_slot_name', current_setting('primary_slot_name'),
  'ssl', current_setting('ssl')::boolean,
@@ -172,6 +173,7 @@ Result<ServerFacts> read_observation(std::string_view text, PostgresState& state
     for_each(document, "slots", [&](const Json& row) { state.slots.push_back(slot_state(row)); });
     state.synchronous_standby_names = text_of(document, "synchronous_standby_names");
     state.primary_conninfo = text_of(document, "primary_conninfo");
+    state.apply_delay = text_of(document, "apply_delay");
     state.offers_tls = flag_of(document, "ssl");
     ServerFacts facts{.primary_slot_name = text_of(document, "primary_slot_name"),
                       .restore_command = text_of(document, "restore_command"),

@@ -185,6 +185,9 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
     PGHERD_CO_CHECK(co_await passwords_.drop_refused_passwords(source, after(std::chrono::seconds(5))));
     PGHERD_CO_CHECK(co_await reach_for_rewind(source));
     PGHERD_CO_CHECK(host_.binaries());
+    const auto suffices = co_await histories_.set_own_wal_aside(source);
+    if (!suffices) runtime_.log().warning("rewind", suffices.error().message);
+    if (suffices.value_or(false)) co_return co_await configuration_.write();
     bool copied = false;
     if ((co_await copy_is_quicker(source)).value_or(false)) {
         runtime_.log().info(

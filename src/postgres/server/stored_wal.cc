@@ -56,7 +56,6 @@ class StoredPages {
     // A file that could not be read says nothing about the end of the WAL.
     Status status() const { return status_; }
 
-  private:
     std::string file_with(Lsn position) const {
         for (const WalPosition& begin : wal_.beginnings | std::views::reverse) {
             std::string file = wal_.name(begin.timeline, position);
@@ -66,6 +65,7 @@ class StoredPages {
         return {};
     }
 
+  private:
     void load(Lsn page) {
         constexpr std::size_t kChunk = 16 * WalReader::kPageSize;
         begin_ = page;
@@ -204,6 +204,21 @@ Result<Surplus> surplus_over(const std::string& data_dir, const ControlData& con
     while (reader.next())
         if (reader.end() >= applied) return Surplus::none;
     return Surplus::unknown;
+}
+
+Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoints& other,
+                                    Timeline others_timeline) {
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    const auto fork = fork_of(wal.beginnings, other, others_timeline);
+    if (!fork || wal.file_size == 0) return OwnWal{};
+    StoredPages pages(wal);
+    WalReader reader(std::ref(pages), wal.file_size, *fork);
+    OwnWal own{.fork = *fork};
+    while (const auto record = reader.next()) own.commits += record->commits ? 1 : 0;
+    own.end = reader.end();
+    for (Lsn at{fork->value / wal.file_size * wal.file_size}; at < own.end; at.value += wal.file_size)
+        own.files.push_back(pages.file_with(at));
+    return own;
 }
 
 Status forget_later_timelines(const std::string& data_dir) {

@@ -28,6 +28,16 @@ enum class Surplus {
 Result<Surplus> surplus_over(const std::string& data_dir, const ControlData& control,
                              const UpstreamHistory& other);
 
+// The intact WAL of this instance that another history lacks.
+struct OwnWal {
+    Lsn fork;
+    Lsn end;
+    std::uint64_t commits = 0;
+    std::vector<std::string> files;  // names in pg_wal, oldest first
+};
+Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoints& other,
+                                    Timeline others_timeline);
+
 // Removes the history files of later timelines than the instance's own. A standby that starts with one of
 // them leaves its own WAL where that timeline branches off.
 Status forget_later_timelines(const std::string& data_dir);

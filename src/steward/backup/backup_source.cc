@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/model/apply_delay.h"
 #include "lib/base/command_words.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
@@ -46,11 +47,12 @@ supervise::Service service(const Settings& settings) {
     return service;
 }
 
-// Synchronous standbys come last: commits wait for them.
+// Synchronous standbys come last: commits wait for them. A backup would wait out a standby's delay.
 std::vector<api::ClusterMember> candidates(const Situation& now) {
     std::vector<api::ClusterMember> standbys;
     for (const auto& [name, member] : now.members)
-        if (name != now.self && member.streams() && member.replay_lag().value_or(kMostLag) < kMostLag)
+        if (name != now.self && member.streams() && !is_delayed(member.tags) &&
+            member.replay_lag().value_or(kMostLag) < kMostLag)
             standbys.push_back(member);
     std::ranges::sort(standbys, {}, [](const api::ClusterMember& member) {
         return std::pair(member.synchronous(), member.name);

@@ -65,6 +65,19 @@ Error explain_absence(const Tools& tools, const care::Target& target,
     return why;
 }
 
+// A publisher does not resend what its subscriber has confirmed since the target.
+Async<std::string> warn_of_subscriptions(sql::Connection& session) {
+    PGHERD_CO_TRY(
+        const sql::Table found,
+        co_await session.query("SELECT coalesce(string_agg(quote_ident(subname), ', ' ORDER BY subname), '') "
+                               "AS names FROM pg_subscription WHERE subenabled",
+                               after(1min)));
+    const std::string names = found.at(0, "names");
+    if (names.empty()) co_return std::string();
+    co_return fmt::format(" (these subscriptions miss all changes since then, and must be re-created: {})",
+                          names);
+}
+
 }  // namespace
 
 Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, const News& news, Progress progress)
@@ -105,12 +118,14 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     // Standbys begin at the last checkpoint before the restored moment, and find that WAL only here.
     settings["wal_keep_size"] = settings["max_wal_size"];
     std::uint32_t next = 0;
+    std::string subscriptions;
     // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto work = [&](sql::Connection& session) -> Async<void> {
         Care care = news_.latest()->care;
         if (order.remove_absent_users) care.users.clear();
         PGHERD_CO_CHECK(co_await check_absent(session, std::move(care)));
         PGHERD_CO_TRY(next, co_await next_transaction(session));
+        PGHERD_CO_TRY(subscriptions, co_await warn_of_subscriptions(session));
         const PostgresConfig& server = tools_.settings.agent.postgres;
         co_return co_await draft_.set_passwords(session,
                                                 {server.superuser, server.replication, server.rewind});
@@ -142,7 +157,7 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     std::filesystem::rename(draft_.place(), place, error);
     if (error)
         co_return fail(fmt::format("cannot rename {} to {}: {}", draft_.place(), place, error.message()));
-    co_return Restored{claimed_.value, reached->target, reached->note};
+    co_return Restored{claimed_.value, reached->target + subscriptions, reached->note};
 }
 
 // Standbys ask their primary for the history of each number. The promotion takes the first number that has
