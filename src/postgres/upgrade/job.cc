@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -13,6 +12,7 @@
 #include "lib/eventloop/call_on.h"
 #include "lib/eventloop/worker.h"
 #include "postgres/host/controldata.h"
+#include "postgres/host/limits.h"
 #include "postgres/sql/own_session.h"
 #include "postgres/upgrade/pg_upgrade.h"
 
@@ -24,7 +24,7 @@ constexpr unsigned kMostJobs = 8;
 }  // namespace
 
 unsigned parallel_jobs() {
-    return std::clamp(std::thread::hardware_concurrency(), 1U, kMostJobs);
+    return std::min(static_cast<unsigned>(usable_cores()), kMostJobs);
 }
 
 std::string jobs_option() {

@@ -74,8 +74,7 @@ Async<std::string> warn_of_subscriptions(sql::Connection& session) {
                                after(1min)));
     const std::string names = found.at(0, "names");
     if (names.empty()) co_return std::string();
-    co_return fmt::format(" (these subscriptions miss all changes since then, and must be re-created: {})",
-                          names);
+    co_return "these subscriptions miss all changes since the target, and must be re-created: " + names;
 }
 
 }  // namespace
@@ -157,7 +156,9 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     std::filesystem::rename(draft_.place(), place, error);
     if (error)
         co_return fail(fmt::format("cannot rename {} to {}: {}", draft_.place(), place, error.message()));
-    co_return Restored{claimed_.value, reached->target + subscriptions, reached->note};
+    std::vector notes{reached->note, subscriptions};
+    std::erase(notes, "");
+    co_return Restored{claimed_.value, reached->target, join(notes, "; ")};
 }
 
 // Standbys ask their primary for the history of each number. The promotion takes the first number that has
