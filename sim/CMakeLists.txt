@@ -40,7 +40,7 @@ pgherd_unite(steward_sources ${CMAKE_CURRENT_SOURCE_DIR}/steward)
 add_executable(steward_sim_test ${steward_sources})
 target_link_libraries(steward_sim_test PRIVATE pgherd_sim_store pgherd::steward_main pgherd::agent_brain pgherd::cli_ctl
   pgherd::platform_operator pgherd::platform_charm pgherd_warnings GTest::gtest_main)
-pgherd_use_test_precompiled(steward_sim_test asio)
+pgherd_use_precompiled(steward_sim_test asio)
 add_dependencies(pgherd_unit_tests steward_sim_test)
 add_test(NAME unit.sim/steward COMMAND steward_sim_test)
 set_tests_properties(unit.sim/steward PROPERTIES LABELS unit TIMEOUT 1800)

@@ -80,7 +80,7 @@ def test_a_verification_finds_damage_in_older_files_and_wal_is_replaced_from_the
         old_backup = min(first.glob("backup/shop/*F"))
         damage.corrupt(old_backup / "bundle/1")
         begins = herd.window()[0]
-        assert "verification of backup" in herd.try_ctl("verify").stderr and herd.try_ctl("status").returncode != 0
+        assert f"verification of WAL file {everywhere} failed" in herd.try_ctl("verify").stderr and herd.try_ctl("status").returncode != 0
         says(herd, f'"b", WAL file {everywhere} is damaged')
         assert f"backup {old_backup.name} is unusable" in herd.duty()["text"] and herd.window()[0] > begins
         assert stored(first, lost) and stored(second, corrupt).read_bytes() == sound

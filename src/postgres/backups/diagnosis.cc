@@ -58,6 +58,7 @@ constexpr auto kSymptoms = std::to_array<Symptom>({
     {"invalid checksum", Fault::corrupt, kHasCorruptFile},
     {"does not match expected checksum", Fault::corrupt, kHasCorruptFile},
     {"unexpected eof", Fault::corrupt, kHasCorruptFile},
+    {"zst error", Fault::corrupt, kHasCorruptFile},
     {"FormatError", Fault::corrupt, kHasCorruptFile},
     {"[029]", Fault::corrupt, kHasCorruptFile},
 });

@@ -164,8 +164,9 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
                                    pgherd::to_text(attempt.took));
     } else {
         ++failures_;
-        attempt.text =
-            fmt::format("verification of backup {} failed: {}", attempt.backup, done.error().message);
+        attempt.text = fmt::format("verification of {} {} failed: {}",
+                                   care::WalFile::named(attempt.backup) ? "WAL file" : "backup",
+                                   attempt.backup, done.error().message);
     }
     latest_ = std::move(attempt);
     if (const auto id = std::exchange(order_, std::nullopt))
@@ -190,12 +191,12 @@ Async<void> VerifyDuty::verify(Outcome& attempt) {
         PGHERD_CO_CHECK(co_await clear());
         attempt.recorded_damage = attempt.recorded_damage || run.has_recorded_damage();
         const bool has_failed = !outcome && outcome.error().code != ErrorCode::cancelled;
-        const bool was_tried = !run.backup().empty() && (done || done.error().code != ErrorCode::cancelled);
+        const bool was_tried = !run.subject().empty() && (done || done.error().code != ErrorCode::cancelled);
         if (!attempt.backup.empty() && (has_failed || (outcome && !was_tried))) continue;
         if (!done && repositories.size() > 1)
             done = std::unexpected(with_context(done.error(), repository.title()));
         outcome = std::move(done);
-        attempt.backup = run.backup();
+        attempt.backup = run.subject();
         attempt.took = run.took();
     }
     co_return outcome;

@@ -36,7 +36,7 @@ Async<void> VerifyRun::run(const care::Repository& repository) {
     PGHERD_CO_TRY(const auto routes,
                   care::routes_to({}, alone, sealed_position(repository), tools_.loop.clock().wall()));
     const care::BackupSeen& backup = routes.front().backup;
-    backup_ = backup.label;
+    subject_ = backup.label;
     std::error_code error;
     const auto room = std::filesystem::space(std::filesystem::path(draft_.place()).parent_path(), error);
     const bool has_room =
@@ -46,7 +46,9 @@ Async<void> VerifyRun::run(const care::Repository& repository) {
                  : fail(ErrorCode::cancelled,
                         fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
     const Status checked = co_await check_files(repository.number);
-    co_return !checked && (restored || !has_room) ? checked : restored;
+    if (checked || (!restored && has_room)) co_return restored;
+    if (!first_damaged_.empty()) subject_ = first_damaged_;
+    co_return checked;
 }
 
 Async<void> VerifyRun::restore(const std::vector<care::Repository>& alone, care::Route route) {
@@ -56,7 +58,7 @@ Async<void> VerifyRun::restore(const std::vector<care::Repository>& alone, care:
     // NOLINTNEXTLINE(*-capturing-lambda-coroutines): each call is awaited while the lambda lives
     const auto work = [&](sql::Connection& session) -> Async<void> {
         took_ = boottime_now() - began;
-        progress_("checking all tables and indexes of backup " + backup_);
+        progress_("checking all tables and indexes of backup " + subject_);
         PGHERD_CO_TRY(corruption, co_await draft_.find_corruption(session));
         co_return Status{};
     };
@@ -70,7 +72,7 @@ Async<void> VerifyRun::restore(const std::vector<care::Repository>& alone, care:
         co_await record(where.first, where.second, finding);
     PGHERD_CO_CHECK(arrived);
     if (corruption.empty()) co_return Status{};
-    if (route.backup.good()) co_await record(route.backup.repository, backup_, {corruption});
+    if (route.backup.good()) co_await record(route.backup.repository, subject_, {corruption});
     co_return fail(corruption);
 }
 
@@ -79,13 +81,14 @@ Async<void> VerifyRun::restore(const std::vector<care::Repository>& alone, care:
 Async<void> VerifyRun::check_files(int number) {
     progress_("checking the files of all backups and WAL");
     std::string log;
-    static_cast<void>(co_await pgbackrest_.run(
-        {"verify", fmt::format("--repo={}", number), "--process-max=1", "--log-level-console=info"},
-        kLongestCheck, [&](std::string_view piece) { log += piece; }));
+    static_cast<void>(co_await pgbackrest_.run({"verify", fmt::format("--repo={}", number), "--process-max=1",
+                                                "--job-retry-interval=1", "--log-level-console=info"},
+                                               kLongestCheck, [&](std::string_view piece) { log += piece; }));
     PGHERD_CO_TRY(Survey survey, repositories_.survey(number));
     const auto findings = care::findings_in(log, co_await survey.read(Survey::Depth::whole, nullptr));
     for (const auto& [subject, finding] : findings) co_await record(number, subject, finding);
     if (findings.empty()) co_return Status{};
+    first_damaged_ = findings.begin()->first;
     co_return fail(
         findings.begin()->second.why +
         (findings.size() > 1 ? fmt::format(", and {} more are damaged", findings.size() - 1) : ""));

@@ -26,8 +26,10 @@ class VerifyRun {
     // Error: cancelled, if it cannot begin for a reason that is no fault of a backup.
     Async<void> run(const care::Repository& repository);
 
-    const std::string& backup() const { return backup_; }  // empty if none was tried
-    Duration took() const { return took_; }                // until the restored instance took writes
+    // The backup that was tried, or the older backup or WAL segment that has made it fail. Empty if there is
+    // none.
+    const std::string& subject() const { return subject_; }
+    Duration took() const { return took_; }  // until the restored instance took writes
     bool has_recorded_damage() const { return recorded_; }
 
   private:
@@ -40,7 +42,8 @@ class VerifyRun {
     Draft& draft_;
     const Repositories& repositories_;
     Progress progress_;
-    std::string backup_;
+    std::string subject_;
+    std::string first_damaged_;
     Duration took_{};
     bool recorded_ = false;
 };

@@ -39,7 +39,7 @@ TEST(Finding, IsTakenFromTheLogOfAVerificationUnlessItIsKnownOrHasExpired) {
         "P01   WARN: file missing '15-1/0000000100000000/000000010000000000000001-ab.zst'\n"
         "P01   INFO: file missing '20261217-090000F/bundle/1'\n"
         "P01   INFO: invalid size '20261217-100000F/bundle/1'\n"
-        "P01   INFO: invalid result 20261217-103000F/bundle/1: [29] raised from local-1: [FormatError] zst\n"
+        "P01   INFO: invalid result 20261217-103000F/bundle/1: [29] raised from local-1: zst error: [-20]\n"
         "P01   INFO: invalid result 20261217-113000F/bundle/1: [49] unable to connect to 's3:443'\n"
         "P01   INFO: file missing '20261210-090000F/bundle/1'\n",
         changed("suspect 1"));
