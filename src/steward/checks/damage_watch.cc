@@ -9,6 +9,8 @@
 #include "postgres/host/identity.h"
 #include "steward/checks/peer_files.h"
 #include "steward/checks/suspect_review.h"
+#include "steward/checks/vitals_queries.h"
+#include "steward/policy/accounts.h"
 
 namespace pgherd::steward {
 namespace {
@@ -65,7 +67,14 @@ asio::awaitable<void> DamageWatch::run(News& news, std::function<void()> changed
         }
         notice_start_or_failure();
         const SituationPtr now = news.latest();
-        Instant next = std::min(scan_due(*now), ledger_.suspects.empty() ? Instant::max() : next_review_);
+        const Instant count_due =
+            server_.last_activity() > counted_ ? counted_ + kShortestPass : Instant::max();
+        if (boottime_now() >= count_due) {
+            co_await notice_writes(now);
+            continue;
+        }
+        Instant next =
+            std::min({count_due, scan_due(*now), ledger_.suspects.empty() ? Instant::max() : next_review_});
         if (choose_peer(*now))
             next = std::min(next, due(comparison_));
         else if (comparison_.urgent && now->members.size() > 1)
@@ -85,8 +94,7 @@ asio::awaitable<void> DamageWatch::run(News& news, std::function<void()> changed
 
 Instant DamageWatch::due(const Pace& pace) const {
     if (pace.urgent) return {};
-    return pace.ended +
-           care::pause_after_pass(pace.ended - server_.last_activity(), pace.shortest, pace.longest);
+    return pace.ended + care::pause_after_pass(pace.ended - last_write_, pace.shortest, pace.longest);
 }
 
 Instant DamageWatch::scan_due(const Situation& now) const {
@@ -105,6 +113,27 @@ void DamageWatch::notice_start_or_failure() {
     for (care::Suspect& one : ledger_.suspects) one.horizon = {};
     next_review_ = {};
     reviews_ = 0;
+}
+
+Async<std::string> DamageWatch::count_writes(SituationPtr now) {
+    std::unique_ptr<sql::Connection> primary;
+    if (!server_.vitals()->standby) {
+        PGHERD_CO_TRY(primary, co_await enter_as_guest(tools_, std::string(care::kHomeDatabase)));
+    } else if (const api::ClusterMember* peer = choose_peer(*now); peer && !now->config.standby_cluster) {
+        PGHERD_CO_TRY(primary, co_await log_in_to_peer(tools_, *peer));
+    } else {
+        co_return fail("no primary is reachable");
+    }
+    co_return co_await read_write_counts(*primary);
+}
+
+// Not every transaction is worth another pass: a minute after initdb, autovacuum analyzes template1. If the
+// primary's counters are unavailable, every transaction counts.
+asio::awaitable<void> DamageWatch::notice_writes(SituationPtr now) {
+    const Instant activity = server_.last_activity();
+    counted_ = boottime_now();
+    const std::string counts = (co_await count_writes(std::move(now))).value_or("");
+    if (std::exchange(write_counts_, counts) != counts || counts.empty()) last_write_ = activity;
 }
 
 DataFiles DamageWatch::files() const {

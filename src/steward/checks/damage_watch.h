@@ -43,6 +43,8 @@ class DamageWatch {
     Instant due(const Pace& pace) const;
     Instant scan_due(const Situation& now) const;
     void notice_start_or_failure();
+    Async<std::string> count_writes(SituationPtr now);
+    asio::awaitable<void> notice_writes(SituationPtr now);
     DataFiles files() const;
     void suspect(std::vector<care::Suspect> more);
     Async<void> work(SituationPtr now);
@@ -59,6 +61,9 @@ class DamageWatch {
     std::string started_;  // of the server that is being checked
     Pace scan_{.longest = std::chrono::days(7)};
     Pace comparison_{.longest = std::chrono::hours(6)};
+    std::string write_counts_;  // of the primary
+    Instant counted_;
+    Instant last_write_;
     Instant next_slice_;
     Instant next_review_;
     int reviews_ = 0;   // since a suspect was added

@@ -21,6 +21,11 @@ constexpr std::string_view kWalPosition =
     "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END "
     "AS position";
 
+constexpr const char* kWriteCounts = R"(
+SELECT CASE WHEN current_setting('track_counts')::boolean AND NOT pg_is_in_recovery() THEN concat_ws(' ', sum(oid::int8),
+ sum(pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid)))
+ ELSE '' END AS counts FROM pg_database WHERE NOT datistemplate)";
+
 constexpr const char* kPeerDirectories = R"(
 SELECT 'global' AS path
 UNION ALL SELECT concat(parent, '/', name) FROM (
@@ -92,6 +97,11 @@ Async<Lsn> read_peer_position(sql::Connection& peer) {
     PGHERD_CO_TRY(const sql::Table answer,
                   co_await peer.query(std::string(kWalPosition), after(kPeerAnswer)));
     co_return parse_lsn(answer.at(0, "position"));
+}
+
+Async<std::string> read_write_counts(sql::Connection& session) {
+    PGHERD_CO_TRY(const sql::Table answer, co_await session.query(kWriteCounts, after(kPeerAnswer)));
+    co_return answer.at(0, "counts");
 }
 
 Async<std::vector<std::string>> peer_directories(sql::Connection& peer, int major) {

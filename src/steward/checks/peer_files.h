@@ -24,6 +24,10 @@ struct WalProgress {
 Async<WalProgress> read_own_progress(sql::Connection& session);
 Async<Lsn> read_peer_position(sql::Connection& peer);
 
+// A text that changes when rows are written outside the templates, or a database is created. Empty if this
+// server does not count writes, as on a standby. It may lag by some seconds.
+Async<std::string> read_write_counts(sql::Connection& session);
+
 // Those of the databases and of the shared catalogs, relative to the data directory.
 Async<std::vector<std::string>> peer_directories(sql::Connection& peer, int major);
 Async<care::FileSizes> peer_sizes(sql::Connection& peer, std::string directory);

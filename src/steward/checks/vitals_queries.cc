@@ -17,8 +17,8 @@ constexpr Duration kVitalsTime = 30s;
 // the timeline, and a crash resets the archiver's statistics with all others.
 constexpr const char* kServerVitals = R"(
 WITH databases AS MATERIALIZED (
- SELECT oid, quote_ident(datname) AS name, datconnlimit = -2 AS invalid, age(datfrozenxid) AS xid, mxid_age(datminmxid) AS multixact
- FROM pg_database
+ SELECT oid, quote_ident(datname) AS name, datconnlimit = -2 AS invalid, age(datfrozenxid) AS xid, mxid_age(datminmxid) AS multixact,
+  datistemplate FROM pg_database
 ), sessions AS MATERIALIZED (
  SELECT pid, backend_type, application_name, greatest(age(backend_xmin), age(backend_xid)) AS age FROM pg_stat_get_activity(NULL)
 ), slots AS MATERIALIZED (
@@ -36,7 +36,7 @@ SELECT json_build_object(
  'started', pg_postmaster_start_time(),
  'next_xid', pg_snapshot_xmax(pg_current_snapshot())::text,
  'rows_written', (SELECT sum(pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid)
-  + pg_stat_get_db_tuples_deleted(oid))::int8 FROM databases),
+  + pg_stat_get_db_tuples_deleted(oid))::int8 FROM databases WHERE NOT datistemplate),
  'counters_since', CASE WHEN NOT standby THEN date_part('epoch', greatest(a.stats_reset,
   (pg_stat_file(concat('pg_wal/', left(pg_walfile_name(position), 8), '.history'), true)).modification))::int8 END,
  'settings', (SELECT json_object_agg(name, current_setting(name)) FROM unnest(ARRAY['autovacuum', 'track_counts',
