@@ -35,6 +35,7 @@ std::optional<Duration> patience_with_standby(const Facts& f, bool needed) {
     if (pg.logins == Logins::unanswered) return needed ? Duration{} : kUnanswered;
     if (is_locked_out(f)) return kUnanswered;
     if (!f.standby) return std::nullopt;
+    if (!pg.replay_held && pg.troubles.contains("unreadable-wal")) return Duration{};
     if (!pg.replay_held) return should_stream(f) ? std::optional(kLongestRecord) : std::nullopt;
     // A second restart at one position would meet the same record. With nothing left to replay there is
     // no such record, so a restart can still help.

@@ -71,6 +71,7 @@ class Replay {
     Async<std::optional<ReplayObstacle>> find_obstacle(StartupWait startup, bool runs_command);
     Async<void> end_readers(Connection& session, StartupWait startup, Instant deadline);
     void note_standstill(std::optional<ReplayObstacle> obstacle, pid_t startup, PostgresState& state);
+    void note_unreadable_wal(const StartupWait& startup, const PostgresState& state);
     asio::awaitable<void> clear_way();
 
     Runtime& runtime_;
@@ -92,6 +93,9 @@ class Replay {
     bool clears_way_ = false;
     std::string standstill_;  // changes when replay gets on
     Instant standstill_since_;
+    Lsn unreadable_;  // where replay cannot read WAL that was received
+    Instant unreadable_since_;
+    Lsn unreadable_before_restart_;
 };
 
 }  // namespace pgherd::postgres

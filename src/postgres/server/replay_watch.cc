@@ -14,6 +14,8 @@ namespace {
 constexpr Duration kStandstill = std::chrono::seconds(2);
 constexpr Duration kTroublingStandstill = std::chrono::seconds(10);
 constexpr Duration kLongestArchivePatience = std::chrono::minutes(10);
+constexpr Duration kUnreadable = std::chrono::seconds(3);
+constexpr std::uint64_t kWalPageSize = 8192;
 
 std::string_view reason_and_remedy(ReplayObstacle obstacle) {
     switch (obstacle) {
@@ -39,6 +41,12 @@ bool is_stopped(const StartupWait& startup) {
 std::optional<ReplayObstacle> or_unknown(std::optional<ReplayObstacle> obstacle, const StartupWait& startup) {
     return is_stopped(startup) || (!obstacle && !startup.waits_for_wal()) ? ReplayObstacle::unknown
                                                                           : obstacle;
+}
+
+// An upstream server splits a record only at the end of a page, so WAL that ends elsewhere is complete.
+bool fails_to_read(const StartupWait& startup, const PostgresState& state) {
+    return startup.waits_for_wal() && !state.streaming() && state.received > state.replayed &&
+           state.received.value % kWalPageSize != 0;
 }
 
 }  // namespace
@@ -70,6 +78,29 @@ void Replay::forget() {
     redirected_ = false;
     standstill_.clear();
     runtime_.troubles().erase("replay");
+    if (runtime_.troubles().erase("unreadable-wal") > 0) unreadable_before_restart_ = unreadable_;
+    runtime_.troubles().erase("still-unreadable-wal");
+    unreadable_ = {};
+}
+
+// PostgreSQL believes that it has this WAL, so it stops each new WAL receiver before that can fetch it again.
+// Only a restart ends that. The topic "unreadable-wal" asks for one, once for each position.
+void Replay::note_unreadable_wal(const StartupWait& startup, const PostgresState& state) {
+    Troubles& troubles = runtime_.troubles();
+    if (state.replayed != unreadable_) {
+        troubles.erase("unreadable-wal");
+        troubles.erase("still-unreadable-wal");
+        unreadable_ = {};
+    }
+    if (!fails_to_read(startup, state)) return;
+    if (std::exchange(unreadable_, state.replayed) != state.replayed) unreadable_since_ = boottime_now();
+    if (boottime_now() < unreadable_since_ + kUnreadable) return;
+    const bool again = unreadable_ == unreadable_before_restart_;
+    troubles[again ? "still-unreadable-wal" : "unreadable-wal"] = fmt::format(
+        "WAL replay is stalled: the WAL at {} was received, but its file in pg_wal is damaged or missing; {}",
+        to_string(unreadable_),
+        again ? "a restart has not helped, so check this member's disk, and run pgherd ctl reinit for it"
+              : "a restart of this member fetches it again from the leader");
 }
 
 // One record may take long, so a process that works does not stand still.
@@ -89,7 +120,7 @@ void Replay::note_standstill(std::optional<ReplayObstacle> obstacle, pid_t start
 
 Async<void> Replay::supervise(const ServerFacts& facts, PostgresState& state) {
     if (!state.standby()) {
-        if (!standstill_.empty()) forget();
+        if (!standstill_.empty() || unreadable_.valid()) forget();
         commands_.use_archive_when_due();
         lives_on_archive_ = false;
         co_return Status{};
@@ -110,6 +141,7 @@ Async<void> Replay::supervise(const ServerFacts& facts, PostgresState& state) {
     const bool has_more = state.received > state.replayed || state.reads_own_wal || is_stopped(facts.startup);
     note_standstill(has_more ? or_unknown(obstacle, facts.startup) : std::nullopt, facts.startup.process,
                     state);
+    note_unreadable_wal(facts.startup, state);
 
     const Upstream upstream = configuration_.spec() ? configuration_.spec()->upstream : Upstream{};
     if (state.streaming() &&

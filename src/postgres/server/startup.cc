@@ -198,6 +198,7 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
     if (has_rewind_scratch(host_.data_dir()))
         PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
     PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));
+    if (spec.standby && !spec.upstream.none()) PGHERD_CO_CHECK(extend_short_wal_files(host_.data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(host_.data_dir()));
     if (spec.own_wal_first) PGHERD_CO_CHECK(forget_later_timelines(host_.data_dir()));
     configuration_.set_spec(spec);

@@ -8,11 +8,13 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
 #include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
+#include "postgres/host/identity.h"
 #include "postgres/server/wal_directory.h"
 
 namespace pgherd::postgres {
@@ -52,6 +54,21 @@ Status complete_first_wal_files(const std::string& data_dir) {
         while (parent > 0 && wal.beginnings[parent].lsn >= begin) --parent;  // it has no record of its own
         const std::string source = wal.name(wal.beginnings[parent].timeline, begin);
         if (wal.reaches(source, begin)) PGHERD_CHECK(copy_beginning(wal, {source, file}, shared));
+    }
+    return {};
+}
+
+Status extend_short_wal_files(const std::string& data_dir) {
+    PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
+    const auto size = static_cast<off_t>(wal.file_size);
+    for (const std::string& name : wal.names) {
+        struct stat status{};
+        if (!wal.beginning_of(name) || ::stat((wal.path + name).c_str(), &status) != 0 ||
+            status.st_size >= size || exists(fmt::format("{}archive_status/{}.ready", wal.path, name)))
+            continue;
+        const Descriptor file = wal.open(name, O_WRONLY);
+        if (!file || ::ftruncate(file.get(), size) != 0 || ::fsync(file.get()) != 0)
+            return fail(fmt::format("cannot extend WAL file {}{}: {}", wal.path, name, std::strerror(errno)));
     }
     return {};
 }

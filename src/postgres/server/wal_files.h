@@ -19,6 +19,10 @@ namespace pgherd::postgres {
 // This fills such files up from those of the timeline before. The server may run: it would write the same.
 Status complete_first_wal_files(const std::string& data_dir);
 
+// A WAL receiver reuses a truncated file as it is, and replay then fails on its last page again and again.
+// This extends such files with zeros, except those that wait to be archived. The server must be down.
+Status extend_short_wal_files(const std::string& data_dir);
+
 // The name of the file that has this position.
 Result<std::string> wal_file_name(const std::string& data_dir, WalPosition position);
 

@@ -112,6 +112,7 @@ inline void set_member(World& w, std::vector<std::string> words) {
            {"nosync", [&](auto&) { m.tags.nosync = true; }},
            {"waits_out_delay", [&](auto&) { note_waiting_out_delay(m); }},
            {"clonefrom", [&](auto&) { m.tags.clonefrom = true; }},
+           {"damaged", [&](auto&) { m.tags.all["damaged"] = true; }},
            {"nostream", [&](auto&) { m.tags.nostream = true; }},
            {"replicatefrom", [&](auto& v) { m.tags.replicatefrom = MemberName(v); }},
            {"stopped", [&](auto&) { m.state = MemberState::stopped; }},
@@ -283,6 +284,7 @@ inline void set_postgres(World& w, const std::vector<std::string>& words) {
            {"replayed", [&](auto& v) { pg.replayed = lsn(v); }},
            {"received", [&](auto& v) { pg.received = lsn(v); }},
            {"locked_out", [&](auto&) { pg.troubles["accounts"] = "why"; }},
+           {"unreadable_wal", [&](auto&) { pg.troubles["unreadable-wal"] = "why"; }},
            {"hangs", [&](auto&) { pg.logins = Logins::unanswered; }},
            {"held",
             [&](auto& v) {
