@@ -96,6 +96,22 @@ def test_damage_that_no_query_has_met_fails_the_member_until_it_is_reinitialized
     assert {one["path"]: one["state"] for one in json.loads(ledger.read_text())["suspects"]} == \
         dict(zip(paths.values(), ("corrupt", "zeros", "past_end", "no_file"), strict=True))
     assert re.search(r'^pgherd_check_result\{.*check="integrity".*\} 0$', herd.get("metrics"), re.M)
+    wait_for("the tag", lambda: "damaged" in herd.ctl("list"))
+    declined = herd.try_ctl("switchover", "--candidate", standby, "--leader", primary, "--scheduled", "now")
+    assert f"Warning: The data of {standby} is damaged" in declined.stderr
 
     herd.ctl("reinit", "--force", "--wait", standby)
     wait_for("the status to pass", lambda: herd.ctl("status"), 90)
+    wait_for("the tag to go", lambda: "damaged" not in herd.ctl("list"))
+
+
+def test_a_running_standby_fetches_a_truncated_wal_file_again(herd):
+    primary = herd.wait_healthy()
+    standby = next(name for name in herd.ports if name != primary)
+    on_standby = herd.dsn(members=[standby])
+    herd.sql("select pg_switch_wal()", "create table refetched as select generate_series(1, 1000) n")
+    wait_for("the first rows", lambda: herd.psql(on_standby, "select count(*) from refetched") == "1000")
+    os.truncate(pathlib.Path(herd.directory, standby, "data", "pg_wal", herd.sql("select pg_walfile_name(pg_current_wal_lsn())")), 100)
+    herd.sql("set synchronous_commit = local; insert into refetched values (0)")
+    wait_for("the last row", lambda: herd.psql(on_standby, "select count(*) from refetched") == "1001", 40)
+    herd.wait_healthy()

@@ -9,6 +9,7 @@
 #include "agent/health/discarded_wal.h"
 #include "agent/syncrep/syncrep.h"
 #include "cluster/model/apply_delay.h"
+#include "cluster/model/damaged.h"
 #include "cluster/patroni/records.h"
 
 namespace pgherd::agent {
@@ -152,6 +153,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     if (seen.asked.to_reinitialize || state.standby_leaves() || state.restarts_for_slots)
         member.tags.all["nosync"] = member.tags.nosync = true;
     if (state.standby_leaves()) member.tags.all["nofailover"] = member.tags.nofailover = true;
+    if (state.steward.report.duty("integrity").fails()) member.tags.all[kDamagedTag] = true;
     member.pending_restart = !pg.pending_restart.empty();
     member.pending_restart_reason = pg.pending_restart;
     member.scheduled_restart = state.scheduled_restart;

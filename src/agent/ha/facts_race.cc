@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "agent/ha/facts.h"
+#include "cluster/model/damaged.h"
 
 namespace pgherd::ha {
 
@@ -55,19 +56,38 @@ bool is_early(const Facts& f) {
     return since && f.now < *since + kBetterPlaced;
 }
 
+// This member also goes by its record, so that all members rank it alike.
+bool has_damage(const Facts& f, const MemberName& name) {
+    const Member* member = f.view.member(name);
+    return member && is_damaged(member->tags);
+}
+
+// In a switchover a standby that is slightly behind is about to receive the rest of the former primary's WAL.
+bool is_sound_successor(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    const auto& request = f.view.failover;
+    const bool any_successor =
+        request && !request->leader.empty() && request->candidate.empty() && request->leader != name;
+    return any_successor && is_early(f) && has_damage(f, f.self()) && !has_damage(f, name) &&
+           can_take_over(f, name, answer);
+}
+
 // Whether a member with as much WAL is the better leader. Patroni compares priorities alone, and must not
-// wait for this member while this one waits for it. So slots and replay count for a moment only.
-bool is_better_placed(const Facts& f, const PeerAnswer& answer) {
+// wait for this member while this one waits for it. So slots, replay and damage count for a moment only.
+bool is_better_placed(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
     const PostgresState& pg = f.seen.pg;
     const bool early = is_early(f);
-    const auto rank = [&](bool room, bool lacks_slots, bool backlog, int priority, bool held) {
-        return std::tuple(room, !(early && lacks_slots), !(early && backlog), priority, !(early && held));
-    };
     const bool held_here = pg.replay_paused || (pg.replay_held && pg.replay_held != ReplayObstacle::delay);
+    // A sound member is not worth waiting for if it could not be promoted at once.
+    const bool damage_counts = early && !held_here && !answer.replay_held;
+    const auto rank = [&](bool room, bool lacks_slots, bool backlog, bool damaged, int priority, bool held) {
+        return std::tuple(room, !(early && lacks_slots), !(early && backlog), !(damage_counts && damaged),
+                          priority, !(early && held));
+    };
     return rank(has_room(answer, kLeastRoom), answer.lacks_slots,
-                has_backlog(answer.replayed, answer.position.lsn), answer.priority, answer.replay_held) >
-           rank(!f.memory.disk_full, f.seen.would_lose_slots, has_backlog(pg.replayed, pg.position),
-                f.seen.self.priority, held_here);
+                has_backlog(answer.replayed, answer.position.lsn), has_damage(f, name), answer.priority,
+                answer.replay_held) > rank(!f.memory.disk_full, f.seen.would_lose_slots,
+                                           has_backlog(pg.replayed, pg.position), has_damage(f, f.self()),
+                                           f.seen.self.priority, held_here);
 }
 
 void choose_others(Facts& f) {
@@ -157,9 +177,10 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
     if (ahead && !race.ahead && !leads_alone(f)) race.ahead = name;
     const bool reads = answer.position.timeline.known() && !answer.position.lsn.valid();
     if (reads && !f.synchronous && !f.primary && is_early(f)) race.undecided = name;
-    bool equal = answer.position.lsn == f.position.lsn && !f.primary;
+    bool equal = (answer.position.lsn == f.position.lsn || is_sound_successor(f, name, answer)) && !f.primary;
     bool former_leader = f.view.sync.leader == f.self() && f.synchronous;
-    if (equal && !former_leader && is_better_placed(f, answer) && !race.preferred) race.preferred = name;
+    if (equal && !former_leader && is_better_placed(f, name, answer) && !race.preferred)
+        race.preferred = name;
 }
 
 // Whether a member may lead without the store, so that we do not see it. It does not if it says so itself, or

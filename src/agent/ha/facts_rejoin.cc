@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "agent/ha/facts.h"
+#include "cluster/model/apply_delay.h"
+#include "cluster/model/damaged.h"
 
 namespace pgherd::ha {
 
@@ -116,21 +118,33 @@ void choose_upstream(Facts& f) {
     }
 }
 
+// A clone inherits the damage of its source. So any sound standby is better than a damaged leader.
+const Member* standby_to_clone(const Facts& f, bool leader_is_damaged) {
+    const Member* substitute = nullptr;
+    for (const auto& [name, member] : f.view.members) {
+        if (!member.running() || name == f.self() || name == f.leader || is_damaged(member.tags)) continue;
+        if (member.tags.clonefrom) return &member;
+        if (leader_is_damaged && !substitute && member.streams() && !is_delayed(member.tags))
+            substitute = &member;
+    }
+    return substitute;
+}
+
 void choose_source(Facts& f) {
     const Member* leader = f.view.leader_member();
     if (!f.another_leads || !leader) return;
     f.rejoin.source_ready = leads_as_primary(f, *leader);
     f.rejoin.clone_source = f.leader;
-    // Every second attempt copies from the leader, in case the other source is broken. A member that counts
-    // as synchronous always does: it must have all acknowledged commits, and another standby may lack some.
-    if (f.memory.failed_clones % 2 == 1 || f.view.sync.contains(f.self())) return;
-    if (f.seen.asked.clone_from_leader) return;
-    for (const auto& [name, member] : f.view.members)
-        if (member.tags.clonefrom && member.running() && name != f.self() && name != f.leader) {
-            f.rejoin.clone_source = name;
-            f.rejoin.source_ready = true;
-            return;
-        }
+    // Every second attempt copies from the leader, in case the other source is broken, or every fourth if the
+    // leader is damaged. A member that counts as synchronous always does: it must have all acknowledged
+    // commits, and another standby may lack some.
+    const bool damaged = is_damaged(leader->tags);
+    const bool leaders_turn = (f.memory.failed_clones + 1) % (damaged ? 4 : 2) == 0;
+    if (leaders_turn || f.view.sync.contains(f.self()) || f.seen.asked.clone_from_leader) return;
+    if (const Member* standby = standby_to_clone(f, damaged)) {
+        f.rejoin.clone_source = standby->name;
+        f.rejoin.source_ready = true;
+    }
 }
 
 }  // namespace

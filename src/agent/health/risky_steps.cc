@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 
 #include "agent/health/ailment.h"
+#include "cluster/model/damaged.h"
+#include "lib/base/text.h"
 
 namespace pgherd::health {
 namespace {
@@ -73,6 +75,22 @@ std::optional<std::string> why_not_restore(const ClusterView& view) {
                 "restore. Upgrade it, stop it, or tag it nofailover",
                 name.text());
     return std::nullopt;
+}
+
+std::optional<std::string> damaged_successor(const ClusterView& view, const MemberName& candidate) {
+    std::vector<std::string> damaged;
+    for (const auto& [name, member] : view.members) {
+        const bool eligible = !view.led_by(name) && member.running() && member.tags.may_lead() &&
+                              (view.sync.standbys.empty() || view.sync.contains(name));
+        if (candidate.empty() ? !eligible : name != candidate) continue;
+        if (!is_damaged(member.tags)) return std::nullopt;
+        damaged.push_back(name.text());
+    }
+    if (damaged.empty()) return std::nullopt;
+    return fmt::format(
+        "The data of {} is damaged. After a promotion, queries may fail or miss rows. See `pgherd ctl "
+        "status`.",
+        join(damaged, " and "));
 }
 
 std::vector<std::string> failover_risks(const ClusterView& view, const Member& candidate) {

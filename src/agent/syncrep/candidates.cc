@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/model/damaged.h"
 #include "lib/base/text.h"
 
 namespace pgherd::syncrep {
@@ -43,6 +44,7 @@ int standing(const ReplicationRow& row) {
 
 bool better(const Candidate& a, const Candidate& b) {
     if (a.may_lead != b.may_lead) return a.may_lead;
+    if (a.sound != b.sound) return a.sound;
     if (a.priority != b.priority) return a.priority > b.priority;
     if (a.standing != b.standing) return a.standing > b.standing;
     if (a.flushed != b.flushed) return a.flushed > b.flushed;
@@ -78,8 +80,8 @@ std::vector<Candidate> candidates(const Input& input) {
         if (rows.empty() || !suitable(input, member) || has_a_stranger(input, rows)) continue;
         const ReplicationRow& row = *std::ranges::max(rows, {}, &ReplicationRow::flush_lsn);
         if (!row.streams()) continue;
-        found.push_back({name, member.tags.may_lead(), member.tags.sync_priority.value_or(1), standing(row),
-                         row.flush_lsn});
+        found.push_back({name, member.tags.may_lead(), !is_damaged(member.tags),
+                         member.tags.sync_priority.value_or(1), standing(row), row.flush_lsn});
     }
     if (const std::int64_t limit = input.config->maximum_lag_on_syncnode; limit > 0) {
         Lsn best;

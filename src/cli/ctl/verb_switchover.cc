@@ -205,6 +205,8 @@ Status change_leader(Context& context, SwitchoverOptions options) {
         options.failover && candidate)
         for (const std::string& risk : health::failover_risks(loaded.view, *candidate))
             context.terminal.complain("Warning: " + risk);
+    if (const auto damage = health::damaged_successor(loaded.view, MemberName(options.candidate)))
+        context.terminal.complain("Warning: " + *damage);
     PGHERD_CHECK(ask_whether(context, loaded.view, options, at));
     auto performed = perform(context, loaded, options, at);
     if (auto after = context.remote.load()) show_list(context, after->view);

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/damaged.h"
 #include "cluster/model/server_version.h"
 #include "lib/base/text.h"
 
@@ -192,7 +193,10 @@ bool may_succeed(const Member& member, const Facts& facts) {
 }
 
 Step change_leader(const Facts& facts, const Member& leader) {
-    const bool has_heirs = last(facts, [&](const Member& member) { return may_succeed(member, facts); });
+    // A restart in place is better than a switchover from a sound member to a damaged one.
+    const bool has_heirs = last(facts, [&](const Member& member) {
+        return may_succeed(member, facts) && (!is_damaged(member.tags) || is_damaged(leader.tags));
+    });
     // A new pod takes far longer than a restart, so only a single member is replaced while it leads.
     const bool in_place = leader.need == Need::restart ? !has_heirs || must_restart_in_place(leader)
                                                        : facts.members.size() == 1;
@@ -243,7 +247,8 @@ Step next_step(const Facts& facts) {
 // Among equal candidates, the first by name is chosen, because a StatefulSet removes its last pods first.
 const Member* successor_of_leader(const Facts& facts) {
     const auto rank = [](const Member& member) {
-        return std::tuple(member.replayed, member.tags.failover_priority.value_or(1));
+        return std::tuple(!is_damaged(member.tags), member.replayed,
+                          member.tags.failover_priority.value_or(1));
     };
     const Member* best = nullptr;
     for (const Member& member : facts.members)

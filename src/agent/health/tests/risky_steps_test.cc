@@ -65,6 +65,17 @@ TEST_F(RiskySteps, AFailoverSaysWhatItsCandidateLacks) {
     EXPECT_TRUE(risks().contains("has diverged"));
 }
 
+TEST_F(RiskySteps, ADamagedSuccessorIsAWarningUnlessASoundOneCanTakeOver) {
+    EXPECT_EQ(damaged_successor(view, b.name), std::nullopt);
+    Member sound = b;
+    sound.name = MemberName("c");
+    b.tags.all["damaged"] = true;
+    EXPECT_TRUE(damaged_successor(view, {}).value().starts_with("The data of b is damaged"));
+    view.members[sound.name] = sound;
+    EXPECT_EQ(damaged_successor(view, {}), std::nullopt);
+    EXPECT_TRUE(damaged_successor(view, b.name));
+}
+
 TEST_F(RiskySteps, DiscardedCommitsAreAWarningWithAsynchronousReplication) {
     EXPECT_FALSE(check_discarded_wal(view, b.name));
     note_discarded_wal(b, "Two commits are gone.");

@@ -150,6 +150,15 @@ TEST(SynchronousSet, PrefersPriorityThenWhoIsSynchronousAlready) {
     EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
 }
 
+TEST(SynchronousSet, TakesADamagedStandbyOnlyIfThereIsNoOther) {
+    Cluster cluster;
+    cluster.streams("b", 1000, "sync");
+    cluster.members[MemberName("b")].tags.all["damaged"] = true;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
+    cluster.streams("c", 1000);
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "c");
+}
+
 TEST(SynchronousSet, DropsAStandbyThatLagsTooFar) {
     Cluster cluster;
     cluster.config.maximum_lag_on_syncnode = 10;
