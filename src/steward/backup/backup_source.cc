@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cluster/model/apply_delay.h"
+#include "cluster/model/damaged.h"
 #include "lib/base/command_words.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
@@ -51,7 +52,7 @@ supervise::Service service(const Settings& settings) {
 std::vector<api::ClusterMember> candidates(const Situation& now) {
     std::vector<api::ClusterMember> standbys;
     for (const auto& [name, member] : now.members)
-        if (name != now.self && member.streams() && !is_delayed(member.tags) &&
+        if (name != now.self && member.streams() && !is_delayed(member.tags) && !is_damaged(member.tags) &&
             member.replay_lag().value_or(kMostLag) < kMostLag)
             standbys.push_back(member);
     std::ranges::sort(standbys, {}, [](const api::ClusterMember& member) {
