@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from herdtest import faults, paths, processes, rounds
+from herdtest import backed_up, faults, paths, processes, rounds
 from herdtest.busy import wait_for_replay
 from herdtest.cluster import Cluster
 from herdtest.local import LocalHerd, pgherd
@@ -183,6 +183,17 @@ def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(clus
     assert cluster.wait_leader() is old
     assert ctl(cluster, "resume", "--wait").returncode == 0
     wait_for("writes", lambda: old.sql("insert into t values (2) returning n") == "2")
+
+
+def test_the_only_member_starts_after_a_clean_shutdown_and_a_reset_of_its_wal():
+    with backed_up.cluster() as herd:
+        herd.sql("create table t as select 1 n")
+        with contextlib.closing(sqlite3.connect(f"file:{herd.directory}/store.db?mode=ro", uri=True)) as store:
+            wait_for("a position in the store", lambda: herd.sql("select txid_current()") and "acknowledged" in "".join(store.iterdump()))
+        herd.stop()
+        subprocess.run(["runuser", "-u", "postgres", "--", f"{paths.postgres_bin()}/pg_resetwal", herd.data()], check=True, cwd="/")
+        herd.start()
+        assert herd.sql("select count(*) from t") == "1"
 
 
 def test_a_primary_whose_wal_was_reset_in_a_pause_yields_to_its_running_standbys(cluster):

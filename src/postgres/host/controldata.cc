@@ -118,4 +118,13 @@ std::optional<ControlState> control_state(const std::string& data_dir) {
     return static_cast<ControlState>(state);
 }
 
+std::optional<Lsn> control_checkpoint(const std::string& data_dir) {
+    constexpr std::size_t kOffset = 32;
+    Lsn checkpoint;
+    const auto content = read_file(data_dir + "/global/pg_control");
+    if (!content || content->size() < kOffset + sizeof checkpoint.value) return std::nullopt;
+    std::memcpy(&checkpoint.value, &(*content)[kOffset], sizeof checkpoint.value);
+    return checkpoint;
+}
+
 }  // namespace pgherd::postgres

@@ -12,6 +12,7 @@
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/archive.h"
+#include "postgres/server/clean_stop.h"
 #include "postgres/server/common_wal.h"
 #include "postgres/server/log_watch.h"
 #include "postgres/server/rendering.h"
@@ -103,6 +104,7 @@ Async<void> Startup::launch_once(bool as_primary, Instant deadline) {
     if (const auto control = co_await control_.read(); !control) co_return std::unexpected(control.error());
     PGHERD_CO_CHECK(co_await configuration_.write());
     PGHERD_CO_CHECK(files_.remove_former_locks());
+    PGHERD_CO_CHECK(forget_clean_stop(host_.data_dir()));
     if (const Status withdrawn = withdraw_archive_permit(host_.config()); !withdrawn)
         runtime_.log().warning("archive-permit", withdrawn.error().message);
     guard::StartOrder order{.argv = {programs.path("postgres"), "-D", host_.data_dir(),

@@ -14,6 +14,7 @@
 #include "postgres/formats/wal_format.h"
 #include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
+#include "postgres/server/clean_stop.h"
 #include "postgres/server/wal_directory.h"
 
 namespace pgherd::postgres {
@@ -162,7 +163,8 @@ Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData
     }
     const Timeline timeline = wal.beginnings.back().timeline;
     const bool rewritten = !standby && acknowledged.timeline == timeline &&
-                           acknowledged.lsn < end_of_records && is_rewritten(wal, pages, acknowledged.lsn);
+                           acknowledged.lsn < end_of_records && is_rewritten(wal, pages, acknowledged.lsn) &&
+                           !was_stopped_cleanly_after(data_dir, acknowledged.lsn);
     PGHERD_CHECK(pages.status());
     return WalOnDisk{.end = {timeline, reader.end()}, .rewritten = rewritten};
 }
