@@ -152,7 +152,7 @@ def test_wal_that_cannot_be_read_is_not_taken_for_the_end(herd):
     wait_for("the WAL is archived", lambda: glob.glob(archive), 30)
     file, = glob.glob(archive)
     os.chmod(file, 0)
-    with pytest.raises(AssertionError, match="verification of backup .* failed: .*could not restore file .*pgBackRest"):
+    with pytest.raises(AssertionError, match="verification of backup .* failed: WAL file .* cannot be read .*Permission denied"):
         herd.ctl("verify")
     os.chmod(file, 0o640)
 
@@ -161,7 +161,7 @@ def test_wal_that_cannot_be_read_is_not_taken_for_the_end(herd):
 def a_repository_that_is_away(herd):
     """Beside the one that works."""
     herd.configure(pgherd__backup__repositories__second={"path": os.path.join(herd.directory, "pgpass", "no-directory")})
-    wait_for("the steward tells of it", lambda: "repository 2 cannot be used" in herd.ctl("backups"), 30)
+    wait_for("the steward tells of it", lambda: "is unreachable" in herd.ctl("backups"), 30)
     try:
         yield
     finally:

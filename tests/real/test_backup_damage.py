@@ -88,6 +88,25 @@ def test_a_verification_finds_damage_in_older_files_and_wal_is_replaced_from_the
         herd.ctl("status")
 
 
+def test_a_damaged_history_is_archived_again_and_a_lost_info_file_is_named(repository):
+    with cluster(backup={"repositories": {name: {"path": str(repository / name)} for name in "ab"}}) as herd:
+        wait_for("a backup in each", lambda: [row["Repository"] for row in herd.shown()] == ["a", "b"])
+        herd.wait_backed_up().stop()
+        herd.start()
+        stored(repository / "b", note(herd))
+        committed = time.time()
+        after_looks(herd, "a seal on the new timeline", lambda: herd.window()[1] > committed)
+        [history] = repository.glob("b/archive/shop/*/*.history")
+        text = history.read_text()
+        history.write_text("garbage\n")
+        verified = herd.try_ctl("verify")  # the primary may have looked in between
+        assert f'"b": {history.name} is missing from the archive, or damaged' in verified.stderr or history.read_text() == text
+        after_looks(herd, "the history is back", lambda: history.read_text() == text)
+        for file in repository.glob("a/backup/shop/backup.info*"):
+            file.unlink()
+        assert "put them back" in herd.try_ctl("backup", "--claim", "a").stderr
+
+
 def test_a_backup_that_finds_invalid_pages_on_a_standby_is_repeated_from_the_primary(repository):
     with cluster(members=2, backup=into(repository)) as herd:
         [standby] = set(herd.ports) - {herd.wait_backed_up().leader()}

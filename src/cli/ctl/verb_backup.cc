@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "cli/ctl/operations.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
 
 namespace pgherd::ctl {
@@ -73,16 +74,24 @@ Status backups(Context& context, Format format) {
                  {"Stored", true},
                  {"Verified"},
                  {"Outcome"},
-                 {"PostgreSQL", true}},
+                 {"PostgreSQL", true},
+                 {"Repository"}},
                 {}};
+    const auto repositories =
+        read_care(loaded.view.config.value_or(DynamicConfig{}).document).value_or(Care{}).backup.repositories;
+    const auto name_of = [&](int number) {
+        return number >= 1 && number <= std::ssize(repositories)
+                   ? std::next(repositories.begin(), number - 1)->first
+                   : "";
+    };
     const auto size = [&](std::int64_t bytes) { return people ? Json(size_text(bytes)) : Json(bytes); };
     for (const api::Backup& backup : duty.backups.value_or(std::vector<api::Backup>())) {
         const api::Verification proof =
             proved.contains(backup.label) ? proved.at(backup.label) : api::Verification{};
-        table.rows.push_back({Json(backup.label), Json(backup.type), Json(backup.ended),
-                              Json(std::int64_t{backup.timeline}), size(backup.size), size(backup.stored),
-                              Json(proof.at), Json(outcome(backup, proof)),
-                              backup.postgres ? Json(*backup.postgres) : Json("")});
+        table.rows.push_back(
+            {Json(backup.label), Json(backup.type), Json(backup.ended), Json(std::int64_t{backup.timeline}),
+             size(backup.size), size(backup.stored), Json(proof.at), Json(outcome(backup, proof)),
+             backup.postgres ? Json(*backup.postgres) : Json(""), Json(name_of(backup.repository))});
     }
     context.terminal.print(render(table, format, true));
     if (!people) return {};

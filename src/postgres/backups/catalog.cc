@@ -106,7 +106,7 @@ Repository read_repository(const JsonObject& stanza, const JsonObject& object) {
     Repository repository{.number = static_cast<int>(number_in(object, "key", 1)),
                           .has_stanza = code != kMissingStanza && code != kEmptyStanza};
     if (code != 0 && code != kNoBackup && repository.has_stanza)
-        repository.trouble = text_in(status, "message");
+        repository.trouble = join(split(text_in(status, "message"), '\n'), " ");
     std::map<std::int64_t, JsonObject, std::greater<>> databases;
     for (const JsonObject& database : objects_in(stanza, "db"))
         if (number_in(database, "repo-key", 1) == repository.number)
@@ -150,6 +150,7 @@ void add_file(Repository& repository, std::string_view name, const JsonObject& f
     } else if (const auto number = parse_hex_word(name.substr(0, 8));
                number && name == history_name({*number})) {
         repository.histories.try_emplace({*number});
+        repository.history_stamps[{*number}] = {written, number_in(file, "size")};
         note({*number});
     }
     if (name == kSealName) repository.has_seal = true;

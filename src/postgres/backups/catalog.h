@@ -85,8 +85,9 @@ struct Repository {
     std::map<WalFile, WalChecksum> segments;
     std::set<WalFile> damaged_wal;                             // those among them that do not count
     std::map<Timeline, std::optional<std::string>> histories;  // with the text, once that was read
-    std::map<Timeline, WallTime> first_archived;               // a file of each timeline
-    WallTime last_archived;                                    // a segment
+    std::map<Timeline, std::pair<WallTime, std::int64_t>> history_stamps;  // their times and sizes
+    std::map<Timeline, WallTime> first_archived;                           // a file of each timeline
+    WallTime last_archived;                                                // a segment
     bool has_seal = false;
     std::optional<Seal> seal;
     // By the label of a backup or the name of a segment; with the text, once that was read.

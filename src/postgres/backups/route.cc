@@ -122,6 +122,12 @@ class Planner {
         // A running cluster archives several files at a time, so some may still be missing behind the
         // present.
         if (present_) way.gap.reset();
+        if (present_ && way.reach == era.end_of_wal() && !era.reaches(backup, present_->lsn))
+            return absent(
+                fmt::format("WAL file {} has not reached any repository. Repair the archiving and try again, "
+                            "or specify {} and "
+                            "lose the later commits",
+                            era.segment_at(way.reach).name(), pgherd::to_string(way.reach)));
         if (way.gap || (era.complete && !era.reaches(backup, era.complete->position.lsn)) ||
             (present_ && !era.reaches(backup, present_->lsn)))
             return absent(lacks_wal(era, backup) + "; specify that LSN to restore as much as possible");

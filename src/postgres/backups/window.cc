@@ -51,6 +51,9 @@ std::string why_no_window(const Repository& repository, const std::vector<Era>& 
     if (const auto gap = gap_in(eras.front(), repository))
         return fmt::format("WAL file {} is {}", gap->name(),
                            repository.damaged_wal.contains(*gap) ? "damaged" : "missing from the archive");
+    if (const Timeline tip = eras.front().line().tip();
+        eras.size() > 1 && eras.front().backups().empty() && !repository.histories.contains(tip))
+        return fmt::format("{} is missing from the archive, or damaged", history_name(tip));
     if (eras.front().backups().empty()) return "no backup is in the history of the current timeline";
     return "the latest WAL is not archived yet";
 }

@@ -30,6 +30,13 @@ constexpr Duration kSearchForRoom = 10min;
 constexpr Duration kFirstReplacementPause = 5s;  // grows sixfold
 constexpr Duration kLongestReplacementPause = 24h;
 
+// The look before has tried to claim it.
+Status check_claim(const std::vector<care::Repository>& repositories, const std::string& name) {
+    const auto found = std::ranges::find(repositories, name, &care::Repository::name);
+    if (found == repositories.end()) return invalid(fmt::format("there is no repository \"{}\"", name));
+    return found->trouble.empty() ? Status{} : fail(care::describe_trouble(*found, found->trouble));
+}
+
 bool says_full(std::string_view text) {
     return care::fault_in(text) == care::Fault::full;
 }
@@ -205,9 +212,9 @@ Async<void> BackupDuty::begin_job(News& news) {
         spawn(news, OperationKind::backup, "", expire(news, std::move(numbers)));
         co_return Status{};
     }
-    if (const auto order = orders_.next();
-        order && !order->claim.empty() && !now->care.backup.repositories.contains(order->claim))
-        orders_.ended(order->id, invalid(fmt::format("there is no repository \"{}\"", order->claim)));
+    if (const auto order = orders_.next(); order && !order->claim.empty())
+        if (const Status claimed = check_claim(archive_->repositories(), order->claim); !claimed)
+            orders_.ended(order->id, std::unexpected(claimed.error()));
     if (access != Access::writable) orders_.refuse(care::trouble_of(archive_->repositories()));
     if (access != Access::writable || begin_order(news)) co_return Status{};
     PGHERD_CO_TRY(Backups backups, co_await due_backups(now->care.backup));
@@ -267,11 +274,12 @@ std::set<int> BackupDuty::due_expiries(Duration keep) {
     std::set<int> numbers;
     for (const care::Repository& repository : archive_->repositories()) {
         const bool is_full = says_full(repository.trouble) || says_full(archive_->backlog().trouble);
-        const bool wants_room = is_full || unexpired_.contains(repository.number);
-        if (repository.own && (lowered || (wants_room && clock_.now() >= next_room_)))
-            numbers.insert(repository.number);
+        const Duration since = clock_.now() - expired_at_.value_or(clock_.now() - kSearchForRoom);
+        const bool is_due = is_full ? since >= kSearchForRoom
+                                    : unexpired_.contains(repository.number) && since >= kLongestPause;
+        if (repository.own && (lowered || is_due)) numbers.insert(repository.number);
     }
-    if (!numbers.empty()) next_room_ = clock_.now() + kSearchForRoom;
+    if (!numbers.empty()) expired_at_ = clock_.now();
     return numbers;
 }
 
@@ -419,7 +427,10 @@ Report BackupDuty::report() const {
         if (failure.next_attempt > clock_.now()) again = std::min(again, failure.next_attempt);
     std::vector<std::string> troubles = failures();
     Report report{.again = std::max<Duration>(again - clock_.now(), {}), .trouble = !troubles.empty()};
-    if (!report.trouble && !has_backups(archive_->repositories())) {
+    const care::Fault fault = care::fault_in(join(troubles, " "));
+    if (report.trouble && fault != care::Fault::refuses && fault != care::Fault::unreachable) {
+        report.hint = "Remove the cause, and then run `pgherd ctl backup` to check the result.";
+    } else if (!report.trouble && !has_backups(archive_->repositories())) {
         report.warning = true;
         report.hint = "Wait for the first backup; `pgherd ctl operations` shows its progress.";
     } else if (!report.trouble) {

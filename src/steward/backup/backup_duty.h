@@ -91,7 +91,7 @@ class BackupDuty : public Duty {
     std::map<int, Replacements> replacements_;
     std::map<int, std::string> unexpired_;  // why the last expiry has failed
     std::optional<Duration> keep_;          // as due_expiries() has last seen it
-    Instant next_room_;                     // when a full repository is next searched for something to remove
+    std::optional<Instant> expired_at_;     // when due_expiries() has last returned any
     Status looked_;
     bool fresh_ = false;     // that look has read each repository
     bool changing_ = false;  // that look has failed, but only for a moment

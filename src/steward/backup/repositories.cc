@@ -242,7 +242,11 @@ Async<void> Repositories::create_stanza(const care::Repository& repository) cons
     if (const RepositoryWish& wish = wish_of(repository); wish.bucket.empty())
         static_cast<void>(postgres::make_directory(identity, wish.path, 0750));
     PGHERD_CO_TRY(const PgBackRest pgbackrest, single(repository.number));
-    PGHERD_CO_CHECK(co_await pgbackrest.run({"stanza-create"}, 5min));
+    auto created = co_await pgbackrest.run({"stanza-create"}, 5min);
+    if (!created && cluster_.claims == repository.name)
+        created.error().message +=
+            ". If files such as backup.info are missing, put them back, or use another `path`";
+    PGHERD_CO_CHECK(created);
     co_return Status{};
 }
 

@@ -194,10 +194,10 @@ Async<void> Survey::read_small_files(care::Repository& repository, const care::R
                       co_await read_small_file(repository, std::string(care::kSealName)));
         if (const auto seal = care::read_seal(text)) repository.seal = *seal;
     }
-    const bool renews = extent.depth == Depth::whole || extent.old_backup;
     for (auto& [timeline, text] : repository.histories)
         if (known && known->histories.contains(timeline) &&
-            (!renews || timeline != repository.newest_timeline()))
+            known->history_stamps.at(timeline) == repository.history_stamps.at(timeline) &&
+            (extent.depth != Depth::whole || timeline != repository.newest_timeline()))
             text = known->histories.at(timeline);
     // With the WAL of another repository, a restore may need any of them.
     const auto unread = [&]() -> std::optional<Timeline> {

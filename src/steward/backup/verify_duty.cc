@@ -191,7 +191,7 @@ Async<void> VerifyDuty::verify(Outcome& attempt) {
         PGHERD_CO_CHECK(co_await clear());
         attempt.recorded_damage = attempt.recorded_damage || run.has_recorded_damage();
         const bool has_failed = !outcome && outcome.error().code != ErrorCode::cancelled;
-        const bool was_tried = !run.subject().empty() && (done || done.error().code != ErrorCode::cancelled);
+        const bool was_tried = done || done.error().code != ErrorCode::cancelled;
         if (!attempt.backup.empty() && (has_failed || (outcome && !was_tried))) continue;
         if (!done && repositories.size() > 1)
             done = std::unexpected(with_context(done.error(), repository.title()));

@@ -33,18 +33,22 @@ asio::awaitable<void> VerifyRun::record(int number, std::string subject, care::F
 
 Async<void> VerifyRun::run(const care::Repository& repository) {
     const std::vector alone{repository};
-    PGHERD_CO_TRY(const auto routes,
-                  care::routes_to({}, alone, sealed_position(repository), tools_.loop.clock().wall()));
-    const care::BackupSeen& backup = routes.front().backup;
+    const auto routes = care::routes_to({}, alone, sealed_position(repository), tools_.loop.clock().wall());
+    const care::BackupSeen& backup = routes ? routes->front().backup : repository.backups.back();
     subject_ = backup.label;
     std::error_code error;
     const auto room = std::filesystem::space(std::filesystem::path(draft_.place()).parent_path(), error);
     const bool has_room =
-        error || static_cast<std::int64_t>(room.available) >= backup.size + backup.size / 4 + kRoomBeside;
-    const Status restored =
-        has_room ? co_await restore(alone, routes.front())
-                 : fail(ErrorCode::cancelled,
-                        fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
+        !routes || error ||
+        static_cast<std::int64_t>(room.available) >= backup.size + backup.size / 4 + kRoomBeside;
+    Status restored = fail(ErrorCode::cancelled,
+                           fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
+    if (!routes) {
+        recorded_ = true;  // the primary's own listing shows the same
+        restored = fail(routes.error().message);
+    } else if (has_room) {
+        restored = co_await restore(alone, routes->front());
+    }
     const Status checked = co_await check_files(repository.number);
     if (checked || (!restored && has_room)) co_return restored;
     if (!first_damaged_.empty()) subject_ = first_damaged_;

@@ -23,13 +23,15 @@ class VerifyRun {
           repositories_(repositories),
           progress_(std::move(progress)) {}
 
-    // Error: cancelled, if it cannot begin for a reason that is no fault of a backup.
+    // The repository must have a backup. Error: cancelled, if it cannot begin for a reason that is no fault
+    // of a backup.
     Async<void> run(const care::Repository& repository);
 
     // The backup that was tried, or the older backup or WAL segment that has made it fail. Empty if there is
     // none.
     const std::string& subject() const { return subject_; }
     Duration took() const { return took_; }  // until the restored instance took writes
+    // The primary knows of damage now, and may repair it.
     bool has_recorded_damage() const { return recorded_; }
 
   private:
