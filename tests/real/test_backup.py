@@ -161,7 +161,7 @@ def test_wal_that_cannot_be_read_is_not_taken_for_the_end(herd):
 def a_repository_that_is_away(herd):
     """Beside the one that works."""
     herd.configure(pgherd__backup__repositories__second={"path": os.path.join(herd.directory, "pgpass", "no-directory")})
-    wait_for("the steward tells of it", lambda: "is unreachable" in herd.ctl("backups"), 30)
+    wait_for("the steward tells of it", lambda: 'repository "second" cannot be used' in herd.ctl("backups"), 30)
     try:
         yield
     finally:
@@ -171,7 +171,7 @@ def a_repository_that_is_away(herd):
 def test_a_named_point_is_found_while_another_repository_is_away_and_the_data_from_before_is_kept(herd):
     value(herd, "create table named (n int); select 1")
     with a_repository_that_is_away(herd):
-        assert "is complete; repository 2 cannot be used" in herd.ctl("backup")
+        assert 'is complete; repository "second" cannot be used' in herd.ctl("backup")
         value(herd, "select pg_create_restore_point('before_the_mistake')")
         value(herd, "drop table named; select 1")
         said = herd.ctl("restore", "--force", "--to", "before_the_mistake")

@@ -188,8 +188,8 @@ def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(clus
 def test_the_only_member_starts_after_a_clean_shutdown_and_a_reset_of_its_wal():
     with backed_up.cluster() as herd:
         herd.sql("create table t as select 1 n")
-        with contextlib.closing(sqlite3.connect(f"file:{herd.directory}/store.db?mode=ro", uri=True)) as store:
-            wait_for("a position in the store", lambda: herd.sql("select txid_current()") and "acknowledged" in "".join(store.iterdump()))
+        store = pathlib.Path(herd.directory)
+        wait_for("a position in the store", lambda: any(b"acknowledged" in file.read_bytes() for file in store.glob("store.db*")))
         herd.stop()
         subprocess.run(["runuser", "-u", "postgres", "--", f"{paths.postgres_bin()}/pg_resetwal", herd.data()], check=True, cwd="/")
         herd.start()
