@@ -191,7 +191,9 @@ def test_the_only_member_starts_after_a_clean_shutdown_and_a_reset_of_its_wal():
         store = pathlib.Path(herd.directory)
         wait_for("a position in the store", lambda: any(b"acknowledged" in file.read_bytes() for file in store.glob("store.db*")))
         herd.stop()
-        subprocess.run(["runuser", "-u", "postgres", "--", f"{paths.postgres_bin()}/pg_resetwal", herd.data()], check=True, cwd="/")
+        for program, *options in (["pg_resetwal"], ["postgres", "--single"]):
+            subprocess.run(["runuser", "-u", "postgres", "--", f"{paths.postgres_bin()}/{program}", *options, "-D", herd.data()],
+                           check=True, cwd="/", stdin=subprocess.DEVNULL)
         herd.start()
         assert herd.sql("select count(*) from t") == "1"
 
