@@ -76,8 +76,8 @@ Fault fault_in(std::string_view text) {
 }
 
 bool failed_to_write(std::string_view text) {
-    return fault_in(text) == Fault::full || text.contains("unable to write") ||
-           text.contains("unable to sync") || text.contains("for write");
+    return says_full(text) || text.contains("unable to write") || text.contains("unable to sync") ||
+           text.contains("for write");
 }
 
 // A command that is configured for a single repository calls that one "repo1", whichever it is.

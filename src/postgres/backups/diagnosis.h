@@ -22,6 +22,9 @@ enum class Fault : std::uint8_t {
     unreachable,  // also for wrong credentials: no file can be read
 };
 Fault fault_in(std::string_view text);
+inline bool says_full(std::string_view text) {
+    return fault_in(text) == Fault::full;
+}
 // Whether a file could not be written. For a restore, that is the fault of this machine.
 bool failed_to_write(std::string_view text);
 // In the error of a command that has exceeded its time limit.

@@ -23,22 +23,12 @@ constexpr Duration kLookSoon = 10s;  // while something is wrong, or WAL waits
 constexpr Duration kOverdue = 15s;   // a look takes so much longer than the one before
 constexpr Duration kLookAtChange = 250ms;
 constexpr Duration kLongestChange = 15s;  // for a promotion or a configuration to take effect
-constexpr Duration kFirstPause = 2s;      // after a backup that has failed; doubles each time
-constexpr Duration kLongestPause = 1min;
-constexpr int kPausePerAttempt = 4;  // and at least so many times as long as it had been running
-constexpr Duration kSearchForRoom = 10min;
-constexpr Duration kFirstReplacementPause = 5s;  // grows sixfold
-constexpr Duration kLongestReplacementPause = 24h;
 
 // The look before has tried to claim it.
 Status check_claim(const std::vector<care::Repository>& repositories, const std::string& name) {
     const auto found = std::ranges::find(repositories, name, &care::Repository::name);
     if (found == repositories.end()) return invalid(fmt::format("there is no repository \"{}\"", name));
     return found->trouble.empty() ? Status{} : fail(care::describe_trouble(*found, found->trouble));
-}
-
-bool says_full(std::string_view text) {
-    return care::fault_in(text) == care::Fault::full;
 }
 
 }  // namespace
@@ -48,6 +38,7 @@ BackupDuty::BackupDuty(Ports ports)
       agent_(ports.agent),
       archive_(std::move(ports.archive)),
       work_(std::move(ports.work)),
+      agenda_(clock_, *archive_),
       orders_("backup", std::move(ports.orders), clock_, [this] { on_change(); }),
       tasks_(ports.context) {}
 
@@ -68,15 +59,13 @@ Async<Report> BackupDuty::attend(News& news) {
         archive_->forget();
         window_.reset();
         wish_.reset();
-        failed_.clear();
-        unexpired_.clear();
+        agenda_.forget_failures();
     }
     if (wish.repositories.empty()) co_return co_await attend_without_repository(*now);
     const auto changed = archive_->configure(*now);
     if (changed.value_or(false)) {
         archive_->forget();
-        failed_.clear();
-        unexpired_.clear();
+        agenda_.forget_failures();
     }
     if (now->beside_primary()) PGHERD_CO_CHECK(co_await archive_->limit_queue(wish.queue));
     if (!changed) {
@@ -208,7 +197,7 @@ Async<void> BackupDuty::begin_job(News& news) {
         spawn(news, order->kind, order->id, restore(news, *order));
         co_return Status{};
     }
-    if (std::set<int> numbers = due_expiries(now->care.backup.keep); !numbers.empty()) {
+    if (std::set<int> numbers = agenda_.begin_expiries(now->care.backup.keep); !numbers.empty()) {
         spawn(news, OperationKind::backup, "", expire(news, std::move(numbers)));
         co_return Status{};
     }
@@ -217,19 +206,15 @@ Async<void> BackupDuty::begin_job(News& news) {
             orders_.ended(order->id, std::unexpected(claimed.error()));
     if (access != Access::writable) orders_.refuse(care::trouble_of(archive_->repositories()));
     if (access != Access::writable || begin_order(news)) co_return Status{};
-    PGHERD_CO_TRY(Backups backups, co_await due_backups(now->care.backup));
+    PGHERD_CO_TRY(const Duration shift, co_await archive_->schedule_shift(now->care.backup));
+    Backups backups = agenda_.due_backups(now->care.backup, shift);
     // Another member may have found the backup damaged that this one would build on.
     if (!backups.empty() && !fresh_) {
         looked_ = co_await look(now, Thoroughness::fresh);
-        PGHERD_CO_TRY(backups, looked_ ? co_await due_backups(now->care.backup) : Backups());
+        backups = looked_ ? agenda_.due_backups(now->care.backup, shift) : Backups();
     }
     if (backups.empty()) co_return Status{};
-    for (const auto& [number, backup] : backups) {
-        if (!backup.replaces) continue;
-        Replacements& made = replacements_[number];
-        if (clock_.now() - made.last > 2 * kLongestReplacementPause) made.pause = {};
-        made = {std::clamp(6 * made.pause, kFirstReplacementPause, kLongestReplacementPause), clock_.now()};
-    }
+    agenda_.begin(backups);
     spawn(news, OperationKind::backup, "", back_up(news, std::move(backups)));
     co_return Status{};
 }
@@ -249,38 +234,6 @@ bool BackupDuty::begin_order(News& news) {
         return true;
     }
     return false;
-}
-
-Async<BackupDuty::Backups> BackupDuty::due_backups(BackupWish wish) {
-    PGHERD_CO_TRY(const Duration shift, co_await archive_->schedule_shift(wish));
-    Backups backups;
-    for (const care::Repository& repository : archive_->repositories()) {
-        if (!repository.trouble.empty() || !archive_->obstacle().empty()) continue;
-        auto due = care::due_backup(wish, repository, clock_.wall(), archive_->broken(repository), shift);
-        const auto failure = failed_.find(repository.number);
-        const auto made = replacements_.find(repository.number);
-        if (!due || (failure != failed_.end() && clock_.now() < failure->second.next_attempt) ||
-            (due->replaces && made != replacements_.end() &&
-             clock_.now() < made->second.last + made->second.pause))
-            continue;
-        backups[repository.number] = std::move(*due);
-    }
-    co_return backups;
-}
-
-// Otherwise backups expire after each new one.
-std::set<int> BackupDuty::due_expiries(Duration keep) {
-    const bool lowered = keep < std::exchange(keep_, keep).value_or(keep);
-    std::set<int> numbers;
-    for (const care::Repository& repository : archive_->repositories()) {
-        const bool is_full = says_full(repository.trouble) || says_full(archive_->backlog().trouble);
-        const Duration since = clock_.now() - expired_at_.value_or(clock_.now() - kSearchForRoom);
-        const bool is_due = is_full ? since >= kSearchForRoom
-                                    : unexpired_.contains(repository.number) && since >= kLongestPause;
-        if (repository.own && (lowered || is_due)) numbers.insert(repository.number);
-    }
-    if (!numbers.empty()) expired_at_ = clock_.now();
-    return numbers;
 }
 
 void BackupDuty::spawn(News& news, OperationKind kind, const std::string& id, Async<Achievement> work) {
@@ -339,19 +292,16 @@ Async<Achievement> BackupDuty::back_up(News& news, Backups backups) {
         const auto made = co_await work_->back_up(number, backup, news.latest(),
                                                   [this](std::string text) { progress(std::move(text)); });
         const Duration took = clock_.now() - began;
-        if (made || says_full(made.error().message)) PGHERD_CO_CHECK(co_await expire(news, {number}));
+        if (made || care::says_full(made.error().message)) PGHERD_CO_CHECK(co_await expire(news, {number}));
         if (made) {
             achieved = *made;
-            failed_.erase(number);
+            agenda_.backup_succeeded(number);
             continue;
         }
         ++failures_;
         errors.push_back(describe_failure(number, made.error().message));
-        if (job_->ordered()) continue;  // whoever has asked for it is told
-        Failure& failure = failed_[number];
-        failure.text = errors.back();
-        failure.pause = std::clamp(2 * failure.pause, kFirstPause, kLongestPause);
-        failure.next_attempt = clock_.now() + std::max(failure.pause, kPausePerAttempt * took);
+        // Whoever has ordered it is told.
+        if (!job_->ordered()) agenda_.backup_failed(number, errors.back(), took);
     }
     if (errors.empty()) co_return achieved.value_or(Achievement{});
     if (achieved) errors.push_back("in another repository, " + achieved->text);
@@ -364,9 +314,9 @@ Async<Achievement> BackupDuty::expire(News& news, std::set<int> repositories) {
         progress("removing expired backups");
         const Status expired = co_await work_->expire(number, news.latest()->care.backup.keep);
         if (expired)
-            unexpired_.erase(number);
+            agenda_.expiry_succeeded(number);
         else
-            unexpired_[number] = describe_failure(number, expired.error().message);
+            agenda_.expiry_failed(number, describe_failure(number, expired.error().message));
     }
     co_return Achievement{};
 }
@@ -400,7 +350,7 @@ std::string BackupDuty::describe_failure(int repository, const std::string& text
     const auto& all = archive_->repositories();
     const auto found = std::ranges::find(all, repository, &care::Repository::number);
     if (found == all.end()) return text;
-    if (says_full(text)) return care::describe_trouble(*found, text);
+    if (care::says_full(text)) return care::describe_trouble(*found, text);
     return all.size() == 1 ? text : fmt::format("{}: {}", found->title(), text);
 }
 
@@ -411,8 +361,7 @@ std::vector<std::string> BackupDuty::failures() const {
     for (const care::Repository& repository : archive_->repositories())
         if (const std::string broken = archive_->broken(repository); !broken.empty())
             texts.push_back(fmt::format("{} needs a new backup: {}", repository.title(), broken));
-    for (const auto& [number, failure] : failed_) texts.push_back("the last backup failed: " + failure.text);
-    for (const auto& [number, why] : unexpired_) texts.push_back("expired backups cannot be removed: " + why);
+    std::ranges::move(agenda_.failures(), std::back_inserter(texts));
     std::erase(texts, "");
     return texts;
 }
@@ -423,8 +372,7 @@ Report BackupDuty::report() const {
         return {.text = changing_ ? "WAL archiving is being enabled" : looked_.error().message,
                 .again = std::max<Duration>(again - clock_.now(), {}),
                 .trouble = !changing_};
-    for (const auto& [number, failure] : failed_)
-        if (failure.next_attempt > clock_.now()) again = std::min(again, failure.next_attempt);
+    again = std::min(again, agenda_.next_attempt());
     std::vector<std::string> troubles = failures();
     Report report{.again = std::max<Duration>(again - clock_.now(), {}), .trouble = !troubles.empty()};
     const care::Fault fault = care::fault_in(join(troubles, " "));

@@ -5,7 +5,6 @@
 // what people ask for. One such job runs at a time, in the background, so the watch never pauses.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -13,7 +12,7 @@
 #include <vector>
 
 #include "postgres/backups/window.h"
-#include "steward/backup/backup_ports.h"
+#include "steward/backup/agenda.h"
 #include "steward/core/agent_api.h"
 
 namespace pgherd::steward {
@@ -37,24 +36,13 @@ class BackupDuty : public Duty {
     void show(api::DutyReport& shown) const override;
 
   private:
-    using Backups = std::map<int, care::DueBackup>;  // by their repositories
+    using Backups = Agenda::Backups;
     struct Job {
         api::Operation operation;  // without an id if nobody has ordered it; its text is what it does now
         std::optional<Result<Achievement>> outcome;
 
         bool ordered() const { return !operation.id.empty(); }
         bool restores() const { return operation.kind == api::OperationKind::restore; }
-    };
-    struct Failure {
-        std::string text;
-        Duration pause{};
-        Instant next_attempt;
-    };
-
-    // Each full backup that replaces a damaged one waits longer than the one before, in case all are damaged.
-    struct Replacements {
-        Duration pause{};
-        Instant last;
     };
 
     Async<Report> attend_without_repository(const Situation& now);
@@ -66,8 +54,6 @@ class BackupDuty : public Duty {
     void end_job();
     Async<void> begin_job(News& news);
     bool begin_order(News& news);
-    Async<Backups> due_backups(BackupWish wish);
-    std::set<int> due_expiries(Duration keep);
     void spawn(News& news, api::OperationKind kind, const std::string& id, Async<Achievement> work);
     asio::awaitable<void> run_job(News& news, Async<Achievement> work);
     asio::awaitable<std::string> await_reason_to_stop(News& news);
@@ -84,14 +70,10 @@ class BackupDuty : public Duty {
     AgentApi& agent_;
     std::shared_ptr<Archive> archive_;
     std::shared_ptr<BackupWork> work_;
+    Agenda agenda_;
     Orders orders_;
     Tasks tasks_;
     std::optional<Job> job_;
-    std::map<int, Failure> failed_;  // the last backup that was due in each repository, if it has failed
-    std::map<int, Replacements> replacements_;
-    std::map<int, std::string> unexpired_;  // why the last expiry has failed
-    std::optional<Duration> keep_;          // as due_expiries() has last seen it
-    std::optional<Instant> expired_at_;     // when due_expiries() has last returned any
     Status looked_;
     bool fresh_ = false;     // that look has read each repository
     bool changing_ = false;  // that look has failed, but only for a moment

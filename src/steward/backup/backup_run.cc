@@ -106,8 +106,7 @@ Async<std::optional<BackupSource::Standby>> BackupRun::read_somebodys_files(int 
     if (const std::string trouble = pgbackrest_.archive_trouble();
         is_archive_timeout(made.error()) && !trouble.empty())
         co_return fail("the WAL required by the backup was not archived: " + trouble);
-    if (!standby || is_archive_timeout(made.error()) ||
-        care::fault_in(made.error().message) == care::Fault::full)
+    if (!standby || is_archive_timeout(made.error()) || care::says_full(made.error().message))
         co_return std::unexpected(made.error());
     tools_.log.warning("backup", fmt::format("cannot back up from {}: {}", from, made.error().message));
     progress_(what + " from the primary");

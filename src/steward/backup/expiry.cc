@@ -73,7 +73,7 @@ Async<void> expire(const Tools& tools, const PgBackRest& pgbackrest, Repositorie
     const std::vector<std::string> command{"expire", fmt::format("--repo={}", number),
                                            fmt::format("--repo{}-retention-full={}", number, *days)};
     auto expired = co_await pgbackrest.run_despite_invalid_pages(command, kLongestExpiry);
-    if (!expired && care::fault_in(expired.error().message) == care::Fault::full) {
+    if (!expired && care::says_full(expired.error().message)) {
         PGHERD_CO_CHECK(co_await remove_expired_files(pgbackrest, survey, command));
         expired = co_await pgbackrest.run_despite_invalid_pages(command, kLongestExpiry);
     }
