@@ -197,7 +197,8 @@ Async<void> Shutdown::stop(StopMode mode, std::optional<MemberName> successor, I
     PGHERD_CO_TRY(mode, co_await prepare_stop(mode, successor, deadline));
     const bool hangs = logins_.hangs();
     ShutdownPlan plan = plan_shutdown(successor, next);
-    const bool is_alone = plan.standbys.empty();
+    // A server that somebody else has started may have lost WAL before.
+    const bool leaves_note = plan.standbys.empty() && !process_.status().adopted;
     const auto stopping = process_.begin_stop();
     // During crash recovery there are no sessions to notify, and any other signal would be handled late.
     const bool kills = mode == StopMode::immediate && crashes_.crashed();
@@ -225,7 +226,7 @@ Async<void> Shutdown::stop(StopMode mode, std::optional<MemberName> successor, I
         static_cast<void>(co_await process_.send_signal(signal));
         co_await process_.await_end(after(kQuitPatience));
     }
-    if (is_alone) note_clean_stop(host_.identity(), host_.data_dir());
+    if (leaves_note) note_clean_stop(host_.identity(), host_.data_dir());
     co_return Status{};
 }
 

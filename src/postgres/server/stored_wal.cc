@@ -107,8 +107,9 @@ bool was_reset_after(const WalDirectory& wal, StoredPages& pages, Lsn position) 
 }
 
 // In the cluster's WAL a record begins at `boundary`. In rewritten WAL, one begins there only by chance.
-bool is_rewritten(const WalDirectory& wal, StoredPages& pages, Lsn boundary) {
-    if (!pages.has_file_with(boundary)) return was_reset_after(wal, pages, boundary);
+bool is_rewritten(const std::string& data_dir, const WalDirectory& wal, StoredPages& pages, Lsn boundary) {
+    if (!pages.has_file_with(boundary))
+        return was_reset_after(wal, pages, boundary) && !was_stopped_cleanly_after(data_dir, boundary);
     return !WalReader(std::ref(pages), wal.file_size, boundary).next();
 }
 
@@ -163,8 +164,8 @@ Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData
     }
     const Timeline timeline = wal.beginnings.back().timeline;
     const bool rewritten = !standby && acknowledged.timeline == timeline &&
-                           acknowledged.lsn < end_of_records && is_rewritten(wal, pages, acknowledged.lsn) &&
-                           !was_stopped_cleanly_after(data_dir, acknowledged.lsn);
+                           acknowledged.lsn < end_of_records &&
+                           is_rewritten(data_dir, wal, pages, acknowledged.lsn);
     PGHERD_CHECK(pages.status());
     return WalOnDisk{.end = {timeline, reader.end()}, .rewritten = rewritten};
 }
