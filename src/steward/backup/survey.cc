@@ -22,6 +22,7 @@ constexpr int kPartOfTheTime = 20;
 // With the seals, an idle cluster makes about 250 requests an hour.
 constexpr Duration kBetweenRounds = 15min;
 constexpr int kFoldersInARound = 2;
+constexpr int kFoldersWithLateFiles = 3;
 constexpr Duration kBetweenOldBackups = 1h;
 
 const care::Repository* if_same(const care::Repository& repository, const care::Repository* other) {
@@ -152,10 +153,11 @@ std::set<std::string> Survey::folders_to_list(const std::set<std::string>& folde
                                               const care::Repository& known, Extent extent) {
     if (folders.empty()) return {};
     std::set<std::string> chosen{*folders.rbegin()};
-    if (extent.depth == Depth::usual && !known.segments.empty())
-        for (const std::string& folder : folders)
-            if (first_in(folder).value_or(care::WalFile{}).high + 1 >= known.segments.rbegin()->first.high)
-                chosen.insert(folder);
+    if (extent.depth == Depth::usual && !known.segments.empty()) {
+        auto first = folders.lower_bound(known.segments.rbegin()->first.folder());
+        for (int count = 0; count < kFoldersWithLateFiles && first != folders.begin(); ++count) --first;
+        chosen.insert(first, folders.end());
+    }
     for (int count = 0; extent.old_folders && count < kFoldersInARound; ++count)
         chosen.insert(next_in_turn(folders, last_folder_));
     return chosen;
