@@ -455,7 +455,7 @@ spec:
                         description: The name of the cluster that made the backups, if it differs from this one's.
                       repository:
                         type: object
-                        description: The repository that holds the backups. If omitted, the first repository of this cluster is used.
+                        description: The repository that holds the backups. If omitted, all repositories of this cluster are used.
                         properties:
                           path:
                             type: string
