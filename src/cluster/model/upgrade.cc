@@ -40,7 +40,7 @@ std::string describe(const UpgradeRecord& upgrade) {
         case UpgradePhase::switch_over: return step(fmt::format("{} starts the new version", leader));
         case UpgradePhase::open: return step("the standbys start the new version");
         case UpgradePhase::done:
-            return name + (remarks.empty() ? " is complete." : " has ended with a warning." + remarks);
+            return name + (remarks.empty() ? " is complete." : " is complete, with a warning." + remarks);
         case UpgradePhase::checked: return name + " has passed its rehearsal. Nothing was changed." + remarks;
         case UpgradePhase::failed:
             return fmt::format("{} was aborted, and the cluster stays on {}. {}", name, upgrade.from,
