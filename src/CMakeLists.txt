@@ -67,8 +67,8 @@ pgherd_wing(steward USES lib cluster postgres supervisor)
 pgherd_module(NAME steward/policy PURE DEPS lib/json cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME steward/core DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/model cluster/patroni
   cluster/spec cluster/api cluster/client postgres/sql postgres/host postgres/server supervisor/plan steward/policy)
-pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql postgres/server
-  postgres/formats postgres/host steward/policy steward/core THIRD_PARTY openssl)
+pgherd_module(NAME steward/backup DEPS lib/json lib/eventloop lib/process lib/x509 cluster/patroni cluster/spec postgres/backups postgres/sql
+  postgres/server postgres/formats postgres/host steward/policy steward/core THIRD_PARTY openssl)
 pgherd_module(NAME steward/pooler DEPS lib/eventloop cluster/model cluster/spec cluster/client postgres/scram postgres/sql postgres/server
   postgres/host steward/policy steward/core)
 pgherd_module(NAME steward/duties DEPS lib/eventloop lib/x509 cluster/rolling postgres/scram postgres/sql postgres/host postgres/server steward/policy steward/core)

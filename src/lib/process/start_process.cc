@@ -186,6 +186,15 @@ Result<int> start_process(const ProcessOptions& options) {
     return cannot(plan, plan.error);
 }
 
+Result<int> run_process(const ProcessOptions& options) {
+    PGHERD_TRY(const int child, start_process(options));
+    int status = 0;
+    while (::waitpid(child, &status, 0) < 0)
+        if (errno != EINTR)
+            return fail(fmt::format("cannot wait for {}: {}", options.command.front(), reason(errno)));
+    return status;
+}
+
 int exit_code_of(int wait_status) {
     return WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }

@@ -35,6 +35,9 @@ Result<std::string> find_executable(std::string_view name, std::string_view sear
 // Gives the process id. The caller has to reap the process.
 Result<int> start_process(const ProcessOptions& options);
 
+// Starts the process and blocks until it has exited. Gives its wait status.
+Result<int> run_process(const ProcessOptions& options);
+
 // 128 + n for signal n, as shells have it.
 int exit_code_of(int wait_status);
 

@@ -7,7 +7,6 @@
 #include <thread>
 
 #include <fmt/format.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/text.h"
@@ -40,15 +39,13 @@ Result<std::string> data_dir_of(const std::string& name) {
 Status stop_by_debians_tool(const PlainInstance& instance) {
     const std::vector<std::string> command{"pg_ctlcluster", std::to_string(instance.version),
                                            instance.debian_name, "stop"};
-    PGHERD_TRY(const int pid, start_process({.command = command,
-                                             .environment = current_environment(),
-                                             .working_dir = "/",
-                                             .standard_output = STDERR_FILENO,
-                                             .standard_error = STDERR_FILENO,
-                                             .join_our_group = true}));
-    int status = 0;
-    if (::waitpid(pid, &status, 0) != pid || exit_code_of(status) != 0)
-        return fail(fmt::format("`{}` failed", join(command, " ")));
+    PGHERD_TRY(const int status, run_process({.command = command,
+                                              .environment = current_environment(),
+                                              .working_dir = "/",
+                                              .standard_output = STDERR_FILENO,
+                                              .standard_error = STDERR_FILENO,
+                                              .join_our_group = true}));
+    if (status != 0) return fail(fmt::format("`{}` failed", join(command, " ")));
     return {};
 }
 

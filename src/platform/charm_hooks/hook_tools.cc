@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include <fmt/format.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/files.h"
@@ -29,14 +28,11 @@ Result<std::string> HookTools::run(std::vector<std::string> command, std::string
     PGHERD_TRY(const Descriptor in, memory_file(input));
     PGHERD_TRY(const Descriptor out, memory_file(""));
     PGHERD_TRY(const Descriptor err, memory_file(""));
-    PGHERD_TRY(const int pid, start_process({.command = std::move(command),
-                                             .environment = environment_,
-                                             .standard_input = in.get(),
-                                             .standard_output = out.get(),
-                                             .standard_error = err.get()}));
-    int status = 0;
-    while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-    }
+    PGHERD_TRY(const int status, run_process({.command = std::move(command),
+                                              .environment = environment_,
+                                              .standard_input = in.get(),
+                                              .standard_output = out.get(),
+                                              .standard_error = err.get()}));
     if (status == 0) return read_whole(out);
     const std::string said(trim(read_whole(err)));
     const ErrorCode code = said.contains("not found")           ? ErrorCode::not_found

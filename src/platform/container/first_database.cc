@@ -21,16 +21,14 @@ namespace fs = std::filesystem;
 
 // The child stays in our process group, which the agent kills when it gives a bootstrap up.
 Status run(const std::vector<std::string>& words, const std::string& what) {
-    const auto child = start_process({.command = words,
-                                      .environment = current_environment(),
-                                      .standard_input = STDIN_FILENO,
-                                      .standard_output = STDOUT_FILENO,
-                                      .standard_error = STDERR_FILENO,
-                                      .join_our_group = true});
-    if (!child) return fail(fmt::format("cannot {}: {}", what, child.error().message));
-    int status = 0;
-    while (::waitpid(*child, &status, 0) < 0)
-        if (errno != EINTR) return fail(fmt::format("cannot {}: {}", what, std::strerror(errno)));
+    const auto ended = run_process({.command = words,
+                                    .environment = current_environment(),
+                                    .standard_input = STDIN_FILENO,
+                                    .standard_output = STDOUT_FILENO,
+                                    .standard_error = STDERR_FILENO,
+                                    .join_our_group = true});
+    if (!ended) return fail(fmt::format("cannot {}: {}", what, ended.error().message));
+    const int status = *ended;
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
     return fail(fmt::format("cannot {}: {} ended with {} {}", what, words[0],
                             WIFEXITED(status) ? "code" : "signal",

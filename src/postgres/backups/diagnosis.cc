@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/text.h"
+
 namespace pgherd::care {
 namespace {
 
@@ -70,6 +72,31 @@ Symptom symptom_in(std::string_view text) {
 }
 
 }  // namespace
+
+std::string one_line(std::string_view text) {
+    std::vector<std::string> lines = split(trim(text), '\n');
+    for (std::string& line : lines) line = trim(line);
+    return join(lines, " ");
+}
+
+// The last error says why, and hints follow it, unless it only counts the earlier ones. If no server is
+// found, the cause is in a warning before it.
+std::optional<std::string> error_in(std::string_view output) {
+    if (const auto count = output.rfind("ERROR: [104]: expire command encountered");
+        count != std::string_view::npos && output.substr(0, count).contains("ERROR: "))
+        output = output.substr(0, count);
+    const auto error = output.rfind("ERROR: ");
+    if (error == std::string_view::npos) return std::nullopt;
+    // What follows is the result of each retry, and lines of the log.
+    std::string_view text = output.substr(error + 7);
+    for (const std::string_view end : {" P00   INFO: ", "] on retry ", " retries from "})
+        if (const auto at = text.find(end); at != std::string_view::npos)
+            text = text.substr(0, text.rfind('\n', at));
+    const std::string why = one_line(text);
+    const auto cause = output.rfind("unable to check pg", error);
+    if (cause == std::string_view::npos) return why;
+    return fmt::format("{} ({})", why, output.substr(cause, output.find('\n', cause) - cause));
+}
 
 Fault fault_in(std::string_view text) {
     return symptom_in(text).fault;

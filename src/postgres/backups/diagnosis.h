@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,11 @@
 #include "postgres/backups/catalog.h"
 
 namespace pgherd::care {
+
+// The error in the output of a failed command, on one line.
+std::optional<std::string> error_in(std::string_view output);
+// Joins the lines of a message, without their indentation.
+std::string one_line(std::string_view text);
 
 enum class Fault : std::uint8_t {
     other,

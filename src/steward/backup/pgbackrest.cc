@@ -49,32 +49,6 @@ Result<BackupSpec::Secrets> secrets_of(const RepositoryWish& repository) {
     return secrets;
 }
 
-std::string one_line(std::string_view text) {
-    std::vector<std::string> lines = split(trim(text), '\n');
-    for (std::string& line : lines) line = trim(line);
-    return join(lines, " ");
-}
-
-// The last error says why, and hints follow it, unless it only counts the earlier ones. If no server is
-// found, the cause is in a warning before it.
-std::string why_it_failed(const postgres::ChildResult& result) {
-    std::string_view output = result.output;
-    if (const auto count = output.rfind("ERROR: [104]: expire command encountered");
-        count != std::string_view::npos && output.substr(0, count).contains("ERROR: "))
-        output = output.substr(0, count);
-    const auto error = output.rfind("ERROR: ");
-    if (error == std::string_view::npos) return result.describe();
-    // What follows is the result of each retry, and lines of the log.
-    std::string_view text = output.substr(error + 7);
-    for (const std::string_view end : {" P00   INFO: ", "] on retry ", " retries from "})
-        if (const auto at = text.find(end); at != std::string_view::npos)
-            text = text.substr(0, text.rfind('\n', at));
-    const std::string why = one_line(text);
-    const auto cause = output.rfind("unable to check pg", error);
-    if (cause == std::string_view::npos) return why;
-    return fmt::format("{} ({})", why, output.substr(cause, output.find('\n', cause) - cause));
-}
-
 Error told(Error error) {
     if (error.code == ErrorCode::not_found)
         error.message = "pgBackRest is not installed (package pgbackrest)";
@@ -193,7 +167,8 @@ Async<std::string> PgBackRest::run(std::vector<std::string> arguments, Duration 
                        fmt::format("pgbackrest {} gave {} {}", name, care::kNoAnswer, to_text(limit)));
     if (!result) co_return std::unexpected(told(result.error()));
     if (result->succeeded()) co_return output;
-    co_return fail(fmt::format("pgbackrest {} failed: {}", name, why_it_failed(*result)));
+    co_return fail(fmt::format("pgbackrest {} failed: {}", name,
+                               care::error_in(result->output).value_or(result->describe())));
 }
 
 Async<void> PgBackRest::check_version(int major, BackupWish wish) const {
@@ -252,7 +227,7 @@ std::string PgBackRest::archive_trouble() const {
     for (const auto& entry : std::filesystem::directory_iterator(spool(), error)) {
         if (entry.path().extension() != ".error") continue;
         const std::string text = read_file(entry.path().string()).value_or("");
-        if (text.contains('\n')) return one_line(std::string_view(text).substr(text.find('\n')));
+        if (text.contains('\n')) return care::one_line(std::string_view(text).substr(text.find('\n')));
     }
     return {};
 }

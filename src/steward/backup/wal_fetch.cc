@@ -9,13 +9,12 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <openssl/evp.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/json/codec.h"
+#include "lib/process/start_process.h"
 #include "postgres/backups/combined.h"
 #include "postgres/backups/diagnosis.h"
 #include "postgres/formats/wal_confinement.h"
@@ -44,26 +43,15 @@ void fields(Codec& codec, FetchPlan& plan) {
     codec.always("next", plan.next);
 }
 
-// Gives the wait status. Its output goes to a file, because a background process inherits the descriptor.
-Result<int> run_and_wait(std::vector<std::string> words, const std::string& errors) {
-    std::vector<char*> argv;
-    argv.reserve(words.size() + 1);
-    for (std::string& word : words) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    posix_spawn_file_actions_t actions;
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, errors.c_str(), O_WRONLY | O_CREAT | O_TRUNC,
-                                       0600);
-    ::posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-    pid_t child = 0;
-    const int error = ::posix_spawnp(&child, argv[0], &actions, nullptr, argv.data(), environ);
-    ::posix_spawn_file_actions_destroy(&actions);
-    if (error != 0) return fail(fmt::format("cannot run {}: {}", words[0], std::strerror(error)));
-    int status = 0;
-    while (::waitpid(child, &status, 0) < 0)
-        if (errno != EINTR)
-            return fail(fmt::format("cannot wait for {}: {}", words[0], std::strerror(errno)));
-    return status;
+// Gives the wait status. The output goes to a file, because a background process inherits the descriptor.
+Result<int> run_pgbackrest(std::vector<std::string> command, const std::string& errors) {
+    const Descriptor output(::open(errors.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    if (!output) return fail(fmt::format("cannot create {}: {}", errors, std::strerror(errno)));
+    return run_process({.command = std::move(command),
+                        .environment = current_environment(),
+                        .standard_output = output.get(),
+                        .standard_error = output.get(),
+                        .join_our_group = true});
 }
 
 class WalFetch {
@@ -118,14 +106,12 @@ Status WalFetch::get(int repository, bool ahead) const {
     else
         words.emplace_back("--no-archive-async");
     words.insert(words.end(), {fmt::format("--repo={}", repository), name_, file_});
-    PGHERD_TRY(const int status, run_and_wait(std::move(words), path(kErrors)));
+    PGHERD_TRY(const int status, run_pgbackrest(std::move(words), path(kErrors)));
     if (status == 0) return {};
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 1) return fail(ErrorCode::not_found, "it is missing");
-    const std::string output = read_file(path(kErrors)).value_or("");
-    std::vector<std::string> lines =
-        split(trim(output.substr(std::min(output.rfind("ERROR: "), output.size()))), '\n');
-    for (std::string& line : lines) line = trim(line);
-    return fail(lines[0].empty() ? "pgbackrest archive-get failed" : join(lines, " "));
+    if (exit_code_of(status) == 1) return fail(ErrorCode::not_found, "it is missing");
+    return fail(
+        care::error_in(read_file(path(kErrors)).value_or(""))
+            .value_or(fmt::format("pgbackrest archive-get exited with code {}", exit_code_of(status))));
 }
 
 // pgBackRest fetches files ahead in a background process. If that finds its lock taken, it ends without a
