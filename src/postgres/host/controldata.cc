@@ -63,6 +63,16 @@ Result<Timeline> timeline_field(const Fields& fields, std::string_view label) {
     return Timeline{static_cast<std::uint32_t>(number)};
 }
 
+// For the first fields of pg_control, whose offsets are the same in every version.
+template <class Number>
+std::optional<Number> control_field(const std::string& data_dir, std::size_t offset) {
+    Number value = 0;
+    const auto content = read_file(data_dir + "/global/pg_control");
+    if (!content || content->size() < offset + sizeof value) return std::nullopt;
+    std::memcpy(&value, &(*content)[offset], sizeof value);
+    return value;
+}
+
 }  // namespace
 
 Result<ControlData> parse_controldata(std::string_view text) {
@@ -107,24 +117,17 @@ Async<ControlData> read_controldata(const Identity& identity, const Binaries& pr
     co_return parse_controldata(result.output);
 }
 
-// In every version it follows the system identifier and two version numbers, and counts as ControlState does.
+// It follows the system identifier and two version numbers, and counts as ControlState does.
 std::optional<ControlState> control_state(const std::string& data_dir) {
-    constexpr std::size_t kOffset = 16;
-    std::uint32_t state = 0;
-    const auto content = read_file(data_dir + "/global/pg_control");
-    if (!content || content->size() < kOffset + sizeof state) return std::nullopt;
-    std::memcpy(&state, &(*content)[kOffset], sizeof state);
-    if (state >= kStates.size()) return std::nullopt;
-    return static_cast<ControlState>(state);
+    const auto state = control_field<std::uint32_t>(data_dir, 16);
+    if (!state || *state >= kStates.size()) return std::nullopt;
+    return static_cast<ControlState>(*state);
 }
 
 std::optional<Lsn> control_checkpoint(const std::string& data_dir) {
-    constexpr std::size_t kOffset = 32;
-    Lsn checkpoint;
-    const auto content = read_file(data_dir + "/global/pg_control");
-    if (!content || content->size() < kOffset + sizeof checkpoint.value) return std::nullopt;
-    std::memcpy(&checkpoint.value, &(*content)[kOffset], sizeof checkpoint.value);
-    return checkpoint;
+    const auto checkpoint = control_field<std::uint64_t>(data_dir, 32);
+    if (!checkpoint) return std::nullopt;
+    return Lsn{*checkpoint};
 }
 
 }  // namespace pgherd::postgres
