@@ -113,6 +113,14 @@ void Server::start(const StartSpec& spec, Duration timeout, Done<void> done) {
     come_up(!spec.standby, timeout);
 }
 
+void Server::interrupt() {
+    if (operation_ == "clone" && std::exchange(child_running_, false))
+        ++child_;
+    else if (operation_ != "start as a standby" || process_ != Process::starting)
+        return;
+    finish(fail(ErrorCode::cancelled, "it was canceled"));
+}
+
 void Server::come_up(bool as_primary, Duration timeout) {
     process_ = Process::starting;
     as_primary_ = as_primary;

@@ -89,6 +89,10 @@ void PostgresPort::upstream_history(const Upstream& upstream, Instant deadline, 
                        });
 }
 
+void PostgresPort::interrupt() {
+    world_.clock.post([&server = server_] { server.interrupt(); });
+}
+
 void PostgresPort::hurry_replay(Done<void> done) {
     server_.end_readers();
     world_.clock.after(milliseconds(5), [answer = gate_->through(std::move(done))]() mutable { answer({}); });

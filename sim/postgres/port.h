@@ -60,6 +60,7 @@ class PostgresPort final : public Postgres {
         world_.clock.post([answer = gate_->through(std::move(done))]() mutable { answer({}); });
     }
     void callback(std::string_view, Role) override {}
+    void interrupt() override;
     void hurry_replay(Done<void> done) override;
     void archive_remaining_wal(Done<void> done) override;
     void pre_promote(Done<void> done) override;

@@ -164,6 +164,7 @@ class Server {
     void bootstrap(Done<void> done);
     void clone(const Upstream& source, Done<void> done);
     void start(const StartSpec& spec, Duration timeout, Done<void> done);
+    void interrupt();
     void stop(StopMode mode, const std::optional<MemberName>& successor, Instant deadline, Done<void> done);
     void promote(Timeline claimed, Done<void> done);
     void follow(const Upstream& upstream, Done<void> done);

@@ -103,6 +103,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                     postgres.archive_remaining_wal(std::move(done));
                 });
             },
+            [&](const ha::Interrupt&) { instance_.port().interrupt(); },
             [&](const ha::HurryReplay&) { instance_.hurry_replay(); },
             [&](const ha::Restart& restart) { this->restart(restart.as_primary, rule); },
             [&](const ha::Reinitialize&) { reinitialize(rule); },

@@ -101,6 +101,7 @@ struct Checkpoint {
 };
 struct ArchiveRemainingWal {};
 struct HurryReplay {};  // end what holds it up
+struct Interrupt {};    // the clone or the start that is in progress
 struct Restart {
     bool as_primary;
 };
@@ -130,10 +131,10 @@ using Action =
     std::variant<AcquireLock, TakeOverLock, RenewLock, ReleaseLock, TakeInitialize, WriteInitialize,
                  DropInitialize, WriteConfig, ClearRequest, WriteSync, ClaimTimeline, AskPeers, AskFailsafe,
                  AskUpstream, ReadWal, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow,
-                 Rewind, Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, SetSynchronousStandbyNames,
-                 Restart, Reinitialize, CopySlots, Reload, RefuseRestart, RefuseReinitialize, GiveUpLease,
-                 PutStoreRight, ForgetCluster, WriteUpgrade, RecordUpgradedCluster, UpgradeData,
-                 UpgradeBeside, EndAgent, Exit>;
+                 Rewind, Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, Interrupt,
+                 SetSynchronousStandbyNames, Restart, Reinitialize, CopySlots, Reload, RefuseRestart,
+                 RefuseReinitialize, GiveUpLease, PutStoreRight, ForgetCluster, WriteUpgrade,
+                 RecordUpgradedCluster, UpgradeData, UpgradeBeside, EndAgent, Exit>;
 
 // An operation of PostgreSQL takes time, and there is only one at a time.
 bool is_operation(const Action& action);

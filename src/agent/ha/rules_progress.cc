@@ -38,6 +38,16 @@ constexpr Rule kInFlight[] = {
      [](const Facts& f) { return held_by_its_disk(f) && f.now >= f.seen.running->since + kUnfitStop; },
      nothing},
 
+    {"reinitialize-interrupts",
+     "A user forced a reinitialization, so the clone or the start that is in progress is canceled.",
+     "Patroni: reinitialize", false,
+     [](const Facts& f) {
+         const Operation operation = f.seen.running->operation;
+         return f.seen.asked.to_reinitialize && f.seen.asked.by_force && f.seen.store_ok && f.another_leads &&
+                (operation == Operation::clone || operation == Operation::start);
+     },
+     [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
+
     {"operation-in-progress",
      "A PostgreSQL operation is in progress. The agent waits for it to finish, and keeps the lock if it "
      "holds it.",

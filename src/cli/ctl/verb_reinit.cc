@@ -122,7 +122,7 @@ void add_reinit(CommandLine& line) {
     verb.flag("--from-leader", options->from_leader, "Clone from the leader");
     verb.flag("--wait", options->wait, "Wait until the clone is complete");
     verb.flag("--force", options->members.force,
-              "Do not ask for confirmation, and cancel a clone that is in progress");
+              "Do not ask for confirmation, and cancel a clone or a start in progress");
     verb.examples("  pgherd ctl reinit member-2 --wait   waits until the clone is complete\n");
     verb.runs([options](Context& context) { return reinit(context, *options); });
 }

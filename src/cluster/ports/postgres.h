@@ -178,6 +178,9 @@ class Postgres {
 
     // --- beside an operation
 
+    // Makes a clone or a start fail. It takes effect only once their program runs, so repeat it until the
+    // operation has ended. A server that is starting keeps running.
+    virtual void interrupt() {}
     // After `convert`: what the step `copy` of a standby asks for.
     virtual void upgrade_piece(std::size_t, Done<std::string> done) {
         done(fail(ErrorCode::invalid, "this server cannot be upgraded"));

@@ -140,11 +140,13 @@ Async<void> Copying::copy_by_any_method(const Upstream& source, const Postgres::
             PGHERD_CO_CHECK(co_await files_.remove_files(clear_incomplete));
             PGHERD_CO_CHECK(make_directory(host_.identity(), host_.data_dir()));
         }
+        if (interrupted_) break;
         last = own ? co_await run_basebackup(source, source.slot, progress, host_.data_dir())
                    : co_await run_replica_method(method, source);
         if (last) break;
         log_.warning("clone", last.error().message);
     }
+    if (!last && interrupted_) co_return fail(ErrorCode::cancelled, "the clone was canceled");
     co_return last;
 }
 
@@ -185,6 +187,7 @@ Async<void> Copying::fill(const Upstream& source, const Postgres::Progress& prog
 }
 
 Async<void> Copying::clone(Upstream source, Postgres::Progress progress) {
+    interrupted_ = false;
     // A quarantine may have been interrupted before it had moved the tablespaces.
     PGHERD_CO_CHECK(move_tablespaces_aside(old_copy_path(host_.data_dir())));
     PGHERD_CO_CHECK(co_await files_.remove_files(finish_discarding));
@@ -195,6 +198,11 @@ Async<void> Copying::clone(Upstream source, Postgres::Progress progress) {
     control_.forget();
     process_.set_crashed(false);
     co_return clear_journal(host_.data_dir());
+}
+
+void Copying::interrupt() {
+    interrupted_ = true;
+    runtime_.spawn(files_.end_filling());
 }
 
 Async<void> Copying::quarantine() {

@@ -30,6 +30,7 @@ class Copying {
     // See the port Postgres.
     Async<void> clone(Upstream source, Postgres::Progress progress);
     Async<void> quarantine();
+    void interrupt();
 
     // Copies `source` into the directory `place`. Without `slot`, a temporary one is used.
     Async<void> run_basebackup(const Upstream& source, const std::string& slot,
@@ -69,6 +70,7 @@ class Copying {
     // instead.
     std::map<std::string, std::string> relocated_;
     bool out_of_space_ = false;  // according to a program of the current attempt
+    bool interrupted_ = false;   // since the current clone began
 };
 
 }  // namespace pgherd::postgres

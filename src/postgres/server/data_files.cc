@@ -125,6 +125,11 @@ std::vector<std::string> DataFiles::filling_environment(std::vector<std::string>
     return tool_environment(host_.identity(), extra);
 }
 
+asio::awaitable<void> DataFiles::end_filling() {
+    if (const Status ended = co_await end_processes_with(fill_mark(host_.data_dir())); !ended)
+        runtime_.log().warning(kCloneTopic, ended.error().message);
+}
+
 Async<void> DataFiles::remove_files(Status (*how)(const std::string&)) {
     constexpr Duration kRemoval = std::chrono::hours(24);
     Worker worker(runtime_.loop(), "remove-files", 1);

@@ -36,6 +36,8 @@ class DataFiles {
     // The environment for a tool that fills the data directory. It has a marker by which take_directory()
     // finds leftover processes.
     std::vector<std::string> filling_environment(std::vector<std::string> extra) const;
+    // Kills the tools that have this environment.
+    asio::awaitable<void> end_filling();
 
     // Calls `how` with the data directory in a worker thread.
     Async<void> remove_files(Status (*how)(const std::string& data_dir));

@@ -171,6 +171,11 @@ void Instance::archive_remaining_wal(Done<void> done) {
     runtime_.run(unarchived_.archive_with_last_checkpoint(), done);
 }
 
+void Instance::interrupt() {
+    lifecycle_.startup.interrupt();
+    provisioning_.copying.interrupt();
+}
+
 void Instance::hurry_replay(Done<void> done) {
     runtime_.run(replay_.catch_up(Duration::zero(), after(std::chrono::seconds(1))), done);
 }

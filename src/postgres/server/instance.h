@@ -50,6 +50,7 @@ class Instance final : public LocalPostgres, public std::enable_shared_from_this
     void restart_restored(Duration timeout, Done<void> done) override;
     void checkpoint(bool before_stop, Done<void> done) override;
     void archive_remaining_wal(Done<void> done) override;
+    void interrupt() override;
     void hurry_replay(Done<void> done) override;
     void follow(const Upstream& upstream, Done<void> done) override;
     void reload(Done<void> done) override;

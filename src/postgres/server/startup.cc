@@ -85,6 +85,7 @@ Startup::Startup(Runtime& runtime, const Host& host, ControlFile& control, Proce
 
 Async<void> Startup::await_ready(Instant deadline) {
     LockFileWatch watch(runtime_.loop(), host_.data_dir(), process_.changed());
+    const int interrupts = interrupts_;
     while (true) {
         if (process_.gone())
             co_return fail(fmt::format("cannot start PostgreSQL: it {}", process_.why_it_ended()));
@@ -92,6 +93,7 @@ Async<void> Startup::await_ready(Instant deadline) {
         if (lock && *lock && (*lock)->pid == process_.status().postmaster_pid &&
             ((*lock)->status == "ready" || (*lock)->status == "standby"))
             co_return Status{};
+        if (interrupts_ != interrupts) co_return fail(ErrorCode::cancelled, "the start was canceled");
         if (boottime_now() >= deadline)
             co_return fail(ErrorCode::timeout, "PostgreSQL is not yet accepting connections");
         replay_.watch_archive();
@@ -216,6 +218,11 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
         PGHERD_CO_CHECK(remove_file(host_.data_dir() + "/standby.signal"));
     }
     co_return co_await launch(!spec.standby, deadline);
+}
+
+void Startup::interrupt() {
+    ++interrupts_;
+    process_.changed().notify();
 }
 
 Async<void> Startup::restart(Duration timeout) {

@@ -32,6 +32,7 @@ class Startup {
     // See the port Postgres.
     Async<void> start(StartSpec spec, Duration timeout);
     Async<void> restart(Duration timeout);
+    void interrupt();
     // Restarts a standby if that gives it new copies of logical slots. See Postgres::copy_slots.
     Async<bool> restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout);
 
@@ -58,6 +59,8 @@ class Startup {
     Reloader& reloader_;
     Shutdown& shutdown_;
     DataFiles& files_;
+
+    int interrupts_ = 0;
 };
 
 }  // namespace pgherd::postgres

@@ -109,6 +109,7 @@ struct ShowAction {
     std::string operator()(const Quarantine&) const { return "Quarantine"; }
     std::string operator()(const Checkpoint&) const { return "Checkpoint"; }
     std::string operator()(const ArchiveRemainingWal&) const { return "ArchiveRemainingWal"; }
+    std::string operator()(const Interrupt&) const { return "Interrupt"; }
     std::string operator()(const HurryReplay&) const { return "HurryReplay"; }
     std::string operator()(const SetSynchronousStandbyNames& a) const {
         return fmt::format("SetNames({})", a.names);

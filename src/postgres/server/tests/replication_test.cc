@@ -205,6 +205,43 @@ TEST_F(ReplicationTest, LeavesAnIncompleteDirectoryWhenACloneFails) {
     EXPECT_EQ(content(one.data_dir() + ".failed/letter.txt"), "dear");
 }
 
+TEST_F(ReplicationTest, AnInterruptEndsACloneAndSkipsItsOtherMethods) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    two.config().postgres.create_replica_methods = {
+        {.name = "hangs", .command = fmt::format("sh -c 'touch {}.began; sleep 600'", two.data_dir())},
+        {.name = "basebackup"}};
+    two.postgres().reconfigure(two.config());
+    std::optional<Status> cloned;
+    two.postgres().clone(one.upstream(), {}, [&](Status result) { cloned = std::move(result); });
+    ASSERT_TRUE(two.becomes([&](const PostgresState&) {
+        if (exists(two.data_dir() + ".began")) two.postgres().interrupt();
+        return cloned.has_value();
+    }));
+    EXPECT_EQ(cloned.value().error().code, ErrorCode::cancelled);
+
+    two.config().postgres.create_replica_methods.clear();
+    two.postgres().reconfigure(two.config());
+    ASSERT_DONE(two.clone(one.upstream()));
+}
+
+TEST_F(ReplicationTest, AnInterruptEndsTheWaitForAStandbyThatIsStarting) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    // Without its WAL and without an upstream server, the clone never becomes consistent.
+    for (const auto& entry : std::filesystem::directory_iterator(two.data_dir() + "/pg_wal"))
+        if (entry.is_regular_file()) std::filesystem::remove(entry);
+    std::optional<Status> started;
+    two.postgres().start({.standby = true}, 10min, [&](Status result) { started = std::move(result); });
+    ASSERT_TRUE(two.becomes([](const PostgresState& now) { return now.postmaster == Postmaster::starting; }));
+    ASSERT_TRUE(two.becomes([&](const PostgresState&) {
+        two.postgres().interrupt();
+        return started.has_value();
+    }));
+    EXPECT_EQ(started.value().error().code, ErrorCode::cancelled);
+}
+
 TEST_F(ReplicationTest, ClonesWithoutItsSlotFromAServerThatSpeaksGerman) {
     Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
     one.config().postgres.parameters["lc_messages"] = "C.UTF-8";  // which follows LANGUAGE
