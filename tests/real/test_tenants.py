@@ -1,4 +1,6 @@
 """Whatever the owner of a database does with ordinary rights, the steward serves the others, and enters no database without cause."""
+import pathlib
+
 import pytest
 
 from herdtest import libpq, programs
@@ -16,7 +18,7 @@ grant execute on function pgherd.login to pgherd_pooler"""
 @pytest.fixture(scope="module")
 def herd():
     databases = {name: {"owner": "shop"} for name in ("busy", "quiet", "shop")}
-    with cluster(databases=databases, users={"shop": {}, "report": {"reads": ["shop"]}}) as herd:
+    with cluster(databases=databases, users={"shop": {}, "report": {"reads": ["shop"]}}, parameters={"log_connections": "on"}) as herd:
         yield herd.wait_served("shop", "shop")
 
 
@@ -31,17 +33,14 @@ def test_users_cannot_occupy_the_template(herd):
 
 
 def test_one_more_user_takes_no_session_in_any_database(herd):
-    sessions = "select sessions from pg_stat_database where datname = 'quiet'"
+    def sessions():
+        log = pathlib.Path(herd.directory, herd.leader(), f"postgresql-{herd.leader()}.log").read_text()
+        return log.count("database=quiet application_name=pgherd steward")
     wait_for("the look at the collations", lambda: herd.duty("collations")["databases"])
-    wait_for("the first visit", lambda: int(herd.sql(sessions)))
-
-    def sessions_for(name):
-        before = int(herd.sql(sessions))
-        add_user(herd, name, writes=["shop"])
-        add_user(herd, f"second_{name}", reads=["quiet"])
-        return int(herd.sql(sessions)) - before
-    # The check `capacity` enters a new database too, at most once in 30 seconds.
-    assert sessions_for("clerk") == 0 or sessions_for("cashier") == 0
+    before = wait_for("the first visit", sessions)
+    add_user(herd, "clerk", writes=["shop"])
+    add_user(herd, "second_clerk", reads=["quiet"])
+    assert sessions() == before
 
 
 def test_tables_of_a_user_who_may_create_through_another_role_are_covered(herd):

@@ -145,7 +145,8 @@ Async<std::vector<ListedDatabase>> list_open_databases(const Tools& tools) {
 }
 
 Async<std::unique_ptr<sql::Connection>> enter_as_guest(const Tools& tools, std::string database) {
-    PGHERD_CO_TRY(auto session, co_await tools.connect(std::move(database), after(kGuestLogin)));
+    PGHERD_CO_TRY(auto session,
+                  co_await tools.connect(std::move(database), after(kGuestLogin), "pgherd checks"));
     PGHERD_CO_CHECK(co_await session->query(
         "SET client_min_messages = error; SET lock_timeout = '100ms'; SET statement_timeout = '20s'",
         after(kVitalsTime)));

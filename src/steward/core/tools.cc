@@ -29,7 +29,8 @@ Result<sql::ConnectionParameters> Tools::server_address() const {
         {"port", std::string(trim(lines[kPort]))}};
 }
 
-Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Instant deadline) const {
+Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Instant deadline,
+                                                       std::string application_name) const {
     const PostgresConfig& server = settings.agent.postgres;
     PGHERD_CO_TRY(sql::ConnectionParameters parameters, server_address());
     for (const auto& [name, value] : server.superuser.options) parameters.emplace(name, value);
@@ -37,7 +38,7 @@ Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Ins
     // The agent keeps the password there that counts now.
     parameters["passfile"] = postgres::password_file_path(settings.agent);
     parameters["dbname"] = std::move(database);
-    parameters["application_name"] = "pgherd steward";
+    parameters["application_name"] = std::move(application_name);
     parameters["gssencmode"] = "disable";
     parameters["options"] = sql::superuser_settings();
     co_return co_await sql::Connection::open(std::move(parameters), deadline);

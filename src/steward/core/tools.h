@@ -24,7 +24,8 @@ struct Tools {
     Result<sql::ConnectionParameters> server_address() const;
     // A session of the superuser on this member's own server. It does not matter here whether that is the
     // primary.
-    Async<std::unique_ptr<sql::Connection>> connect(std::string database, Instant deadline) const;
+    Async<std::unique_ptr<sql::Connection>> connect(std::string database, Instant deadline,
+                                                    std::string application_name = "pgherd steward") const;
 };
 
 }  // namespace pgherd::steward
