@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 
 import pytest
 
@@ -115,3 +116,17 @@ def test_a_running_standby_fetches_a_truncated_wal_file_again(herd):
     herd.sql("set synchronous_commit = local; insert into refetched values (0)")
     wait_for("the last row", lambda: herd.psql(on_standby, "select count(*) from refetched") == "1001", 40)
     herd.wait_healthy()
+
+
+def test_a_tablespace_directory_that_two_members_use_fails_the_standby():
+    with cluster(members=2) as herd:
+        standby = next(name for name in herd.ports if name != herd.leader())
+        place = pathlib.Path(herd.directory, "space")
+        place.mkdir()
+        shutil.chown(place, pathlib.Path(herd.directory, standby, "data").owner())
+        herd.ctl("pause", "--wait")  # so the agent cannot intervene, as on another machine
+        herd.sql(f"create tablespace space location '{place}'", "create table orders tablespace space as select 1")
+        expect(herd, "integrity", standby, f"FAILED {standby} shares the tablespace directory {place} with {herd.leader()}")
+        herd.ctl("resume", "--wait")
+        wait_for("the new clone to pass", lambda: herd.try_ctl("status").returncode == 0, 120)
+        assert not list(pathlib.Path(herd.directory).rglob("pgsql_tmp.pgherd.*"))

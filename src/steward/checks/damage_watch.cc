@@ -8,6 +8,7 @@
 #include "postgres/formats/data_page.h"
 #include "postgres/host/identity.h"
 #include "steward/checks/peer_files.h"
+#include "steward/checks/shared_tablespaces.h"
 #include "steward/checks/suspect_review.h"
 #include "steward/checks/vitals_queries.h"
 #include "steward/policy/accounts.h"
@@ -173,6 +174,11 @@ Async<void> DamageWatch::work(SituationPtr now) {
             all = std::unexpected(with_context(compared.error(), "cannot compare them with " + member->name));
     }
     if (review_is_due()) PGHERD_CO_CHECK(co_await review(peer.get()));
+    if (!server_.vitals()->standby) {
+        shared_tablespaces_.clear();
+    } else if (compares && peer) {
+        PGHERD_CO_TRY(shared_tablespaces_, co_await find_shared_tablespaces(tools_, worker_, now));
+    }
     co_return all;
 }
 
@@ -232,6 +238,7 @@ care::Finding DamageWatch::finding(const Situation& now) const {
                                .primary = now.beside_primary(),
                                .has_peers = now.members.size() > 1,
                                .suspects = ledger_.suspects,
+                               .shared_tablespaces = shared_tablespaces_,
                                .not_checked = not_checked_};
     if (const auto& vitals = server_.vitals()) {
         facts.checksum_failures = vitals->checksum_failures;

@@ -58,6 +58,7 @@ class DamageWatch {
     Worker worker_;  // A disk that hangs delays nothing else.
     DamageLedger ledger_;
     std::string saved_;
+    std::vector<care::SharedTablespace> shared_tablespaces_;
     std::string started_;  // of the server that is being checked
     Pace scan_{.longest = std::chrono::days(7)};
     Pace comparison_{.longest = std::chrono::hours(6)};

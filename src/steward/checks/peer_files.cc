@@ -122,6 +122,14 @@ Async<care::FileSizes> peer_sizes(sql::Connection& peer, std::string directory) 
     co_return sizes;
 }
 
+Async<bool> peer_has_file(sql::Connection& peer, std::string path) {
+    const std::vector parameters{std::move(path)};
+    PGHERD_CO_TRY(const sql::Table answer,
+                  co_await peer.query("SELECT (pg_stat_file($1, true)).size IS NOT NULL AS found", parameters,
+                                      after(kPeerAnswer)));
+    co_return answer.at(0, "found") == "t";
+}
+
 Async<std::vector<care::PageSeen>> peer_pages(sql::Connection& peer,
                                               const std::vector<care::Suspect>& suspects) {
     const std::vector parameters{write_json(suspects), std::to_string(postgres::kDataPageSize)};

@@ -31,6 +31,7 @@ Async<std::string> read_write_counts(sql::Connection& session);
 // Those of the databases and of the shared catalogs, relative to the data directory.
 Async<std::vector<std::string>> peer_directories(sql::Connection& peer, int major);
 Async<care::FileSizes> peer_sizes(sql::Connection& peer, std::string directory);
+Async<bool> peer_has_file(sql::Connection& peer, std::string path);
 // One for each suspect. Only their headers are read, so none is `corrupt`.
 Async<std::vector<care::PageSeen>> peer_pages(sql::Connection& peer,
                                               const std::vector<care::Suspect>& suspects);

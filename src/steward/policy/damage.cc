@@ -146,6 +146,17 @@ Duration pause_after_pass(Duration quiet, Duration shortest, Duration longest) {
 
 Finding judge_integrity(const IntegrityFacts& facts) {
     Finding finding;
+    std::vector<std::string> shared;
+    shared.reserve(facts.shared_tablespaces.size());
+    for (const SharedTablespace& one : facts.shared_tablespaces)
+        shared.push_back(fmt::format("{} with {}", one.location, one.member));
+    if (!shared.empty())
+        finding.add(Severity::failure,
+                    fmt::format("{} shares the tablespace directory {}, which corrupts the tables in it.",
+                                facts.member, abridged_list(shared)),
+                    fmt::format("Stop {} now, give it an empty volume of its own at that path, and "
+                                "reinitialize it. Then check those tables, or restore a backup.",
+                                facts.member));
     std::vector<std::string> damage;
     std::set<std::string> files;
     for (const Suspect& suspect : facts.suspects)

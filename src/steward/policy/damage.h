@@ -70,11 +70,18 @@ Ruling weigh_suspect(const Suspect& suspect, const PageEvidence& evidence);
 // and negative if there have been writes since.
 Duration pause_after_pass(Duration quiet, Duration shortest, Duration longest);
 
+// Another member writes into the same directory.
+struct SharedTablespace {
+    std::string location;
+    std::string member;
+};
+
 struct IntegrityFacts {
     std::string member;
     bool primary = false;
     bool has_peers = false;
     std::vector<Suspect> suspects;
+    std::vector<SharedTablespace> shared_tablespaces;
     std::int64_t checksum_failures = 0;  // PostgreSQL's own count
     Duration since_checksum_failure{};
     bool scanned_since_failure = false;
