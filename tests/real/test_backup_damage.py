@@ -8,6 +8,7 @@ import pytest
 
 from herdtest import backed_up, damage, programs
 from herdtest.backed_up import cluster, into
+from herdtest.life import Bucket
 from herdtest.waiting import wait_for
 
 
@@ -88,6 +89,26 @@ def test_a_verification_finds_damage_in_older_files_and_wal_is_replaced_from_the
         herd.ctl("status")
 
 
+def test_what_a_verification_or_a_restore_sees_in_a_bucket_leaves_the_window_at_once():
+    with backed_up.folder() as folder, contextlib.closing(Bucket(folder)) as bucket:
+        def lose_a_file(label):
+            shutil.rmtree(folder / "s3/data/backups/shop/backup/shop" / label / "bundle/1")
+
+        def is_damaged(label):
+            return any(row["Backup"] == label and row["Outcome"] == "damaged" for row in herd.shown())
+
+        with cluster(members=2, backup={"repositories": {"far": bucket.repository("shop")}}) as herd:
+            herd.wait_backed_up().ctl("backup", "--type", "full")
+            older, newer = labels(herd)
+            lose_a_file(older)
+            herd.ctl("verify")
+            wait_for("the older backup to leave the window", lambda: is_damaged(older))
+            lose_a_file(newer)
+            assert "cannot be read" in herd.try_ctl("restore", "--force", "--to", "latest").stderr
+            assert is_damaged(newer)
+            wait_for("a new backup", lambda: len(labels(herd)) == 3)
+
+
 def test_a_damaged_history_is_archived_again_and_a_lost_info_file_is_named(repository):
     with cluster(backup={"repositories": {name: {"path": str(repository / name)} for name in "ab"}}) as herd:
         wait_for("a backup in each", lambda: [row["Repository"] for row in herd.shown()] == ["a", "b"])
@@ -104,6 +125,7 @@ def test_a_damaged_history_is_archived_again_and_a_lost_info_file_is_named(repos
         after_looks(herd, "the history is back", lambda: history.read_text() == text)
         for file in repository.glob("a/backup/shop/backup.info*"):
             file.unlink()
+        says(herd, "their backup.info and backup.info.copy are missing")
         assert "put them back" in herd.try_ctl("backup", "--claim", "a").stderr
 
 

@@ -71,6 +71,20 @@ Symptom symptom_in(std::string_view text) {
     return found == kSymptoms.end() ? Symptom{"", Fault::other, "cannot be used"} : *found;
 }
 
+std::string_view element_in(std::string_view xml, std::string_view name) {
+    const auto begin = xml.find(fmt::format("<{}>", name)), end = xml.find(fmt::format("</{}>", name));
+    if (begin >= end || end == std::string_view::npos) return {};
+    return xml.substr(0, end).substr(begin + name.size() + 2);
+}
+
+// pgBackRest quotes the whole HTTP request and response.
+std::string without_http_details(std::string_view text) {
+    const std::string_view code = element_in(text, "Code");
+    const std::string_view request = trim(text.substr(0, text.find("*** Path/Query ***")));
+    if (code.empty() || request.size() == text.size()) return std::string(text);
+    return fmt::format("{} {}: {}", request, code, element_in(text, "Message"));
+}
+
 }  // namespace
 
 std::string one_line(std::string_view text) {
@@ -111,8 +125,10 @@ bool failed_to_write(std::string_view text) {
 std::string describe_trouble(const Repository& repository, std::string_view text) {
     constexpr std::string_view kNumbered = "repo1: ";
     const auto numbered = text.find(kNumbered);
-    return fmt::format("{} {}: {}", repository.title(), symptom_in(text).diagnosis,
-                       numbered == std::string_view::npos ? text : text.substr(numbered + kNumbered.size()));
+    return fmt::format(
+        "{} {}: {}", repository.title(), symptom_in(text).diagnosis,
+        without_http_details(numbered == std::string_view::npos ? text
+                                                                : text.substr(numbered + kNumbered.size())));
 }
 
 std::string describe_refusal(const std::vector<Repository>& repositories, std::string_view text) {

@@ -277,6 +277,7 @@ bool ArchiveWatch::is_idle(const care::Repository& repository) const {
 Async<void> ArchiveWatch::renew(const Archive::Look& look) {
     Repositories::Renewal renewal{.claim = look.claim};
     if (look.thoroughness == Archive::Thoroughness::at_once) renewal.depth = Survey::Depth::thorough;
+    if (look.lists_everything) renewal.depth = Survey::Depth::whole;
     for (const care::Repository& repository : repositories_.all())
         if (look.thoroughness == Archive::Thoroughness::routine && is_idle(repository))
             renewal.idle.insert(repository.number);
@@ -338,6 +339,7 @@ Async<void> ArchiveWatch::look(Archive::Look look) {
     PGHERD_CO_CHECK(check_command());
     PGHERD_CO_TRY(const bool again, co_await look_once(look));
     look.thoroughness = std::max(look.thoroughness, Archive::Thoroughness::fresh);
+    look.lists_everything = false;
     if (again) PGHERD_CO_CHECK(co_await look_once(look));
     std::erase_if(given_up_, [&](const care::WalFile& file) {
         return !state_.ready.contains(file) && !state_.done.contains(file);

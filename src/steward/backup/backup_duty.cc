@@ -1,6 +1,7 @@
 #include "steward/backup/backup_duty.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <fmt/format.h>
@@ -45,6 +46,7 @@ BackupDuty::BackupDuty(Ports ports)
 Async<Report> BackupDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     orders_.take(*now);
+    take_listing_order(*now);
     if (const auto order = orders_.next_committed(); order && !job_)
         spawn(news, order->kind, order->id, restore(news, *order));
     if (takes_over()) co_return Report{job_->operation.text, {}};
@@ -80,6 +82,13 @@ Async<Report> BackupDuty::attend(News& news) {
     co_return now->beside_primary() ? co_await attend_to_primary(news) : co_await attend_to_standby(now);
 }
 
+void BackupDuty::take_listing_order(const Situation& now) {
+    const auto newest_first = now.orders | std::views::reverse;
+    const auto order = std::ranges::find(newest_first, kListingDuty, &api::Order::duty);
+    if (order != newest_first.end() && std::exchange(listing_order_, order->id) != order->id)
+        must_list_ = true;
+}
+
 // A promotion or a configuration may be on its way, but not for long.
 bool BackupDuty::will_pass(const Error& why) {
     if (why.code != ErrorCode::conflict) return false;
@@ -94,7 +103,9 @@ Async<Report> BackupDuty::attend_without_repository(const Situation& now) {
                   .hint = "Add a repository to the `backup` section of the cluster spec."};
     if (!orders_.next()) {
         waits_since_.reset();
-        co_return report;
+        // A new cluster has no configuration until its first member has started.
+        co_return now.config.document.empty() ? Report{"waiting for the cluster's configuration", {}}
+                                              : report;
     }
     if (now.primary && !now.beside_primary()) orders_.refuse("this member is not the leader");
     const Status named = orders_.next() ? co_await name_repository() : Status{};
@@ -140,8 +151,8 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
 Async<Report> BackupDuty::attend_to_primary(News& news) {
     const SituationPtr now = news.latest();
     const bool has_ended = job_ && job_->outcome;
-    const bool has_news = has_ended || (looked_ && archive_->lacks_permit()) || (!job_ && orders_.next()) ||
-                          wish_ != now->care.backup;
+    const bool has_news = has_ended || (looked_ && (must_list_ || archive_->lacks_permit())) ||
+                          (!job_ && orders_.next()) || wish_ != now->care.backup;
     if (has_news || clock_.now() >= next_look_)
         looked_ = co_await look(now, has_ended && job_->outcome->has_value() ? Thoroughness::at_once
                                      : has_news || !looked_                  ? Thoroughness::fresh
@@ -164,7 +175,10 @@ Async<void> BackupDuty::look(SituationPtr now, Thoroughness thoroughness) {
     });
     const bool checks_version = std::exchange(wish_, now->care.backup) != now->care.backup || !looked_;
     const std::string claim = orders_.next().value_or(api::Order{}).claim;
-    const Status looked = co_await archive_->look({now, thoroughness, checks_version, claim});
+    const bool lists_everything = std::exchange(must_list_, false);
+    const Status looked =
+        co_await archive_->look({now, thoroughness, checks_version, lists_everything, claim});
+    must_list_ = must_list_ || (lists_everything && !looked);
     fresh_ = thoroughness != Thoroughness::routine;
     overdue_ = {};
     stuck_ = false;
@@ -250,6 +264,7 @@ asio::awaitable<void> BackupDuty::run_job(News& news, Async<Achievement> work) {
     if (job_->restores() && !outcome)
         if (const Status cleared = co_await work_->clear_restore(); !cleared)
             outcome = fail(outcome.error().message + "; " + cleared.error().message);
+    must_list_ = must_list_ || job_->restores();
     job_->outcome = std::move(outcome);
     news.look_again();
 }

@@ -17,6 +17,10 @@
 
 namespace pgherd::steward {
 
+// The duty of an order that makes the primary's steward list all files of the repositories again. It has no
+// operation and no reply.
+inline constexpr std::string_view kListingDuty = "listing";
+
 class BackupDuty : public Duty {
   public:
     struct Ports {
@@ -50,6 +54,7 @@ class BackupDuty : public Duty {
     Async<Report> attend_to_primary(News& news);
     Async<void> look(SituationPtr now, Archive::Thoroughness thoroughness);
     Async<void> name_repository();
+    void take_listing_order(const Situation& now);
     bool will_pass(const Error& why);
     void end_job();
     Async<void> begin_job(News& news);
@@ -77,6 +82,9 @@ class BackupDuty : public Duty {
     Status looked_;
     bool fresh_ = false;     // that look has read each repository
     bool changing_ = false;  // that look has failed, but only for a moment
+    // A restore or a verification may have seen damage in files that a look reaches only in turn.
+    bool must_list_ = false;
+    std::string listing_order_;  // the id of the latest one
     std::optional<care::Window> window_;
     std::optional<BackupWish> wish_;  // at the last look
     Instant next_look_;

@@ -44,7 +44,8 @@ class Archive {
         SituationPtr now;
         Thoroughness thoroughness = Thoroughness::routine;
         bool checks_version = false;
-        std::string claim;  // see api::Order
+        bool lists_everything = false;  // also the old files in a bucket
+        std::string claim;              // see api::Order
     };
     struct Concerns {
         std::vector<std::string> failures;

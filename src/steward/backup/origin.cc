@@ -38,11 +38,9 @@ Async<std::vector<care::Repository>> read_origins(const Tools& tools, const PgBa
         repositories.push_back(co_await survey.read(Survey::Depth::whole, nullptr));
     const std::string trouble = care::trouble_of(repositories);
     if (!care::combined(repositories).has_stanza)
-        co_return fail(
-            !trouble.empty()
-                ? trouble
-                : fmt::format("the repository has no backups of cluster \"{}\", or lacks their backup.info",
-                              pgbackrest.stanza()));
+        co_return fail(!trouble.empty() ? trouble
+                                        : fmt::format("the repository has no backups of cluster \"{}\"",
+                                                      pgbackrest.stanza()));
     if (!trouble.empty())
         tools.log.warning("first-data", "continuing with the other repositories: " + trouble);
     if (std::ranges::any_of(repositories, &care::Repository::has_seal) && !care::combined(repositories).seal)

@@ -176,11 +176,15 @@ Async<void> Repositories::renew(Renewal renewal) {
 void Repositories::judge(care::Repository& repository) {
     using Kind = care::Verdict::Kind;
     if (!repository.has_stanza) {
-        if (used_.contains(cluster_.system_id, wish_of(repository)) && cluster_.claims != repository.name)
+        const RepositoryWish& wish = wish_of(repository);
+        if (used_.contains(cluster_.system_id, wish) && cluster_.claims != repository.name)
             repository.trouble = fmt::format(
-                "the backups of this cluster are no longer there. If {} is on a volume that is not mounted, "
-                "mount it. To start the repository anew, run `pgherd ctl backup --claim {}`",
-                wish_of(repository).path, repository.name);
+                "the backups of this cluster are no longer there. {}To start the repository anew, run "
+                "`pgherd ctl backup --claim {}`",
+                wish.bucket.empty()
+                    ? fmt::format("If {} is on a volume that is not mounted, mount it. ", wish.path)
+                    : "",
+                repository.name);
         return;
     }
     const care::OwnersHome home = repository.seal

@@ -94,9 +94,22 @@ asio::awaitable<care::Repository> Survey::read(Depth depth, const care::Reposito
         known = if_same(*repository, known);
         done = co_await read_files(*repository, known, extent_for(depth, known));
     }
+    if (done && repository->trouble.empty() && !repository->has_stanza && co_await has_backup_files())
+        repository->trouble =
+            "it has backups, but their backup.info and backup.info.copy are missing: put them back, or use "
+            "another `path`";
     if (!done) repository = {.number = place_.number, .has_stanza = true, .trouble = done.error().message};
     repository->name = place_.name;
     co_return std::move(*repository);
+}
+
+// A label begins with its year. A directory that cannot be listed has none.
+asio::awaitable<bool> Survey::has_backup_files() const {
+    std::map<std::string, care::BackupFiles> found;
+    static_cast<void>(co_await list("backup/" + pgbackrest_->stanza(), false, [&](std::string_view output) {
+        return care::add_backup_files(found, output);
+    }));
+    co_return std::ranges::any_of(found, [](const auto& entry) { return entry.first.starts_with("2"); });
 }
 
 Async<void> Survey::read_files(care::Repository& repository, const care::Repository* known, Extent extent) {

@@ -65,6 +65,7 @@ class Survey {
 
     Extent extent_for(Depth depth, const care::Repository* known) const;
     Async<care::Repository> read_info();
+    asio::awaitable<bool> has_backup_files() const;
     Async<void> read_files(care::Repository& repository, const care::Repository* known, Extent extent);
     Async<void> read_archive(care::Repository& repository, const care::Repository* known, Extent extent);
     std::set<std::string> folders_to_list(const std::set<std::string>& folders, const care::Repository& known,

@@ -11,6 +11,7 @@
 #include "lib/json/fields.h"
 #include "postgres/backups/schedule.h"
 #include "postgres/host/datadir.h"
+#include "steward/backup/backup_duty.h"
 #include "steward/backup/backup_report.h"
 #include "steward/backup/schedule.h"
 #include "steward/backup/verify_run.h"
@@ -130,12 +131,26 @@ void VerifyDuty::progress(std::string text) {
     on_change();
 }
 
+// If the order is lost, the primary still finds the damage, but in a bucket that may take days.
+asio::awaitable<void> VerifyDuty::order_listing(SituationPtr now) const {
+    const api::ClusterMember* primary = now->primary_member();
+    if (!primary) co_return;
+    const api::Order order{.duty = std::string(kListingDuty),
+                           .id = fmt::format("{} {}", now->self, to_iso(began_))};
+    if (const auto sent =
+            api::accepted(co_await tools_.agent.call_member(primary->api_url, api::post_order(order)));
+        !sent)
+        tools_.log.warning("verify",
+                           "cannot ask the primary to list the repositories again: " + sent.error().message);
+}
+
 Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) {
     using namespace asio::experimental::awaitable_operators;
     order_ = std::move(order);
     began_ = tools_.loop.clock().wall();
     Outcome attempt{.backup = {}, .at = std::chrono::floor<std::chrono::seconds>(tools_.loop.clock().wall())};
     auto ended = co_await (verify(attempt) || await_reason_to_stop(news));
+    co_await order_listing(news.latest());
     repeat_at_.reset();
     if (attempt.recorded_damage)
         repeat_at_ = after(kLookAtSchedule + 2 * (tools_.loop.clock().wall() - began_));

@@ -39,6 +39,7 @@ class VerifyDuty : public Duty {
     Status keep_outcome() const;
     bool expects_standbys(const Situation& now);
     Async<Report> attend_elsewhere(const api::ClusterMember* verifier);
+    asio::awaitable<void> order_listing(SituationPtr now) const;
     Async<void> carry_out(News& news, std::optional<std::string> order);
     asio::awaitable<std::string> await_reason_to_stop(News& news);
     Async<void> verify(Outcome& attempt);

@@ -44,7 +44,7 @@ Async<void> VerifyRun::run(const care::Repository& repository) {
     Status restored = fail(ErrorCode::cancelled,
                            fmt::format("not enough free disk space: {} MB required", backup.size >> 20));
     if (!routes) {
-        recorded_ = true;  // the primary's own listing shows the same
+        recorded_ = true;  // the primary's next listing shows the same
         restored = fail(routes.error().message);
     } else if (has_room) {
         restored = co_await restore(alone, routes->front());

@@ -68,5 +68,15 @@ TEST(Trouble, NamesTheRepositoryAndTheCause) {
               Fault::unreachable);
 }
 
+TEST(Diagnosis, KeepsOnlyTheCodeAndTheMessageOfAnS3Error) {
+    EXPECT_EQ(describe_trouble({.name = "s3"},
+                               "HTTP request failed with 403 (Forbidden): *** Path/Query ***: GET /b *** "
+                               "Request Headers ***: host: h "
+                               "*** Response Content ***: <Error><Code>InvalidAccessKeyId</Code><Message>No "
+                               "such key.</Message></Error>"),
+              "repository \"s3\" rejects the credentials: HTTP request failed with 403 (Forbidden): "
+              "InvalidAccessKeyId: No such key.");
+}
+
 }  // namespace
 }  // namespace pgherd::care
