@@ -21,7 +21,9 @@ std::optional<Check> check_discarded_wal(const ClusterView& view, const MemberNa
                 .text = member ? text_in(member->unknown, kDiscardedWal) : ""};
     if (check.text.empty()) return std::nullopt;
     if (view.config && view.config->synchronous_mode != SynchronousMode::off) {
-        check.text += " With synchronous replication, such commits have normally not been acknowledged.";
+        check.text +=
+            " With synchronous replication they were not acknowledged, unless the primary was running "
+            "without a synchronous standby, or a failover was forced.";
     } else {
         check.level = Level::warning;
         check.hint = "Inspect the WAL with pg_waldump, and remove that directory when you are done.";

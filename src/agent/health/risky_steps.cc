@@ -56,9 +56,11 @@ std::optional<std::string> why_not_resume(const ClusterView& view, const MemberN
     for (const auto& [name, member] : view.members)
         if (member.takes_writes() && !view.led_by(name))
             return fmt::format(
-                "{} is running as a primary without the leader lock, and its latest commits could be lost. "
-                "Wait until it is the leader, or save what you need from it and stop it",
-                name.text());
+                "{0} is running as a primary without the leader lock, and its latest commits could be lost. "
+                "To keep them, {1}run `pgherd ctl failover --candidate {0}`. Otherwise save what you need "
+                "from it, and stop it",
+                name.text(),
+                view.unlocked() ? "" : fmt::format("stop PostgreSQL on {} and ", view.leader->name.text()));
     if (view.unlocked() && !last_leader.empty() && !view.member(last_leader))
         return fmt::format(
             "the agent of the last leader {} is not running or cannot reach the store, so its PostgreSQL may "

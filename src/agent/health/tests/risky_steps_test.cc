@@ -33,6 +33,9 @@ TEST_F(RiskySteps, APauseDoesNotEndBesideAPrimaryWithoutTheLock) {
     EXPECT_EQ(why_not_resume(view, a.name), std::nullopt);
     b.role = Role::primary;
     EXPECT_TRUE(why_not_resume(view, a.name).value().starts_with("b is running as a primary"));
+    EXPECT_TRUE(why_not_resume(view, a.name)
+                    .value()
+                    .contains("stop PostgreSQL on a and run `pgherd ctl failover --candidate b`"));
     a.state = b.state = MemberState::stopped;
     view.leader.reset();
     EXPECT_EQ(why_not_resume(view, a.name), std::nullopt);
