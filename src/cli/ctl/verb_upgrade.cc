@@ -92,8 +92,8 @@ Status upgrade_major(Context& context, const ClusterView& view, const UpgradeOpt
     if (options.check) return {};
     PGHERD_CHECK(await_replication(context, *to));
     context.say(
-        "Statistics, extension updates and a full backup follow. `pgherd ctl status` shows their "
-        "progress.");
+        "Statistics and extension updates follow, and a full backup if backups are enabled. `pgherd ctl "
+        "status` shows their progress.");
     return {};
 }
 

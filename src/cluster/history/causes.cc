@@ -111,6 +111,11 @@ constexpr Row kCauses[] = {
                             e.from);
      }},
 
+    {"upgrade", [](const Evidence& e) { return decided(e.old, {"upgrade-stops-the-primary"}) != nullptr; },
+     [](const Evidence& e) {
+         return fmt::format("PostgreSQL on {} was stopped for a major upgrade.", e.from);
+     }},
+
     {"restart", [](const Evidence& e) { return decided(e.old, {"restart-requested"}) != nullptr; },
      [](const Evidence& e) { return fmt::format("A restart of PostgreSQL on {} was requested.", e.from); }},
 

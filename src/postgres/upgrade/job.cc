@@ -63,6 +63,8 @@ Async<ChildResult> Job::run(std::vector<std::string> argv, ChildSpec how, Durati
         tool_environment(identity, {workspace.mark(), "LC_ALL=C", "LANGUAGE=C", "PGPASSFILE=" + password_file,
                                     "PGOPTIONS=" + session_options()});
     auto result = co_await run_child(identity, std::move(how), after(limit));
+    if (*cancelled && result && !result->succeeded())
+        result = fail(ErrorCode::cancelled, "stopped, because the upgrade is no longer running");
     co_await log(result ? fmt::format("{}\n{}", result->succeeded() ? "succeeded" : "failed", result->output)
                         : result.error().message);
     co_return result;

@@ -174,6 +174,12 @@ TEST(Story, TellsARestoreFromARestart) {
     EXPECT_EQ(told(std::string(stop) + " restored", kBegin, ""), Told{"a->a restore"});
 }
 
+TEST(Story, TellsAMajorUpgrade) {
+    EXPECT_EQ(
+        told("05.0 a decision upgrade-stops-the-primary\n05.0 a serves -\n06.0 a serves p2", kBegin, ""),
+        Told{"a->a upgrade"});
+}
+
 TEST(Story, LeavesOutLinesThatWereCutOff) {
     EXPECT_EQ(read_notes("{\"time\":\"2026-01-01T00:00:01Z\",\"mem\n{}\n\nx").size(), 0u);
 }
