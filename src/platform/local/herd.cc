@@ -129,7 +129,8 @@ void Herd::refresh() {
     for (const std::string& line : changes(before, members_))
         if (!before.empty() && (plan_.leaving.empty() || !stopping_)) event(line);
     if (!plan_.leaving.empty() && !was_settled_ && !stopping_) hand_over();
-    bool healthy = plan_.leaving.empty() && is_healthy(members_);
+    bool healthy = plan_.leaving.empty() && is_healthy(members_) &&
+                   (was_settled_ || !awaits_synchronous_standby(cluster_));
     if (healthy && !was_healthy_ && !stopping_)
         event(was_settled_ ? "healthy again"
                            : fmt::format("healthy after {}", to_text(loop_.clock().now() - started_)));
@@ -193,8 +194,10 @@ bool Herd::awaits_a_decision() const {
 }
 
 std::string Herd::why_not_healthy() {
-    std::string why = fmt::format("not healthy after {}: {}", to_text(loop_.clock().now() - started_),
-                                  next_handover(cluster_, members_, plan_.leaving).missing);
+    std::string missing = next_handover(cluster_, members_, plan_.leaving).missing;
+    if (missing.empty() && awaits_synchronous_standby(cluster_)) missing = "no standby is synchronous";
+    std::string why =
+        fmt::format("not healthy after {}: {}", to_text(loop_.clock().now() - started_), missing);
     for (const MemberView& member : members_) {
         if (member.state == "streaming" || (member.role == "leader" && member.state == "running")) continue;
         auto log = plan_.directory.agent_log(member.name);

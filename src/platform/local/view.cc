@@ -125,6 +125,17 @@ bool is_healthy(const std::vector<MemberView>& members) {
     return what_is_missing(members).empty();
 }
 
+bool awaits_synchronous_standby(const ClusterView& cluster) {
+    const auto& config = cluster.config;
+    if (!config || config->synchronous_mode == SynchronousMode::off || config->standby_cluster ||
+        config->pause)
+        return false;
+    return cluster.sync.standbys.empty() && std::ranges::any_of(cluster.members, [&](const auto& entry) {
+               const Tags& tags = entry.second.tags;
+               return !cluster.led_by(entry.first) && tags.may_sync() && tags.replicatefrom.empty();
+           });
+}
+
 std::string what_is_missing(const std::vector<MemberView>& members) {
     auto leads = [](const MemberView& member) { return member.role == "leader"; };
     auto leader = std::ranges::find_if(members, leads);

@@ -103,6 +103,19 @@ TEST(LocalView, ThePictureFitsTheScreenAndKeepsTheStatusAndTheLatestEvent) {
     EXPECT_TRUE(render(crowded, {80, 40}).contains("psql \"host="));
 }
 
+TEST(LocalView, WaitsForASynchronousStandbyOnlyIfOneCanBeChosen) {
+    ClusterView cluster = healthy_cluster();
+    DynamicConfig& config = cluster.config.emplace();
+    config.synchronous_mode = SynchronousMode::quorum;
+    cluster.sync = {};
+    EXPECT_TRUE(awaits_synchronous_standby(cluster));
+    config.pause = true;
+    EXPECT_FALSE(awaits_synchronous_standby(cluster));
+    config.pause = false;
+    for (auto& [name, member] : cluster.members) member.tags.nosync = !cluster.led_by(name);
+    EXPECT_FALSE(awaits_synchronous_standby(cluster));
+}
+
 TEST(LocalView, TellsWhatIsMissing) {
     auto members = describe_members(three(), healthy_cluster(), {});
     members[2].state = "creating replica";
