@@ -18,8 +18,7 @@ namespace {
 
 // Otherwise Patroni deletes the record `sync`.
 bool needs_sync_record(const ClusterView& view) {
-    return !view.config ||
-           (view.config->synchronous_mode != SynchronousMode::off && !view.config->standby_cluster);
+    return !view.config || view.config->is_synchronous();
 }
 
 // A member is forgotten only while a leader runs without it: when everything goes down, the records of the

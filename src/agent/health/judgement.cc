@@ -26,10 +26,6 @@ const DynamicConfig& config_of(const ClusterView& view) {
     return view.config ? *view.config : defaults;
 }
 
-bool is_synchronous(const DynamicConfig& config) {
-    return config.synchronous_mode != SynchronousMode::off && !config.standby_cluster;
-}
-
 bool claims_to_lead(Role role) {
     return role == Role::primary || role == Role::promoted || role == Role::standby_leader;
 }
@@ -145,7 +141,7 @@ class Inspection {
     // Patroni and earlier releases do not say themselves that their commits wait.
     bool waits_for_nobody(const Member& member, const Report& report) const {
         const bool needs_standbys = config_.synchronous_mode_strict || !view_.sync.standbys.empty();
-        return view_.led_by(member.name) && is_synchronous(config_) && needs_standbys &&
+        return view_.led_by(member.name) && config_.is_synchronous() && needs_standbys &&
                std::ranges::none_of(report.replication, &api::Receiver::confirms);
     }
 
@@ -214,7 +210,7 @@ class Inspection {
         const auto trace = [&](const MemberName& name) { traces[ha::slot_name(name)] = name; };
         for (const std::string& slot : view_.status.retain_slots) traces[slot] = {};
         // Only a primary with these modes keeps the two records up to date.
-        if (is_synchronous(config_)) std::ranges::for_each(view_.sync.standbys, trace);
+        if (config_.is_synchronous()) std::ranges::for_each(view_.sync.standbys, trace);
         if (config_.failsafe_mode && !config_.standby_cluster)
             for (const auto& [name, url] : view_.failsafe) trace(name);
         for (const auto& [name, member] : view_.members) traces.erase(ha::slot_name(name));
@@ -276,7 +272,7 @@ class Inspection {
                    any([](const Member& member) { return is_delayed(member.tags); })
                        ? "Add a standby without a delay, or set the tag nofailover to false on one of them."
                        : "Remove the nofailover tag from one of them.");
-        else if (is_synchronous(config_)) {
+        else if (config_.is_synchronous()) {
             if (!any([&](const Member& member) { return view_.sync.contains(member.name); }))
                 nobody("no standby is synchronous", "Check their lag and their tags.");
         } else if (!any([&](const Member& member) {

@@ -59,6 +59,9 @@ struct DynamicConfig {
     std::vector<std::map<std::string, std::string>> ignore_slots;
     std::optional<StandbyClusterSpec> standby_cluster;
     JsonObject document;  // the whole document as stored
+
+    // A standby cluster has no commits of its own, so it ignores synchronous_mode.
+    bool is_synchronous() const { return synchronous_mode != SynchronousMode::off && !standby_cluster; }
 };
 
 }  // namespace pgherd

@@ -126,10 +126,7 @@ bool is_healthy(const std::vector<MemberView>& members) {
 }
 
 bool awaits_synchronous_standby(const ClusterView& cluster) {
-    const auto& config = cluster.config;
-    if (!config || config->synchronous_mode == SynchronousMode::off || config->standby_cluster ||
-        config->pause)
-        return false;
+    if (!cluster.config || !cluster.config->is_synchronous() || cluster.config->pause) return false;
     return cluster.sync.standbys.empty() && std::ranges::any_of(cluster.members, [&](const auto& entry) {
                const Tags& tags = entry.second.tags;
                return !cluster.led_by(entry.first) && tags.may_sync() && tags.replicatefrom.empty();

@@ -63,7 +63,7 @@ std::vector<MemberView> describe_members(const Description& description, const C
 bool is_healthy(const std::vector<MemberView>& members);
 // Says what is missing for that; empty when nothing is.
 std::string what_is_missing(const std::vector<MemberView>& members);
-// Whether commits do not wait for a standby yet, although the leader is about to choose one.
+// True while replication should be synchronous and a standby qualifies, but the leader has not chosen one.
 bool awaits_synchronous_standby(const ClusterView& cluster);
 // One line for each member of which something other than its lag has changed.
 std::vector<std::string> changes(const std::vector<MemberView>& before, const std::vector<MemberView>& after);
