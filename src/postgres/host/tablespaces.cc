@@ -62,18 +62,6 @@ Result<std::vector<Link>> links_of(const fs::path& data_dir) {
     return links;
 }
 
-// The name PG_<major>_<catalog version>. The first number is in PG_VERSION. The second is in pg_control,
-// behind the system identifier (8 bytes) and the version of the file (4 bytes).
-Result<std::string> version_directory(const fs::path& data_dir) {
-    PGHERD_TRY(const std::string version, read_file((data_dir / "PG_VERSION").string()));
-    PGHERD_TRY(const std::string control, read_file((data_dir / "global/pg_control").string()));
-    std::uint32_t catalog = 0;
-    if (control.size() < 16 || trim(version).empty())
-        return fail(fmt::format("cannot determine the version of {}", data_dir.string()));
-    std::memcpy(&catalog, control.data() + 12, sizeof catalog);
-    return fmt::format("PG_{}_{}", trim(version), catalog);
-}
-
 bool names_a_version(const std::string& name) {
     const auto parts = split(name, '_');
     return parts.size() == 3 && parts[0] == "PG" && parse_uint(parts[1]) && parse_uint(parts[2]);
@@ -151,6 +139,18 @@ std::string shared_list(const std::string& data_dir) {
 }
 
 }  // namespace
+
+// The major version is in PG_VERSION. The catalog version is in pg_control,
+// behind the system identifier (8 bytes) and the version of the file (4 bytes).
+Result<std::string> version_directory(const fs::path& data_dir) {
+    PGHERD_TRY(const std::string version, read_file((data_dir / "PG_VERSION").string()));
+    PGHERD_TRY(const std::string control, read_file((data_dir / "global/pg_control").string()));
+    std::uint32_t catalog = 0;
+    if (control.size() < 16 || trim(version).empty())
+        return fail(fmt::format("cannot determine the version of {}", data_dir.string()));
+    std::memcpy(&catalog, control.data() + 12, sizeof catalog);
+    return fmt::format("PG_{}_{}", trim(version), catalog);
+}
 
 Result<TablespaceLinks> linked_tablespaces(const std::string& data_dir) {
     PGHERD_TRY(const auto links, links_of(data_dir));

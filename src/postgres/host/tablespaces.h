@@ -6,6 +6,7 @@
 // this machine uses.
 #pragma once
 
+#include <filesystem>
 #include <map>
 #include <string>
 #include <vector>
@@ -14,6 +15,9 @@
 #include "postgres/host/identity.h"
 
 namespace pgherd::postgres {
+
+// The name of this instance's directory in each tablespace: PG_<major>_<catalog version>.
+Result<std::string> version_directory(const std::filesystem::path& data_dir);
 
 using TablespaceLinks = std::map<std::string, std::string>;  // the locations, by OID
 Result<TablespaceLinks> linked_tablespaces(const std::string& data_dir);

@@ -19,27 +19,13 @@ struct Probe {
     std::string path;  // relative to the data directory
 };
 
-// PostgreSQL's tools and pgBackRest skip files whose names begin like this. A member's name may have slashes.
+// PostgreSQL's tools and pgBackRest skip files whose names begin with pgsql_tmp. The member's name is hashed,
+// because it may contain slashes.
 std::string probe_prefix(const AgentConfig& agent) {
     return fmt::format("pgsql_tmp.pgherd.{:x}.", std::hash<std::string>{}(agent.name.text()));
 }
 
-// One in each tablespace, for a file of this name.
-Result<std::vector<Probe>> possible_probes(const std::string& data_dir, int major, const std::string& name) {
-    PGHERD_TRY(const postgres::TablespaceLinks links, postgres::linked_tablespaces(data_dir));
-    std::vector<Probe> probes;
-    for (const auto& [oid, location] : links) {
-        std::error_code error;
-        for (fs::directory_iterator entry(location, error), end; !error && entry != end;
-             entry.increment(error))
-            if (const std::string version = entry->path().filename();
-                version.starts_with(fmt::format("PG_{}_", major)))
-                probes.push_back({location, fmt::format("pg_tblspc/{}/{}/{}", oid, version, name)});
-    }
-    return probes;
-}
-
-// This includes those that a killed steward has left behind.
+// Also removes the probes that a killed steward has left in the same directories.
 Status remove_probes(const AgentConfig& agent, const std::vector<Probe>& probes) {
     for (const Probe& probe : probes) {
         std::error_code error;
@@ -52,17 +38,21 @@ Status remove_probes(const AgentConfig& agent, const std::vector<Probe>& probes)
     return {};
 }
 
-// The name is new each time, because an NFS client remembers that a file did not exist.
-Result<std::vector<Probe>> create_probes(const AgentConfig& agent, int major) {
-    const std::string name = probe_prefix(agent) + std::to_string(wall_now().time_since_epoch().count());
-    PGHERD_TRY(std::vector<Probe> probes, possible_probes(agent.postgres.data_dir, major, name));
-    if (probes.empty()) return probes;
+// Creates one in each tablespace. The name is new each time, because an NFS client remembers that a file did
+// not exist. A tablespace that is full, or is being dropped, is left for the next time.
+Result<std::vector<Probe>> create_probes(const AgentConfig& agent) {
+    const std::string& data_dir = agent.postgres.data_dir;
+    PGHERD_TRY(const postgres::TablespaceLinks links, postgres::linked_tablespaces(data_dir));
+    std::vector<Probe> probes;
+    if (links.empty()) return probes;
+    PGHERD_TRY(const std::string version, postgres::version_directory(data_dir));
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
-    // A tablespace that is full, or is being dropped, is left for the next time.
-    std::erase_if(probes, [&](const Probe& probe) {
-        return !postgres::write_file(identity, agent.postgres.data_dir + "/" + probe.path, "", 0600,
-                                     Sync::later);
-    });
+    const std::string name = probe_prefix(agent) + std::to_string(wall_now().time_since_epoch().count());
+    for (const auto& [oid, location] : links) {
+        const std::string path = fmt::format("pg_tblspc/{}/{}/{}", oid, version, name);
+        if (postgres::write_file(identity, fmt::format("{}/{}", data_dir, path), "", 0600, Sync::later))
+            probes.push_back({location, path});
+    }
     return probes;
 }
 
@@ -70,9 +60,7 @@ Result<std::vector<Probe>> create_probes(const AgentConfig& agent, int major) {
 
 Async<std::vector<care::SharedTablespace>> find_shared_tablespaces(const Tools& tools, Worker& worker,
                                                                    SituationPtr now) {
-    auto create = [agent = tools.settings.agent, major = tools.data_major()] {
-        return create_probes(agent, major);
-    };
+    auto create = [agent = tools.settings.agent] { return create_probes(agent); };
     PGHERD_CO_TRY(const std::vector<Probe> probes, co_await on_disk(worker, std::move(create)));
     std::vector<care::SharedTablespace> shared;
     if (probes.empty()) co_return shared;
