@@ -101,7 +101,7 @@ struct Checkpoint {
 };
 struct ArchiveRemainingWal {};
 struct HurryReplay {};  // end what holds it up
-struct Interrupt {};    // the clone or the start that is in progress
+struct Interrupt {};    // cancel the clone or the start that is in progress
 struct Restart {
     bool as_primary;
 };

@@ -22,8 +22,8 @@ std::optional<Check> check_discarded_wal(const ClusterView& view, const MemberNa
     if (check.text.empty()) return std::nullopt;
     if (view.config && view.config->synchronous_mode != SynchronousMode::off) {
         check.text +=
-            " With synchronous replication they were not acknowledged, unless the primary was running "
-            "without a synchronous standby, or a failover was forced.";
+            " With synchronous replication, such commits are normally unacknowledged. They may have been "
+            "acknowledged if the primary did not wait for a standby, or if a failover was forced.";
     } else {
         check.level = Level::warning;
         check.hint = "Inspect the WAL with pg_waldump, and remove that directory when you are done.";

@@ -178,8 +178,8 @@ class Postgres {
 
     // --- beside an operation
 
-    // Makes a clone or a start fail. It takes effect only once their program runs, so repeat it until the
-    // operation has ended. A server that is starting keeps running.
+    // Cancels the clone or the start that is in progress. The call can come too early to take effect, so
+    // repeat it until the operation has ended. A server that is starting is not stopped.
     virtual void interrupt() {}
     // After `convert`: what the step `copy` of a standby asks for.
     virtual void upgrade_piece(std::size_t, Done<std::string> done) {

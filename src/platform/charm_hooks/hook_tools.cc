@@ -1,8 +1,5 @@
 #include "platform/charm_hooks/hook_tools.h"
 
-#include <cerrno>
-#include <cstring>
-
 #include <fmt/format.h>
 #include <unistd.h>
 

@@ -1,9 +1,7 @@
 #include "platform/container/first_database.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 #include <vector>
 

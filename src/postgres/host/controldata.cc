@@ -63,7 +63,7 @@ Result<Timeline> timeline_field(const Fields& fields, std::string_view label) {
     return Timeline{static_cast<std::uint32_t>(number)};
 }
 
-// For the first fields of pg_control, whose offsets are the same in every version.
+// Reads one of the first fields of pg_control, whose offsets are the same in every version.
 template <class Number>
 std::optional<Number> control_field(const std::string& data_dir, std::size_t offset) {
     Number value = 0;
@@ -117,7 +117,7 @@ Async<ControlData> read_controldata(const Identity& identity, const Binaries& pr
     co_return parse_controldata(result.output);
 }
 
-// It follows the system identifier and two version numbers, and counts as ControlState does.
+// The state follows the system identifier and two version numbers. Its values are those of ControlState.
 std::optional<ControlState> control_state(const std::string& data_dir) {
     const auto state = control_field<std::uint32_t>(data_dir, 16);
     if (!state || *state >= kStates.size()) return std::nullopt;

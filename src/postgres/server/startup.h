@@ -60,7 +60,7 @@ class Startup {
     Shutdown& shutdown_;
     DataFiles& files_;
 
-    int interrupts_ = 0;
+    int interrupts_ = 0;  // await_ready() fails when this count changes
 };
 
 }  // namespace pgherd::postgres

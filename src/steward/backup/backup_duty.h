@@ -17,8 +17,8 @@
 
 namespace pgherd::steward {
 
-// The duty of an order that makes the primary's steward list all files of the repositories again. It has no
-// operation and no reply.
+// An order with this `duty` makes the primary's steward list all files of the repositories again. The steward
+// reports no operation for it.
 inline constexpr std::string_view kListingDuty = "listing";
 
 class BackupDuty : public Duty {
@@ -82,9 +82,10 @@ class BackupDuty : public Duty {
     Status looked_;
     bool fresh_ = false;     // that look has read each repository
     bool changing_ = false;  // that look has failed, but only for a moment
-    // A restore or a verification may have seen damage in files that a look reaches only in turn.
+    // The next look must list all files. A restore or a verification may have found damage in old files, of
+    // which a routine look checks only a few.
     bool must_list_ = false;
-    std::string listing_order_;  // the id of the latest one
+    std::string listing_order_;  // the id of the latest order for kListingDuty
     std::optional<care::Window> window_;
     std::optional<BackupWish> wish_;  // at the last look
     Instant next_look_;

@@ -103,7 +103,8 @@ asio::awaitable<care::Repository> Survey::read(Depth depth, const care::Reposito
     co_return std::move(*repository);
 }
 
-// A label begins with its year. A directory that cannot be listed has none.
+// A backup's directory is named after its label, which begins with the year. If the repository cannot be
+// listed, it is taken to have no backups.
 asio::awaitable<bool> Survey::has_backup_files() const {
     std::map<std::string, care::BackupFiles> found;
     static_cast<void>(co_await list("backup/" + pgbackrest_->stanza(), false, [&](std::string_view output) {
