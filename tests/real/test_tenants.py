@@ -18,7 +18,8 @@ grant execute on function pgherd.login to pgherd_pooler"""
 @pytest.fixture(scope="module")
 def herd():
     databases = {name: {"owner": "shop"} for name in ("busy", "quiet", "shop")}
-    with cluster(databases=databases, users={"shop": {}, "report": {"reads": ["shop"]}}, parameters={"log_connections": "on"}) as herd:
+    with cluster(databases=databases, users={"shop": {}, "report": {"reads": ["quiet", "shop"]}},
+                 parameters={"log_connections": "on"}) as herd:
         yield herd.wait_served("shop", "shop")
 
 
@@ -54,6 +55,7 @@ def test_tables_of_a_user_who_may_create_through_another_role_are_covered(herd):
 def test_a_database_that_its_owner_has_locked_holds_up_no_other(herd):
     with libpq.Connection(herd.direct("postgres", "busy")) as session:
         session.value("begin; lock pg_catalog.pg_default_acl; select 1")  # The owner's VACUUM FULL takes this lock.
+        herd.sql("create table recent ()", database="shop")  # The steward has to return to it, too.
         herd.configure(pgherd__databases__busy__extensions=["pg_trgm"], pgherd__databases__later={"owner": "shop"},
                        pgherd__users__late={"reads": ["later"]})
         wait_for("the other database", lambda: "late" in herd.duty("accounts")["users"])

@@ -55,12 +55,16 @@ Async<Report> AccountsDuty::attend(News& news) {
         forget();
         PGHERD_CO_TRY(const bool whole, co_await settle(news, wishes, due));
         if (due && whole) look_again_ = after(kBetweenLooks);
-        if (!problems_.empty()) co_return fail(join(problems_, "; "));
         if (whole) settled_ = wishes;
         // Other duties care for each database, too.
-        if (anew || !whole) news.look_again();
+        if (problems_.empty() && (anew || !whole)) news.look_again();
     }
-    if (settled_) PGHERD_CO_CHECK(co_await cover_new_relations());
+    // Even if there are problems: a database that stayed due would restart this duty without a pause.
+    PGHERD_CO_CHECK(co_await cover_new_relations());
+    if (!problems_.empty()) {
+        settled_.reset();
+        co_return fail(join(problems_, "; "));
+    }
     co_return Report{fmt::format("{}, {}", count_of(wishes.databases.size(), "database"),
                                  count_of(wishes.users.size(), "user")),
                      left_until(look_again_)};
@@ -71,12 +75,9 @@ Async<void> AccountsDuty::cover_new_relations() {
     const Instant begun = boottime_now();
     for (const std::string& database : new_relations_.take_due())
         if (const auto last = visited_.find(database); last != visited_.end())
-            if (const Status visited = co_await visit(database, last->second); !visited)
-                problems_.push_back(visited.error().message);
+            PGHERD_CO_CHECK(co_await visit(database, last->second));
     new_relations_.rest_after(boottime_now() - begun);
-    if (problems_.empty()) co_return Status{};
-    settled_.reset();
-    co_return fail(join(problems_, "; "));
+    co_return Status{};
 }
 
 void AccountsDuty::watch_relations(const care::AccountWishes& wishes, const care::ServerSeen& seen) {
