@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/care.h"
+#include "lib/base/endpoint.h"
 #include "lib/base/text.h"
 
 namespace pgherd::agent {
@@ -17,6 +18,10 @@ constexpr Duration kGatewayRoundTrip = std::chrono::seconds(1);
 // When the wait that is in progress began.
 std::optional<Instant> current_wait(const ha::Memory& memory) {
     return memory.poolers_done ? std::nullopt : memory.poolers_asked;
+}
+
+std::string address_of(const Gateways::Entry& entry) {
+    return to_string(Endpoint{entry.host, entry.report.port});
 }
 
 }  // namespace
@@ -37,14 +42,20 @@ Status Gateways::take(api::GatewayReport report, std::string host, Instant now, 
     Entry& entry = entries_[report.name];
     if (report.ready != entry.report.ready)
         entry.ready_for = report.ready ? current_wait(memory) : std::nullopt;
+    const std::string before = address_of(entry);
     entry.report = std::move(report);
     entry.host = std::move(host);
     entry.heard = now;
+    if (const std::string address = address_of(entry);
+        address != before && std::exchange(entry.former_address, before) == address)
+        entry.alternated = now;
     return {};
 }
 
 void Gateways::forget_silent(Instant now) {
     std::erase_if(entries_, [&](const auto& entry) { return now - entry.second.heard > kLongestSilence; });
+    for (auto& [name, entry] : entries_)
+        if (entry.alternated && now - *entry.alternated > kLongestSilence) entry.alternated.reset();
 }
 
 Duration Gateways::patience(const ha::Memory& memory) const {
@@ -71,9 +82,15 @@ std::string Gateways::summary() const {
 
 std::string Gateways::troubles() const {
     std::vector<std::string> all;
-    for (const auto& [name, entry] : entries_)
+    for (const auto& [name, entry] : entries_) {
         if (!entry.report.trouble.empty())
             all.push_back(fmt::format("gateway {} cannot serve clients: {}", name, entry.report.trouble));
+        if (!entry.alternated) continue;
+        const std::string address = address_of(entry);
+        all.push_back(fmt::format(
+            "the gateways at {} and {} are both named {}, so a switchover may end sessions",
+            std::min(address, entry.former_address), std::max(address, entry.former_address), name));
+    }
     return join(all, "; ");
 }
 

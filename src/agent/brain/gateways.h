@@ -31,6 +31,9 @@ class Gateways {
         std::string host;
         Instant heard;
         std::optional<Instant> ready_for;  // the wait that began then
+        // A gateway may move, but reports that alternate between two addresses come from two gateways.
+        std::string former_address;
+        std::optional<Instant> alternated;
     };
 
     void configure(const GatewayWish& wish);
@@ -46,7 +49,7 @@ class Gateways {
     bool enabled() const { return enabled_; }
     // "2 gateways with 48 clients"
     std::string summary() const;
-    // Why gateways cannot serve clients. Empty if all can.
+    // Gateways that cannot serve clients or that share a name. Empty if there are none.
     std::string troubles() const;
 
   private:

@@ -74,6 +74,23 @@ TEST_F(GatewaysTest, AreForgottenWhenTheyLeaveOrMissTwoReports) {
     EXPECT_EQ(patience(), 0s);
 }
 
+TEST_F(GatewaysTest, MayChangeTheirAddressButNotShareAName) {
+    const auto report_from = [this](const std::string& host) {
+        ASSERT_TRUE(gateways_.take({.name = "g1", .port = 7432}, host, now_, memory_));
+    };
+    report_from("10.0.0.8");
+    report_from("10.0.0.9");
+    EXPECT_EQ(gateways_.troubles(), "");
+    report_from("10.0.0.8");
+    EXPECT_EQ(gateways_.troubles(),
+              "the gateways at 10.0.0.8:7432 and 10.0.0.9:7432 are both named g1, so a switchover may end "
+              "sessions");
+    now_ += Gateways::kLongestSilence + 1s;
+    report_from("10.0.0.8");
+    gateways_.forget_silent(now_);
+    EXPECT_EQ(gateways_.troubles(), "");
+}
+
 TEST_F(GatewaysTest, AreLimitedInNumber) {
     for (std::size_t i = 0; i < Gateways::kMaxGateways; ++i) report(fmt::format("g{}", i), false);
     EXPECT_FALSE(gateways_.take({.name = "one more"}, "", now_, memory_));
