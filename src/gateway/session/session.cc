@@ -169,11 +169,8 @@ asio::awaitable<void> Session::finish(End end) {
         surroundings_.board.count_move(port_, obstacle->loss);
         Notice notice = notice_of(*obstacle);
         if (obstacle->loss != SessionLoss::server_lost)
-            surroundings_.log.info(
-                "session-ended",
-                fmt::format("ended the session of user \"{}\" in database \"{}\" from {}. {}",
-                            applicant_.startup.user, applicant_.startup.database, applicant_.origin.address,
-                            notice.detail));
+            surroundings_.log.info("session-ended", fmt::format("ended the session of {}. {}",
+                                                                describe_client(), notice.detail));
         end = std::move(notice);
     }
     const auto* notice = std::get_if<Notice>(&end);
@@ -189,6 +186,14 @@ asio::awaitable<void> Session::finish(End end) {
     co_await client_.drain();
     client_.peek();  // closing a socket with unread data would reset the connection
     present({});
+}
+
+std::string Session::describe_client() const {
+    const auto application = relay_.parameters().find("application_name");
+    return fmt::format(R"(user "{}" in database "{}" from {}, application "{}", process {})",
+                       applicant_.startup.user, applicant_.startup.database, applicant_.origin.address,
+                       application == relay_.parameters().end() ? "" : application->second,
+                       backend_ ? backend_->process() : 0);
 }
 
 bool Session::present(const Presence& presence) {

@@ -67,6 +67,7 @@ class Session : public std::enable_shared_from_this<Session> {
     asio::awaitable<void> cancel();
     void deliver_cancel();
     asio::awaitable<void> finish(End end);
+    std::string describe_client() const;
     bool present(const Presence& presence);
     bool present(bool Presence::* flag, bool value);
     const View& view() const { return *surroundings_.view; }
