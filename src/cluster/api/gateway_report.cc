@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <array>
 
+#include "lib/base/enum_names.h"
+
 namespace pgherd::api {
 namespace {
 
 struct LossWords {
-    SessionLoss loss;
+    SessionLoss value;
     std::string_view name;
     std::string_view description;
 };
@@ -27,23 +29,18 @@ constexpr auto kLossWords = std::to_array<LossWords>({
     {SessionLoss::server_lost, "server_lost", "ran on a server that failed"},
 });
 
-const LossWords& words_of(SessionLoss loss) {
-    return *std::ranges::find(kLossWords, loss, &LossWords::loss);
-}
-
 }  // namespace
 
 std::string_view to_string(SessionLoss loss) {
-    return words_of(loss).name;
+    return enum_name(kLossWords, loss);
 }
 
 std::string_view describe(SessionLoss loss) {
-    return words_of(loss).description;
+    return std::ranges::find(kLossWords, loss, &LossWords::value)->description;
 }
 
 std::optional<SessionLoss> parse_session_loss(std::string_view name) {
-    const auto* found = std::ranges::find(kLossWords, name, &LossWords::name);
-    return found == kLossWords.end() ? std::nullopt : std::optional(found->loss);
+    return enum_value(kLossWords, name);
 }
 
 void fields(Codec& codec, SessionCounts& counts) {

@@ -5,9 +5,9 @@
 #include <mutex>
 
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include "gateway/main/gateway.h"
+#include "lib/base/descriptor_limit.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/signals.h"
@@ -36,14 +36,6 @@ class SharedLog final : public Log {
     LogWriter writer_;
 };
 
-// Each session needs two.
-void raise_descriptor_limit() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-    limit.rlim_cur = limit.rlim_max;
-    ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 int complain(const Error& error) {
     fmt::print(stderr, "pgherd gateway: {}\n", error.message);
     return 1;
@@ -61,7 +53,7 @@ int gateway_main(const std::vector<std::string>& args) {
     if (const auto code = parser.read(args)) return *code;
     Result<Settings> settings = load_settings(path);
     if (!settings) return complain(settings.error());
-    raise_descriptor_limit();
+    raise_descriptor_limit();  // each session needs two
     EventLoop loop;
     SharedLog log(settings->config.name + " gateway");
     Gateway gateway(loop, log, std::move(*settings), path);

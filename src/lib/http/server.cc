@@ -7,8 +7,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <sys/resource.h>
 
+#include "lib/base/descriptor_limit.h"
 #include "lib/eventloop/no_throw.h"
 #include "lib/eventloop/spawn.h"
 #include "lib/http/listeners.h"
@@ -25,15 +25,8 @@ constexpr std::initializer_list<ConnectionPhase> kExpendable{
     ConnectionPhase::idle, ConnectionPhase::idle_tls, ConnectionPhase::reading, ConnectionPhase::writing};
 
 // The number of connections that leaves the rest of the process enough descriptors.
-std::size_t raise_descriptor_limit() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return 512;
-    if (limit.rlim_cur < limit.rlim_max) {
-        limit.rlim_cur = limit.rlim_max;
-        ::setrlimit(RLIMIT_NOFILE, &limit);
-        ::getrlimit(RLIMIT_NOFILE, &limit);
-    }
-    const auto descriptors = static_cast<std::size_t>(limit.rlim_cur);
+std::size_t connection_limit() {
+    const std::size_t descriptors = raise_descriptor_limit().value_or(1024);
     return descriptors - std::min(kReservedDescriptors, descriptors / 2);
 }
 
@@ -77,7 +70,7 @@ Status HttpServer::Core::open() {
     if (!options.tls.cert_file.empty()) {
         PGHERD_TRY(setting->tls, server_tls(options.tls, options.verify_client));
     }
-    max_connections = raise_descriptor_limit();
+    max_connections = connection_limit();
     if (options.max_connections > 0) max_connections = std::min(max_connections, options.max_connections);
     PGHERD_TRY(acceptors, open_listeners(loop.context(), options));
     if (!options.unix_socket.empty()) socket_file.emplace(options.unix_socket);
