@@ -1,5 +1,8 @@
 #include "gateway/main/reopening.h"
 
+#include <climits>
+#include <utility>
+
 #include "gateway/session/link.h"
 
 namespace pgherd::gateway {
@@ -9,7 +12,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kOwnListeners = 10s;  // a listener that is later than this is ended
 constexpr Duration kOwnLogin = 15s;      // in a new cluster, a steward has to create it first
-constexpr Duration kOtherSessions = 3s;
+constexpr Duration kProgressCheck = 2s;
 constexpr Duration kPeerListeners = 5s;
 constexpr Duration kLookAtPeers = 5ms;
 constexpr Duration kSuspectPeer = 100ms;
@@ -66,8 +69,13 @@ asio::awaitable<bool> wait_until_open(Reopening reopening) {
     co_await wait_for_none(reopening, &Census::parked_listeners, began + kOwnListeners);
     if (!reopening.is_current()) co_return false;
     if (co_await session->show_ready()) co_await wait_for_peers(reopening, *session);
-    // Sessions that are running again would starve the logins of the others.
-    co_await wait_for_none(reopening, &Census::parked, began + kOtherSessions);
+    // Sessions that are running again would starve the logins of the others, so they wait while those
+    // progress.
+    for (int left = INT_MAX; reopening.is_current();) {
+        const int parked = reopening.board.census().parked;
+        if (parked == 0 || parked >= std::exchange(left, parked)) break;
+        co_await wait_for_none(reopening, &Census::parked, after(kProgressCheck));
+    }
     co_return reopening.is_current();
 }
 
