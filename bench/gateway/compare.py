@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import statistics
 import subprocess
@@ -133,17 +134,20 @@ def one_switchover(herd: GatewayHerd, sessions: int) -> tuple[float, float]:
     log = pathlib.Path(herd.parent, "pgbench")
     shutil.rmtree(log, ignore_errors=True)
     log.mkdir()
-    seconds = 4 + sessions // 40
-    load = tool("pgbench", "-nS", "-Mprepared", f"-c{sessions}", f"-T{seconds}", "-l", "--aggregate-interval=1",
+    load = tool("pgbench", "-nS", "-Mprepared", f"-c{sessions}", "-T600", "-P1", "-l", "--aggregate-interval=1",
                 herd.app_dsn(more="sslmode=require"))
-    with subprocess.Popen(load, cwd=log, stdout=subprocess.DEVNULL) as process:
-        busy = "select count(*) from pg_stat_activity where application_name = 'pgbench' and query ~ 'pgbench_accounts'"
-        wait_for("pgbench", lambda: int(herd.sql(busy)) >= sessions)
+    with subprocess.Popen(load, cwd=log, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
+        assert process.stderr
+        next(line for line in process.stderr if re.match(r"progress: .* s, [1-9]", line))
         switch = threading.Timer(0.5, herd.ctl, ["switchover", "--force"])
         switch.start()
         down = longest_wait(herd.dsn(more="target_session_attrs=read-write"), lambda: not switch.is_alive())
+        herd.psql(herd.app_dsn(), "select 1")  # a login waits until the sessions continue
+        time.sleep(2)  # pgbench does not log its last interval
+        process.send_signal(signal.SIGALRM)  # as at the end of -T
+        errors = process.communicate()[1]
     if process.returncode:
-        sys.exit("a session of pgbench ended with an error")
+        sys.exit(f"a session of pgbench ended with an error:\n{errors}")
     return max(int(line.split()[5]) for file in log.iterdir() for line in file.read_text().splitlines()) / 1e6, down
 
 
