@@ -107,6 +107,16 @@ def test_a_session_that_is_always_about_to_release_its_state_moves_when_it_has(h
             herd.switchover()
 
 
+def test_concurrent_logins_of_different_users_each_get_their_own_answer(herd):
+    herd.sql("create role crowd login password 'other'", "grant connect on database app to crowd")
+
+    def log_in(number):
+        with herd.session(**({"user": "crowd", "password": "other"} if number % 2 else {})) as client:
+            return client.value("select current_user")
+    with concurrent.futures.ThreadPoolExecutor(20) as threads:
+        assert list(threads.map(log_in, range(40))) == ["app", "crowd"] * 20
+
+
 def test_a_statement_that_has_become_invalid_never_returns_other_columns(herd, sessions):
     client = sessions()
     client.run("create table changing as select 1 a")

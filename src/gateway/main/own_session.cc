@@ -34,14 +34,21 @@ Async<void> OwnSession::show_ready() {
 
 Async<sql::Table> OwnSession::query(std::string sql, std::vector<std::string> parameters) {
     used_ = true;
-    if (std::exchange(busy_, true)) {
-        Wakeup turn(co_await asio::this_coro::executor);
-        queue_.push_back(&turn);
-        co_await turn.wait();
+    // The running query may have taken its snapshot before a change that this caller must see.
+    for (std::size_t at = 1; at < queue_.size(); ++at) {
+        const std::shared_ptr<Request> same = queue_[at];
+        if (same->sql != sql || same->parameters != parameters) continue;
+        while (!same->answer) co_await same->changed.wait(Instant::max());
+        co_return *same->answer;
     }
-    Result<sql::Table> answer = co_await query_now(std::move(sql), std::move(parameters));
-    busy_ = !queue_.empty();
-    if (busy_) queue_.front()->notify(), queue_.pop_front();
+    const auto request = std::make_shared<Request>(Request{std::move(sql), std::move(parameters)});
+    queue_.push_back(request);
+    while (queue_.front() != request) co_await request->changed.wait(Instant::max());
+    Result<sql::Table> answer = co_await query_now(request->sql, request->parameters);
+    request->answer = answer;
+    request->changed.notify();
+    queue_.pop_front();
+    if (!queue_.empty()) queue_.front()->changed.notify();
     co_return answer;
 }
 

@@ -1,14 +1,16 @@
 // The gateway's own session on one server, in the database `postgres`. It is opened when it is needed, and
-// runs the queries of any number of coroutines one after the other.
+// runs the queries of any number of coroutines one after the other. Equal queries that are waiting for their
+// turn run only once, so the logins of a switchover do not queue up behind each other.
 #pragma once
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "gateway/main/settings.h"
-#include "lib/eventloop/wakeup.h"
+#include "lib/eventloop/async.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::gateway {
@@ -40,10 +42,17 @@ class OwnSession {
 
     const Server& server() const { return server_; }
     // Gives whether it has been used since the last call.
-    bool take_use() { return std::exchange(used_, false) || busy_; }
+    bool take_use() { return std::exchange(used_, false) || !queue_.empty(); }
     void close() { connection_.reset(); }
 
   private:
+    struct Request {
+        std::string sql;
+        std::vector<std::string> parameters;
+        std::optional<Result<sql::Table>> answer = {};
+        Notifier changed = {};  // it has become the first, or has its answer
+    };
+
     Async<sql::Table> query_now(std::string sql, std::vector<std::string> parameters);
     Async<void> open();
 
@@ -53,9 +62,8 @@ class OwnSession {
     std::unique_ptr<sql::Connection> connection_;
     Error failure_;
     Instant retry_at_;  // until then, all queries get `failure_`
-    bool busy_ = false;
     bool used_ = false;
-    std::deque<Wakeup*> queue_;
+    std::deque<std::shared_ptr<Request>> queue_;  // the first is running
 };
 
 }  // namespace pgherd::gateway
