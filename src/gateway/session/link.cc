@@ -15,6 +15,7 @@ namespace pgherd::gateway {
 namespace {
 
 constexpr std::size_t kPeekSize = std::size_t{16} * 1024;
+constexpr int kBulkRecord = 4096;  // more records usually follow
 
 void set_option(int socket, int level, int option, int value) {
     ::setsockopt(socket, level, option, &value, sizeof value);
@@ -82,7 +83,7 @@ Pending<std::unique_ptr<Link>> Link::connect(std::shared_ptr<Waker> waker, Endpo
 
 // --- without waiting
 
-// After a read that succeeds, the next one is not tried: the wait reports at once if there is more.
+// After a short read, the next one is not tried: the wait reports at once if there is more.
 std::size_t Link::read_socket(std::span<char> buffer) {
     std::size_t size = 0;
     while (socket_->input.ready && !closed_ && size < buffer.size()) {
@@ -94,7 +95,7 @@ std::size_t Link::read_socket(std::span<char> buffer) {
                 break;
             }
             size += static_cast<std::size_t>(count);
-            socket_->input.ready = SSL_has_pending(tls_) == 1;
+            socket_->input.ready = count >= kBulkRecord || SSL_has_pending(tls_) == 1;
         } else {
             const ssize_t count = ::recv(socket_->descriptor.native_handle(), room.data(), room.size(), 0);
             closed_ = count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR);
