@@ -21,7 +21,7 @@ from herdtest.machines import Machine, rendered_machines, settled_leader
 from herdtest.waiting import wait_for
 
 RENDERED_TTL = 8
-COPIED_ROWS = 3_000_000
+COPIED_ROWS = 1_000_000
 HAPROXY = """
 defaults
     mode tcp
@@ -92,6 +92,9 @@ def throughput(runs: int, seconds: int) -> None:
     print(f"{'':<24}" + "".join(f"{load:>22}" for load in loads))
     for name, row in figures.items():
         print(f"{name:<24}" + "".join(f"{spread(values):>22}" for values in row.values()))
+    ratios = ([ours / theirs for ours, theirs in zip(figures["gateway"][load], figures["PgBouncer, session"][load], strict=True)]
+              for load in loads)
+    print(f"{'gateway / session mode':<24}" + "".join(f"{spread(values, 2):>22}" for values in ratios))
 
 
 def use_pool_mode(herd: GatewayHerd, mode: str) -> None:
@@ -151,15 +154,23 @@ def one_switchover(herd: GatewayHerd, sessions: int) -> tuple[float, float]:
     return max(int(line.split()[5]) for file in log.iterdir() for line in file.read_text().splitlines()) / 1e6, down
 
 
+def direct_logins(herd: GatewayHerd, sessions: int) -> float:
+    """How long as many direct clients take to log in to an idle primary."""
+    dsn = herd.app_dsn(herd.leader(), "port", "sslmode=require")
+    said = subprocess.check_output(tool("pgbench", "-nS", f"-c{sessions}", f"-j{os.cpu_count()}", "-t1", dsn), text=True)
+    return float(re.findall(r"initial connection time = ([\d.]+)", said)[0]) / 1000
+
+
 def switchovers(runs: int) -> None:
     with cluster(members=3, parameters={"max_connections": 550}) as herd:
         idle_memory(herd, 500)
         subprocess.run(tool("pgbench", "-iq", herd.app_dsn()), check=True, capture_output=True)
         print(f"\nSwitchovers under pgbench -S with TLS, s; median (range) of {runs} runs")
-        print(f"{'sessions':<10}{'longest wait of any':>24}{'direct client is down':>24}{'difference':>24}")
+        print(f"{'sessions':<10}{'longest wait of any':>24}{'direct client is down':>24}{'difference':>24}{'as many direct logins':>24}")
         for sessions in (50, 500):
             waits, downs = zip(*(one_switchover(herd, sessions) for _ in range(runs)), strict=True)
-            columns = [list(waits), list(downs), [wait - down for wait, down in zip(waits, downs, strict=True)]]
+            columns = [list(waits), list(downs), [wait - down for wait, down in zip(waits, downs, strict=True)],
+                       [direct_logins(herd, sessions)]]
             print(f"{sessions:<10}" + "".join(f"{spread(column, 2):>24}" for column in columns), flush=True)
 
 
