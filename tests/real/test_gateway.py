@@ -128,6 +128,15 @@ def test_a_statement_that_has_become_invalid_never_returns_other_columns(herd, s
         client.rows(wire.execute("all"), wire.SYNC)
 
 
+def test_a_parameter_that_was_reset_before_its_library_is_loaded_stays_unset(herd, sessions):
+    client = sessions(options="-c app.given=1")
+    client.run("reset plpgsql.print_strict_params; reset app.unset; set app.given = ''")
+    herd.switchover()
+    client.send(wire.query("do $$ begin end $$"))
+    assert "N" not in [kind for kind, _ in client.answers()]
+    assert client.value("select current_setting('app.unset') || current_setting('app.given')") == ""
+
+
 def test_altered_defaults_do_not_reach_a_moved_session(herd, sessions):
     client = sessions()
     client.run("alter role app set timezone = 'Asia/Tokyo'")

@@ -44,8 +44,11 @@ constexpr std::string_view kPositionQuery =
 constexpr std::string_view kLoadLibrary =
     "SELECT pg_catalog.fmgr_c_validator(oid) FROM pg_catalog.pg_proc "
     "WHERE oid >= 12000 AND probin IN ($1, '$libdir/' || $1) LIMIT 1";
+// A custom parameter that was only reset reads as empty. It is reset here too, because its library, once
+// loaded, would take an empty string for a value.
 constexpr std::string_view kApplySetting =
-    "SELECT pg_catalog.set_config($1, $2, false) "
+    "SELECT pg_catalog.set_config($1, CASE WHEN $3 OR $2 <> '' OR "
+    "pg_catalog.current_setting($1, true) IS NOT NULL THEN $2 END, false) "
     "WHERE $3 OR pg_catalog.current_setting($1, true) IS DISTINCT FROM $2";
 
 // The steps of a restoration. One step for each statement follows.
