@@ -127,7 +127,7 @@ def undisturbed(reference, seed):
         return [ask(client, request) for step in [*steps, review] for request in step]
 
 
-def disturbed(herd, seed, expected, connected, switched):
+def disturbed(herd, seed, expected, connected, switched, differences):
     """Gives why the session was ended, if it was."""
     options, steps, review = script(seed)
     dice, expected = random.Random(seed), iter(expected)
@@ -137,20 +137,24 @@ def disturbed(herd, seed, expected, connected, switched):
             for step in [*steps, review]:
                 assert switched.wait(120) if step is review else not time.sleep(dice.uniform(0, 0.1))
                 for request in step:
-                    assert ask(client, request) == next(expected), f"seed {seed}"
+                    if (answer := ask(client, request)) != (wanted := next(expected)):
+                        differences.append((seed, answer, wanted))
+                        print(differences[-1], flush=True)
+                        return None
         except wire.ServerError as error:
             assert error.sqlstate == "57P01", f"seed {seed}: {error}"
             return re.search(r"The session ([^:.]*)", str(error))[1]
     return None
 
 
-def one_switchover(reference, herd, seeds):
+def one_switchover(reference, herd, seeds, differences):
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         expected = list(pool.map(lambda seed: undisturbed(reference, seed), seeds))
     herd.wait_for_voters()
     connected, switched = threading.Barrier(len(seeds) + 1), threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(seeds)) as pool:
-        sessions = [pool.submit(disturbed, herd, seed, answers, connected, switched) for seed, answers in zip(seeds, expected, strict=True)]
+        sessions = [pool.submit(disturbed, herd, seed, answers, connected, switched, differences)
+                    for seed, answers in zip(seeds, expected, strict=True)]
         try:
             connected.wait(120)
             time.sleep(random.Random(seeds[0]).uniform(0, 0.8))
@@ -168,11 +172,12 @@ def test_each_answer_is_the_same_or_the_session_ends():
             each.sql("create role web", "grant web to app")
             each.sql("create function scoped() returns int language sql set scoped.flag = 1 as 'select 1'", database="app")
             each.psql(each.dsn(more="target_session_attrs=read-write dbname=app user=app"), SCHEMA)
-        total = soaks.length(200, 10_000)
+        total, differences = soaks.length(200, 10_000), []
         outcomes = [outcome for first in range(0, total, AT_ONCE)
-                    for outcome in one_switchover(reference, herd, range(first, first + AT_ONCE))]
+                    for outcome in one_switchover(reference, herd, range(first, first + AT_ONCE), differences)]
     ended = collections.Counter(filter(None, outcomes))
     print(f"{total} sessions, {ended.total()} ended: {dict(ended)}")
+    assert not differences
     innocent = [(seed, why) for seed, why in enumerate(outcomes) if why and not may_be_ended(seed)]
     assert not innocent
 

@@ -96,7 +96,7 @@ std::expected<SessionState, Obstacle> read_state(const Batch& answered, const Un
     // Last, because the new role may lack the right to change some setting.
     state.settings.insert(state.settings.end(), identity.begin(), identity.end());
     if (unnamed.state == UnnamedStatement::State::known) state.statements.push_back({"", unnamed.text});
-    state.lacks_a_statement = unnamed.state == UnnamedStatement::State::unknown;
+    if (unnamed.state == UnnamedStatement::State::unknown) state.missing_statements.insert("");
     return state;
 }
 
@@ -116,7 +116,7 @@ std::optional<Obstacle> read_descriptions(const Batch& answered, SessionState& s
         const Batch::Step& step = answered.steps()[at];
         if (statement.from_sql && (step.error || !begins_with_word(statement.text, "prepare")))
             return unrestorable(statement);
-        state.lacks_a_statement = state.lacks_a_statement || step.error;
+        if (step.error) state.missing_statements.insert(statement.name);
         statement.parameter_types = step.parameter_types;
         statement.result_types = step.result_types;
         if (!step.error) valid.push_back(std::move(statement));
@@ -160,7 +160,7 @@ std::optional<Obstacle> check_restoration(const Batch& answered, SessionState& s
         const SessionState::Statement& statement = state.statements[at];
         const Batch::Step& step = steps[kFirstStatement + at];
         if (step.error && !statement.from_sql)
-            state.lacks_a_statement = true;
+            state.missing_statements.insert(statement.name);
         else if (step.error || step.parameter_types != statement.parameter_types ||
                  step.result_types != statement.result_types)
             return unrestorable(statement);

@@ -41,7 +41,7 @@ struct SessionState {
     std::vector<std::string> libraries;
     std::vector<Setting> settings;  // in the order in which they must be applied
     std::vector<Statement> statements;
-    bool lacks_a_statement = false;  // one that had become invalid is not among them
+    std::set<std::string> missing_statements;  // that had become invalid, and are not among them
     std::vector<std::string> channels;
     std::string position;  // the session may have seen all WAL up to this LSN
 };
@@ -56,7 +56,7 @@ std::optional<Obstacle> read_descriptions(const Batch& answered, SessionState& s
 Batch restoration(const SessionState& state);
 // The new server has not come as far as the old one had: it is lagging, or commits were lost.
 bool lacks_position(const Batch& answered);
-// `state.lacks_a_statement` is set if the new server has refused one that a driver had prepared.
+// A driver's statement that the new server has refused is added to `state.missing_statements`.
 std::optional<Obstacle> check_restoration(const Batch& answered, SessionState& state);
 
 }  // namespace pgherd::gateway

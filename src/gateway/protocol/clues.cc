@@ -107,6 +107,7 @@ void SqlScanner::examine(std::string_view word, std::string_view rest) {
     if (word == "set") return examine_set(rest);
     if (word == "update" || word == "alter") in_update_ = true;
     if (word == "execute") in_update_ = false, has_execute_ = true;
+    if (word == "prepare" || word == "pg_prepared_statements") concerns_statements_ = true;
     if (word == "reset" && before_word_ == ';') clues_->add_name(SqlCursor(rest).take_name());
     if (word == "client_min_messages" && may_be_above_warning(rest)) clues_->hides_warnings = true;
     if (!is_call(rest)) return;

@@ -43,6 +43,8 @@ class SqlScanner {
     void scan(std::string_view piece, bool last);
     // The numbers of those parameters that are the name in a call of set_config().
     const std::vector<std::size_t>& name_parameters() const { return name_parameters_; }
+    // It may prepare a statement with SQL, or list the prepared statements.
+    bool concerns_statements() const { return concerns_statements_; }
 
   private:
     std::size_t scan_words(std::string_view text, std::size_t limit);
@@ -57,6 +59,7 @@ class SqlScanner {
     bool in_update_ = false;     // SET is a clause here, not a command
     bool has_execute_ = false;   // the text runs dynamic SQL …
     bool has_open_set_ = false;  // … and has a SET whose name is not written out
+    bool concerns_statements_ = false;
     std::vector<std::size_t> name_parameters_;
 };
 

@@ -36,6 +36,11 @@ void Relay::report(const Parameters& parameters, std::string& to_client) {
     }
 }
 
+void Relay::note_missing_statement(const std::string& name) {
+    statement_is_missing_ = true;
+    if (!name.empty()) requests_.reserve_name(name);
+}
+
 void Relay::hold(bool wanted) {
     holding_ = wanted;
     passes_ = false;
@@ -57,8 +62,12 @@ void Relay::from_client(std::string_view& input, std::string& to_server) {
         if (!piece) break;
         passes_ = false;
         if (piece->type == 'X') has_terminated_ = true;
-        to_server.append(piece->header).append(piece->bytes);
         requests_.see(*piece);
+        if (requests_.reveals_missing_statement())
+            ending_ = {Ending::Cause::missing_state,
+                       {.message = "an invalid prepared statement was not moved"}};
+        else
+            to_server.append(piece->header).append(piece->bytes);
     }
     if (client_.broken() && !ending_) ending_ = invalid_length("the client");
 }
@@ -120,6 +129,7 @@ void Relay::examine_error(const Notice& error) {
 
 void Relay::examine_completion(std::string_view tag) {
     if (tag.starts_with("INSERT") || tag.starts_with("SELECT")) has_inserted_ = tag.front() == 'I';
+    if (tag == "DEALLOCATE ALL" || tag == "DISCARD ALL") requests_.release_names();
     if (tag == "LISTEN") has_listened_ = true;
     if (tag == "LOAD") clues_.unreadable_state = true;
     // The server's warning would be the only sign that the request has hit the wait for the standbys.

@@ -33,7 +33,7 @@ class Relay {
     // Tells the client of those that it does not know yet.
     void report(const Parameters& parameters, std::string& to_client);
     // A prepared statement did not survive a move. The session ends if the client misses it.
-    void note_missing_statement() { statement_is_missing_ = true; }
+    void note_missing_statement(const std::string& name);
     // A cancel request is on its way to the server.
     void note_cancel() { canceled_ = !pipeline_.idle(); }
 

@@ -17,6 +17,7 @@ void RequestWatch::see(const Piece& piece) {
     if (piece.type == 'Q' || piece.type == 'P') {
         if (piece.first()) scanner_.emplace(clues_, piece.type == 'P');
         scanner_->scan(piece.bytes, piece.last);
+        if (scanner_->concerns_statements() && !reserved_names_.empty()) reveals_missing_statement_ = true;
     }
     std::string_view body = piece.bytes;
     if (!piece.first() || !piece.last)
@@ -38,6 +39,7 @@ std::size_t RequestWatch::bytes_to_keep(char type) const {
 
 void RequestWatch::end_parse(Fields fields) {
     const std::string_view name = fields.text(), text = fields.text();
+    if (reserved_names_.contains(name)) reveals_missing_statement_ = true;
     // The earlier entry of this name stays, because this Parse may fail or be skipped.
     if (const auto& numbers = scanner_->name_parameters(); !numbers.empty()) {
         if (name_parameters_.size() < kMostStatementsWithNames)
@@ -69,6 +71,7 @@ void RequestWatch::end_bind(Fields fields) {
 void RequestWatch::end_close(Fields fields) {
     const bool statement = fields.byte() == 'S';
     const std::string_view name = fields.text();
+    if (statement) reserved_names_.erase(std::string(name));
     if (statement && pipeline_.idle()) name_parameters_.erase(std::string(name));
     if (statement && name.empty() && fields.ok())
         pipeline_.sent_unnamed_close();

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,12 @@ class RequestWatch {
     RequestWatch(Pipeline& pipeline, Clues& clues) : pipeline_(pipeline), clues_(clues) {}
     void see(const Piece& piece);
 
+    // A statement of this name was lost in a move. Unless the client closes it, the server's answers would
+    // differ when the client prepares that name again, or lists its statements.
+    void reserve_name(const std::string& name) { reserved_names_.insert(name); }
+    void release_names() { reserved_names_.clear(); }
+    bool reveals_missing_statement() const { return reveals_missing_statement_; }
+
   private:
     std::size_t bytes_to_keep(char type) const;
     void end_parse(Fields fields);
@@ -33,6 +40,8 @@ class RequestWatch {
     std::string kept_;  // the beginning of the current message
     // For each prepared statement that has any, the parameters that are the name in a call of set_config().
     std::map<std::string, std::vector<std::size_t>, std::less<>> name_parameters_;
+    std::set<std::string, std::less<>> reserved_names_;
+    bool reveals_missing_statement_ = false;
 };
 
 }  // namespace pgherd::gateway

@@ -224,7 +224,7 @@ std::optional<Session::End> Session::switch_to(Backend next, const Batch& restor
     relay_.report(parameters, news);
     relay_.from_server(restored.notifications(), news);
     client_.send(news);
-    if (state.lacks_a_statement) relay_.note_missing_statement();
+    for (const std::string& name : state.missing_statements) relay_.note_missing_statement(name);
     order_ = Order::stay;
     gated_ = port_ == Port::primary;
     surroundings_.board.count_move(port_, std::nullopt);

@@ -172,6 +172,24 @@ TEST_F(RelayTest, EndsWhenTheClientMissesWhatAMoveHasLost) {
     EXPECT_EQ(relay.ending().value().cause, Cause::missing_state);
 }
 
+TEST(MissingStatement, EndsTheSessionBeforeARequestWhoseAnswerWouldDiffer) {
+    const auto passes = [](const std::string& sent) {
+        Relay relay;
+        relay.note_missing_statement("name");
+        std::string_view input = sent;
+        std::string to_server;
+        relay.from_client(input, to_server);
+        EXPECT_EQ(to_server == sent, !relay.ending());
+        return !relay.ending();
+    };
+    const auto query = [](std::string_view sql) { return Body().text(sql).message('Q'); };
+    EXPECT_FALSE(passes(requests("P")));
+    EXPECT_FALSE(passes(query("PREPARE name AS SELECT")));
+    EXPECT_FALSE(passes(query("table pg_prepared_statements")));
+    EXPECT_TRUE(passes(unnamed_parse("select 1")));
+    EXPECT_TRUE(passes(Body().byte('S').text("name").message('C') + requests("P")));
+}
+
 TEST_F(RelayTest, ShowsTheFirstProcessAsTheSenderOfOwnNotifications) {
     const auto from = [](std::uint32_t process) {
         return Body().int32(process).text("c").text("").message('A');
