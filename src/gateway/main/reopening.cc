@@ -1,7 +1,7 @@
 #include "gateway/main/reopening.h"
 
+#include <algorithm>
 #include <climits>
-#include <utility>
 
 #include "gateway/session/link.h"
 
@@ -12,7 +12,8 @@ using namespace std::chrono_literals;
 
 constexpr Duration kOwnListeners = 10s;  // a listener that is later than this is ended
 constexpr Duration kOwnLogin = 15s;      // in a new cluster, a steward has to create it first
-constexpr Duration kProgressCheck = 2s;
+constexpr Duration kNextSession = 3s;
+constexpr Duration kPerConcurrentLogin = 20ms;  // they share the processors, so even the first one is late
 constexpr Duration kPeerListeners = 5s;
 constexpr Duration kLookAtPeers = 5ms;
 constexpr Duration kSuspectPeer = 100ms;
@@ -71,10 +72,12 @@ asio::awaitable<bool> wait_until_open(Reopening reopening) {
     if (co_await session->show_ready()) co_await wait_for_peers(reopening, *session);
     // Sessions that are running again would starve the logins of the others, so they wait while those
     // progress.
-    for (int left = INT_MAX; reopening.is_current();) {
+    Instant deadline;
+    for (int fewest = INT_MAX; reopening.is_current(); co_await reopening.census_changed.wait(deadline)) {
         const int parked = reopening.board.census().parked;
-        if (parked == 0 || parked >= std::exchange(left, parked)) break;
-        co_await wait_for_none(reopening, &Census::parked, after(kProgressCheck));
+        if (parked < fewest) deadline = after(kNextSession + parked * kPerConcurrentLogin);
+        fewest = std::min(fewest, parked);
+        if (parked == 0 || boottime_now() >= deadline) break;
     }
     co_return reopening.is_current();
 }
