@@ -34,7 +34,7 @@ Async<void> OwnSession::show_ready() {
 
 Async<sql::Table> OwnSession::query(std::string sql, std::vector<std::string> parameters) {
     used_ = true;
-    // The running query may have taken its snapshot before a change that this caller must see.
+    // The running query is not shared: its snapshot may predate a change that this caller must see.
     for (std::size_t at = 1; at < queue_.size(); ++at) {
         const std::shared_ptr<Request> same = queue_[at];
         if (same->sql != sql || same->parameters != parameters) continue;

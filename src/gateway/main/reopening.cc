@@ -13,7 +13,8 @@ using namespace std::chrono_literals;
 constexpr Duration kOwnListeners = 10s;  // a listener that is later than this is ended
 constexpr Duration kOwnLogin = 15s;      // in a new cluster, a steward has to create it first
 constexpr Duration kNextSession = 3s;
-constexpr Duration kPerConcurrentLogin = 20ms;  // they share the processors, so even the first one is late
+// Concurrent logins share the processors, so each one delays the first to finish.
+constexpr Duration kPerConcurrentLogin = 20ms;
 constexpr Duration kPeerListeners = 5s;
 constexpr Duration kLookAtPeers = 5ms;
 constexpr Duration kSuspectPeer = 100ms;
@@ -70,8 +71,8 @@ asio::awaitable<bool> wait_until_open(Reopening reopening) {
     co_await wait_for_none(reopening, &Census::parked_listeners, began + kOwnListeners);
     if (!reopening.is_current()) co_return false;
     if (co_await session->show_ready()) co_await wait_for_peers(reopening, *session);
-    // Sessions that are running again would starve the logins of the others, so they wait while those
-    // progress.
+    // Running sessions would starve the remaining logins. So all sessions are held until none is parked, or
+    // until the number of parked ones has stopped falling.
     Instant deadline;
     for (int fewest = INT_MAX; reopening.is_current(); co_await reopening.census_changed.wait(deadline)) {
         const int parked = reopening.board.census().parked;

@@ -41,7 +41,7 @@ struct SessionState {
     std::vector<std::string> libraries;
     std::vector<Setting> settings;  // in the order in which they must be applied
     std::vector<Statement> statements;
-    std::set<std::string> missing_statements;  // that had become invalid, and are not among them
+    std::set<std::string> missing_statements;  // the names of those that cannot be prepared again
     std::vector<std::string> channels;
     std::string position;  // the session may have seen all WAL up to this LSN
 };

@@ -59,7 +59,7 @@ Async<Report> AccountsDuty::attend(News& news) {
         // Other duties care for each database, too.
         if (problems_.empty() && (anew || !whole)) news.look_again();
     }
-    // Even if there are problems: a database that stayed due would restart this duty without a pause.
+    // This runs despite any problems, because a database that stayed due would rerun the duty at once.
     PGHERD_CO_CHECK(co_await cover_new_relations());
     if (!problems_.empty()) {
         settled_.reset();
