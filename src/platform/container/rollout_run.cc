@@ -16,6 +16,7 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
+#include "lib/eventloop/run.h"
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/spawn.h"
 #include "lib/eventloop/wakeup.h"
@@ -222,7 +223,7 @@ Status run_rollout(const std::string& agent_config) {
     const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
     Rollout rollout(loop, agent_config, std::move(config), std::move(access), log);
     spawn(loop, rollout.run());
-    loop.run();
+    run_to_the_end(loop);
     return {};
 }
 

@@ -7,6 +7,7 @@
 
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
+#include "lib/eventloop/run.h"
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/spawn.h"
 #include "platform/kubernetes/shape.h"
@@ -74,7 +75,7 @@ int operator_main(const std::vector<std::string>& args) {
     log.info("started",
              name_space.empty() ? "managing all namespaces" : "managing the namespace " + name_space);
     const Scheduler scheduler(loop, api, log, name_space, image);
-    loop.run();
+    run_to_the_end(loop);
     return 0;
 }
 

@@ -17,6 +17,7 @@
 #include "lib/eventloop/async.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
+#include "lib/eventloop/run.h"
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/watched_files.h"
 #include "lib/http/server.h"
@@ -171,7 +172,7 @@ int serve(const ExporterOptions& options, const WebConfig& web) {
     });
     if (!web.tls.cert_file.empty()) renewed.watch({web.tls.cert_file, web.tls.key_file});
     log.info("listening", fmt::format("serving metrics on port {}", (*server)->port()));
-    loop.run();
+    run_to_the_end(loop);
     return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/spec/platform_settings.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
+#include "lib/eventloop/run.h"
 #include "lib/eventloop/signals.h"
 #include "lib/eventloop/watched_files.h"
 #include "steward/core/duty_loop.h"
@@ -54,8 +55,7 @@ class Steward {
             duties_.push_back(std::make_unique<DutyLoop>(std::move(duty), news_, loop_.clock(), log_,
                                                          [this] { report_soon(); }));
         agent_.follow({settings_.agent.restapi.url()});
-        loop_.run();
-        tasks_.close();
+        run_to_the_end(loop_);
         return 0;
     }
 
