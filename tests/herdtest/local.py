@@ -108,14 +108,23 @@ class LocalHerd:
         words = {int(entry): processes.command_line(int(entry)) for entry in os.listdir("/proc") if entry.isdigit()}
         return [pid for pid, said in words.items() if said[1:2] == ["steward"] and "".join(said[2:3]).startswith(self.directory)]
 
+    def _pooler_duties(self):
+        """When each of them last changed its state, which a new steward does in its first round."""
+        def since(member):
+            with urllib.request.urlopen(f"http://127.0.0.1:{member['rest_port']}/steward", timeout=30) as answer:
+                return json.load(answer).get("pooler", {}).get("since")
+        return [since(member) for member in self.ports.values()]
+
     @contextlib.contextmanager
     def without_lasting_stewards(self, seconds=1.0):
-        """Meanwhile all stewards are killed again and again."""
+        """Meanwhile all stewards are killed again and again: `seconds` after each has begun to look after its pooler."""
         over = threading.Event()
 
         def kill_them():
             while not over.wait(seconds):
                 kill(self.stewards())
+                former = {None, *self._pooler_duties()}
+                wait_for("new stewards", lambda former=former: former.isdisjoint(self._pooler_duties()), 60)
         killer = threading.Thread(target=kill_them)
         killer.start()
         try:

@@ -108,7 +108,7 @@ def test_clients_that_ask_for_a_kind_of_server_get_it_also_after_switchovers(her
 
 def test_stewards_that_die_again_and_again_cost_clients_nothing(herd):
     writers = [herd.writes(herd.dsn("pooler_port", [name])) for name in herd.ports]
-    with herd.without_lasting_stewards(seconds=3):  # on a slow machine a start takes most of a second
+    with herd.without_lasting_stewards():
         for _ in range(3):
             leader = herd.wait_healthy()
             herd.ctl("switchover", "--force")
