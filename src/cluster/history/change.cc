@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <tuple>
 #include <utility>
 
@@ -101,9 +102,14 @@ bool is_steady(const Note& note) {
     return rule == "leading" || rule == "leading-a-standby-cluster";
 }
 
-// The trouble begins after the last time at which `from` decided to go on as before.
+// The trouble begins after the last time at which `from` decided to go on as before. If its notes are
+// missing, as while its pod is being replaced, that is no earlier than the others saw it take the lock.
 WallTime begin_of_trouble(const Notes& notes, const std::string& from, const Note* before, const Note& now) {
     WallTime begin = before ? before->time : WallTime();
+    if (!before || before->member != from)
+        for (const Note& note : notes)
+            if (note.what == kLeader && text_in(note.fields, "leader") == from && note.time < now.time)
+                begin = std::max(begin, note.time + WallTime::duration(1));
     for (const Note& note : notes)
         if (note.member == from && note.time > begin && note.time < now.time && is_steady(note))
             begin = note.time;
@@ -141,30 +147,35 @@ bool follows_silence(const Note& note) {
     return note.fields.contains("last_sign");
 }
 
+// When the last standby stopped receiving WAL. One that had stopped earlier says nothing about the primary.
+std::optional<WallTime> end_of_streaming(const Window& window) {
+    std::map<std::string, std::optional<WallTime>> ends;
+    for (const Note& note : window.notes) {
+        if (note.what != kStreams || note.time > window.now.time || note.member == window.from) continue;
+        std::optional<WallTime>& end = ends[note.member];
+        end = text_in(note.fields, "from").empty() ? std::optional(end.value_or(note.time)) : std::nullopt;
+    }
+    if (!ends[window.now.member]) return std::nullopt;
+    std::optional<WallTime> last;
+    for (const auto& [member, end] : ends) last = std::max(last, end);
+    return last > window.since ? last : std::nullopt;
+}
+
 // When writes ended: as the former primary says, at its last sign of life, or when its standbys got nothing
-// any more; at the latest when the lock was free.
-WallTime end_of_writes(const Window& window) {
+// any more; at the latest when the lock was free. A primary that hands over has served until it says so.
+WallTime end_of_writes(const Window& window, bool planned) {
+    const Note* stop = window.first(kServes, window.from, window.since, stops_to_serve);
+    if (stop && planned) return stop->time;
     WallTime end = window.now.time;
     if (flag_in(window.now.fields, "after_crash"))
         if (const auto sessions = parse_iso(text_in(window.now.fields, "sessions")))
             end = std::min(end, *sessions);
     if (const Note* free = window.first(kLeader, window.now.member, window.since, frees_the_lock))
         end = free->time;
-    if (const Note* stop = window.first(kServes, window.from, window.since, stops_to_serve))
-        end = std::min(end, stop->time);
+    if (stop) end = std::min(end, stop->time);
     if (const Note* silence = window.first(kLeader, window.now.member, window.since, follows_silence))
         end = std::min(end, parse_iso(text_in(silence->fields, "last_sign")).value_or(end));
-    std::map<std::string, WallTime> lost;
-    for (const Note& note : window.notes) {
-        if (note.what != kStreams || note.time > window.now.time) continue;
-        if (text_in(note.fields, "from").empty())
-            lost.try_emplace(note.member, note.time);
-        else
-            lost.erase(note.member);
-    }
-    for (const auto& [member, time] : lost)
-        if (time > window.since && time < end && member != window.from) end = time;
-    return end;
+    return std::min(end, end_of_streaming(window).value_or(end));
 }
 
 bool replaces_a_silent_leader(const Note& note) {
@@ -258,7 +269,7 @@ std::string asynchronous_loss(const Window& window, std::string_view cause) {
 Change change(const Window& window) {
     Evidence evidence = gather(window);
     auto [cause, text] = find_cause(evidence);
-    const WallTime end = end_of_writes(window);
+    const WallTime end = end_of_writes(window, is_planned(cause));
     Change change{.at = window.now.time, .from = window.from, .to = window.now.member};
     if (!window.from.empty()) {
         change.without_primary = window.now.time - end;

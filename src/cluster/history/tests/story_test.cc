@@ -25,6 +25,7 @@ std::vector<Note> notes(std::string_view text) {
         if (what == kLeader) {
             note["leader"] = value == "-" ? Json(nullptr) : Json(value);
             note["revision"] = value == "-" ? "0" : words.at(4);
+            if (words.size() > 5) note["last_sign"] = "2026-01-01T00:00:" + words[5] + "Z";
         }
         if (what == kServes) {
             note["serves"] = value != "-";
@@ -148,6 +149,31 @@ TEST(Story, MeasuresFromTheLastWalToTheNewPrimary) {
     ASSERT_EQ(changes.size(), 1u);
     EXPECT_EQ(changes[0].without_primary, std::chrono::seconds(5));
     EXPECT_EQ(phases(changes[0]), "notice 4500 choose 200 fence 100 promote 200 route 100 ");
+}
+
+TEST(Story, DoesNotCountWhatOneStandbyHasMissedAsAnOutage) {
+    const auto outage = [](std::string_view more) {
+        return tell(notes(fmt::format("{}\n{}\n{}", kBegin, more, kTakeover))).at(0).without_primary;
+    };
+    constexpr std::chrono::seconds kSecond(1);
+    EXPECT_EQ(outage("02.0 c streams a\n03.0 c streams -\n09.5 b streams -"), kSecond);
+    EXPECT_EQ(outage("03.0 b streams -\n09.4 a decision switchover\n09.5 a serves -"), kSecond);
+    EXPECT_EQ(outage("09.9 b leader - 0 08.5"), 2 * kSecond) << "the leader's last sign of life counts";
+}
+
+TEST(Story, DoesNotMeasureFromTheChangeBeforeWhenTheFormerPrimaryIsUnreachable) {
+    const auto changes = tell(notes(fmt::format("{}\n{}", R"(
+        01.0 b leader b 3
+        01.1 b serves p1
+        01.1 b decision leading
+        02.0 b serves -
+        02.1 b leader -
+        02.2 b leader a 5 02.0
+        03.0 b streams a
+        09.5 b streams -)",
+                                                kTakeover)));
+    EXPECT_EQ(changes.back().from, "a");
+    EXPECT_EQ(changes.back().without_primary, std::chrono::seconds(1));
 }
 
 TEST(Story, KnowsThePhasesAlsoWhenTheLockWasNeverFree) {
