@@ -83,6 +83,10 @@ Troubles own_troubles(const AgentState& state) {
     // Every gateway reports to the leader, so a standby would only repeat it.
     if (std::string text = state.gateways.troubles(); !text.empty() && state.serves_as_leader())
         all["gateways"] = std::move(text);
+    if (const auto& last = state.seen.finished; last && last->operation == ha::Operation::bootstrap &&
+                                                !last->ok &&
+                                                !(state.seen.cluster && state.seen.cluster->initialize))
+        all["bootstrap"] = "The cluster could not be initialized: " + last->error;
     if (state.decision.needs_operator) add_sentence(all["agent"], state.decision.text);
     return all;
 }

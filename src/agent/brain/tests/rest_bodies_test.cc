@@ -57,6 +57,15 @@ TEST(RestBodies, AServerThatDoesNotAnswerIsUnknownAndHasNoPosition) {
     EXPECT_FALSE(body.contains("xlog"));
 }
 
+TEST(RestBodies, AFailedBootstrapIsATroubleUntilTheClusterIsInitialized) {
+    AgentState state = replica();
+    state.seen.finished = {.operation = ha::Operation::bootstrap, .ok = false, .error = "no such library"};
+    EXPECT_FALSE(Api(state).json("/patroni").contains("needs_operator"));
+    show(state, {});
+    EXPECT_EQ(Api(state).json("/patroni")["needs_operator"],
+              "The cluster could not be initialized: no such library");
+}
+
 TEST(RestBodies, FlagsAppearOnlyWhenTheyAreSet) {
     AgentState state = replica();
     state.seen.config.pause = true;
