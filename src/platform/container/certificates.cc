@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <variant>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -27,6 +28,9 @@ Status take_mounted(Settings& settings) {
                   .cert_file = directory + "/tls.crt",
                   .key_file = directory + "/tls.key"};
     member.certificate_has_host = false;
+    // pgBackRest's server admits clients by their common name, which a shared issuer signs for anybody. Other
+    // pods could not verify it anyway.
+    if (std::holds_alternative<KubernetesStore>(settings.cluster.store)) member.backup_port = 0;
     for (const std::string& file : {member.tls.key_file, member.tls.ca_file})
         if (!is_there(file))
             return fail(ErrorCode::not_found,

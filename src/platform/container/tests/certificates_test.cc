@@ -37,5 +37,17 @@ TEST(ContainerCertificates, AreSignedByAGivenAuthorityThatOnlyALoneMemberRenews)
     EXPECT_TRUE(changes_given_authority(false));
 }
 
+TEST(ContainerCertificates, OfAnotherIssuerOpenNoPortForBackupsOnKubernetes) {
+    const TempDir dir("/dev/shm");
+    for (const char* name : {"tls.crt", "tls.key", "ca.crt"})
+        ASSERT_TRUE(write_file_atomically(dir.file(name), "PEM"));
+    Settings settings;
+    settings.tls_dir = dir.path();
+    settings.cluster.store = KubernetesStore{};
+    use_usual_ports(settings.member);
+    ASSERT_TRUE(prepare_certificates(settings));
+    EXPECT_EQ(settings.member.backup_port, 0);
+}
+
 }  // namespace
 }  // namespace pgherd::container
