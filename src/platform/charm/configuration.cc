@@ -60,6 +60,14 @@ Result<int> synchronous_standbys(const Facts& facts, const Options& options) {
     return std::min(others, static_cast<int>(std::min<std::int64_t>(*number, others)));
 }
 
+constexpr std::string_view kAws = "s3.amazonaws.com";
+
+// The global endpoint redirects to the bucket's region, and pgBackRest follows no redirect.
+std::string aws_endpoint(const std::string& region) {
+    if (region == "us-east-1") return std::string(kAws);
+    return fmt::format("s3.{}.amazonaws.com{}", region, region.starts_with("cn-") ? ".cn" : "");
+}
+
 RepositoryWish repository(const Bag& s3) {
     RepositoryWish wish;
     wish.bucket = value_in(s3, "bucket");
@@ -72,9 +80,12 @@ RepositoryWish repository(const Bag& s3) {
     const bool has_tls = endpoint.ends_with(":443") || endpoint.ends_with(".amazonaws.com");
     if (endpoint.starts_with("https://") || (endpoint.starts_with("http://") && has_tls))
         endpoint.remove_prefix(endpoint.find("//") + 2);
-    wish.endpoint = endpoint.empty() ? "s3.amazonaws.com" : std::string(endpoint);
     if (!value_in(s3, "region").empty()) wish.region = value_in(s3, "region");
-    wish.host_style = value_in(s3, "s3-uri-style") == "host";
+    wish.endpoint = endpoint.empty() || endpoint == kAws ? aws_endpoint(wish.region) : std::string(endpoint);
+    // AWS prefers host style, but its certificates do not cover a bucket whose name has a dot.
+    const std::string style = value_in(s3, "s3-uri-style");
+    wish.host_style = style.empty() ? wish.endpoint.contains(".amazonaws.com") && !wish.bucket.contains('.')
+                                    : style == "host";
     wish.key_file = kS3Key;
     wish.secret_file = kS3Secret;
     if (!certificates_in(value_in(s3, "tls-ca-chain")).empty()) wish.ca_file = kS3Authority;

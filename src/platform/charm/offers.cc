@@ -2,19 +2,24 @@
 
 #include <fmt/format.h>
 
+#include "platform/charm/options.h"
+
 namespace pgherd::charm {
 namespace {
 
 // The agent's metrics say which cluster they are about, PostgreSQL's exporter does not know it.
 std::string scrape_jobs(const Facts& facts) {
-    const JsonObject exporter{{"targets", boost::json::array{"*:9187"}},
-                              {"labels", JsonObject{{"scope", facts.application()}}}};
-    const JsonObject agent{{"targets", boost::json::array{"*:8008"}}};
     boost::json::array jobs;
-    for (const auto& [name, target] : {std::pair("exporter", &exporter), std::pair("agent", &agent)})
+    const auto add = [&](const char* name, const char* address, bool needs_scope) {
+        JsonObject target{{"targets", boost::json::array{address}}};
+        if (needs_scope) target["labels"] = JsonObject{{"scope", facts.application()}};
         jobs.emplace_back(JsonObject{{"job_name", name},
                                      {"metrics_path", "/metrics"},
-                                     {"static_configs", boost::json::array{*target}}});
+                                     {"static_configs", boost::json::array{target}}});
+    };
+    add("exporter", "*:9187", true);
+    add("agent", "*:8008", false);
+    if (Options(facts.config).flag("pooler_enable")) add("pooler", "*:9127", true);
     return to_text(jobs);
 }
 

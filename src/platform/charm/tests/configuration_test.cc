@@ -21,6 +21,24 @@ TEST(Configuration, KeepsTheSchemeOfAnS3ServerWithoutTls) {
     EXPECT_EQ(endpoint_for("http://s3.amazonaws.com"), "s3.amazonaws.com");
 }
 
+TEST(Configuration, AddressesABucketOfAwsInItsRegion) {
+    const auto address = [](Bag s3) {
+        s3.insert({{"bucket", "b"}, {"access-key", "k"}});
+        Facts facts{.unit = "pg/0"};
+        facts.relations.push_back({.endpoint = "s3-parameters", .remote = std::move(s3)});
+        const Care care = read_care(wanted_configuration(facts, {}, {}).value()).value();
+        const RepositoryWish& repository = care.backup.repositories.at("s3");
+        return repository.endpoint + (repository.host_style ? " host" : " path");
+    };
+    EXPECT_EQ(address({}), "s3.amazonaws.com host");
+    EXPECT_EQ(address({{"region", "eu-west-1"}}), "s3.eu-west-1.amazonaws.com host");
+    EXPECT_EQ(address({{"region", "cn-north-1"}, {"endpoint", "https://s3.amazonaws.com"}}),
+              "s3.cn-north-1.amazonaws.com.cn host");
+    EXPECT_EQ(address({{"bucket", "with.dot"}}), "s3.amazonaws.com path");
+    EXPECT_EQ(address({{"s3-uri-style", "path"}}), "s3.amazonaws.com path");
+    EXPECT_EQ(address({{"region", "eu-west-1"}, {"endpoint", "minio:9000"}}), "minio:9000 path");
+}
+
 TEST(Configuration, RemovesBackupsOnlyIfTheIntegratorAsksForIt) {
     const auto keep = [](const std::string& days) {
         Facts facts{.unit = "pg/0"};
