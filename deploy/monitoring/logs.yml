@@ -5,26 +5,26 @@ groups:
 - name: pgherd-logs
   rules:
   - alert: PgherdLogPanic
-    expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "PANIC:  |severity\\W+PANIC" [5m])) > 0'
+    expr: 'sum by (namespace, scope, pebble_service) (count_over_time({scope=~".+"} |~ "PANIC:  |severity\\W+PANIC" [5m])) > 0'
     labels: {severity: critical}
     annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} has exited with a PANIC.", do: "Read the log line: it points to a corrupt file, or a full or failed disk. Another member takes over."}
   - alert: PgherdLogCorruption
-    expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "invalid page in block|could not read block|missing chunk number|page verification failed|unexpected data beyond EOF" [5m])) > 0'
+    expr: 'sum by (namespace, scope, pebble_service) (count_over_time({scope=~".+"} |~ "invalid page in block|could not read block|missing chunk number|page verification failed|unexpected data beyond EOF" [5m])) > 0'
     labels: {severity: critical}
     annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} has detected corrupt data.", do: "See PgherdChecksumFailure in docs/operate/alerts.md."}
   - alert: PgherdLogOutOfMemory
-    expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "(ERROR:  |postgres: |text\\W+)out of memory|was terminated by signal 9" [5m])) > 0'
+    expr: 'sum by (namespace, scope, pebble_service) (count_over_time({scope=~".+"} |~ "(ERROR:  |postgres: |text\\W+)out of memory|was terminated by signal 9" [5m])) > 0'
     labels: {severity: critical}
     annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} is out of memory, or the kernel has killed a session.", do: "Lower work_mem or the number of clients, or give the machine more memory."}
   - alert: PgherdLogFailedLogins
-    expr: 'sum by (scope) (count_over_time({scope=~".+"} |~ "(FATAL:  |postgres: |text\\W+)(password authentication failed|no pg_hba.conf entry)" [5m])) > 20'
+    expr: 'sum by (namespace, scope) (count_over_time({scope=~".+"} |~ "(FATAL:  |postgres: |text\\W+)(password authentication failed|no pg_hba.conf entry)" [5m])) > 20'
     labels: {severity: warning}
     annotations: {summary: "{{ $value }} logins to {{ $labels.scope }} were rejected within five minutes.", do: "A client is using an old password, or someone is guessing passwords. The log lines show the user and the address."}
   - alert: PgherdLogCheckpointsTooFrequent
-    expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "checkpoints are occurring too frequently" [30m])) > 3'
+    expr: 'sum by (namespace, scope, pebble_service) (count_over_time({scope=~".+"} |~ "checkpoints are occurring too frequently" [30m])) > 3'
     labels: {severity: warning}
     annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} is running checkpoints too frequently.", do: "Raise max_wal_size."}
   - alert: PgherdLogGuardFenced
-    expr: 'sum by (scope, pebble_service) (count_over_time({scope=~".+"} |~ "guard-fenced" [5m])) > 0'
+    expr: 'sum by (namespace, scope, pebble_service) (count_over_time({scope=~".+"} |~ "guard-fenced" [5m])) > 0'
     labels: {severity: warning}
     annotations: {summary: "The guard of {{ $labels.pebble_service }} has terminated a primary whose lease expired.", do: "`pgherd ctl why` shows why the lease could not be renewed."}

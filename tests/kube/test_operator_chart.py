@@ -74,6 +74,18 @@ def test_a_release_for_one_namespace_can_do_without_anything_cluster_wide():
         "ServiceAccount": "pgherd-system", "Deployment": "pgherd-system", "Role": "shop", "RoleBinding": "shop"}
 
 
+def test_monitoring_gets_the_labels_and_the_login_that_prometheus_needs():
+    login = {"scheme": "https", "basicAuth": {"password": {"name": "scrape", "key": "password"}}}
+    values = {"enabled": True, "namespace": "metrics", "labels": {"release": "stack"}, "exporters": login}
+    added = [one for one in objects(monitoring=values, watchNamespace="shop") if one["metadata"].get("namespace") == "metrics"]
+    dashboards, _, monitor, rules = sorted(added, key=lambda one: (one["kind"], one["metadata"]["name"]))
+    assert {one["metadata"]["labels"]["release"] for one in added} == {"stack"}
+    assert monitor["spec"]["namespaceSelector"] == {"matchNames": ["shop"]}
+    assert [one["port"] for one in monitor["spec"]["podMetricsEndpoints"] if login.items() <= one.items()] == ["metrics", "pooler-metrics"]
+    assert rules["spec"] == yaml.safe_load(pathlib.Path(paths.ROOT, "deploy", "monitoring", "alerts.yml").read_text())
+    assert dashboards["metadata"]["labels"]["grafana_dashboard"] == "1"
+
+
 @pytest.mark.parametrize("key, value, named", [
     ("replicas", 2, "replicas"), ("resources", {"limit": {}}, "limit"), ("image", {"tag": "1"}, "image"), ("crds", "no", "crds"),
     ("watchNamespace", "a,b", "watchNamespace")])

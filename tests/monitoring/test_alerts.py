@@ -56,17 +56,34 @@ def test_every_alert_has_cases():
     assert sorted(cases()) == sorted(rules())
 
 
-def test_every_alert_fires_and_is_quiet(tmp_path):
+def run_promtool(folder, tests_of):
+    """`tests_of(alert, its cases, unit)` gives the tests of one alert."""
     files = []
     for alert, one in cases().items():
         unit = "h" if one.get("days") else "m"
-        only = tmp_path / f"{alert}.rules.yml"
+        only = folder / f"{alert}.rules.yml"
         only.write_text(json.dumps({"groups": [{"name": "all", "rules": [rules()[alert]]}]}))
-        files.append(tmp_path / f"{alert}.yml")
-        files[-1].write_text(json.dumps({"rule_files": [str(only)], "evaluation_interval": f"1{unit}",
-                                         "tests": [case(alert, one[kind], kind == "fires", unit) for kind in ("fires", "quiet")]}))
+        files.append(folder / f"{alert}.yml")
+        files[-1].write_text(json.dumps({"rule_files": [str(only)], "evaluation_interval": f"1{unit}", "tests": tests_of(alert, one, unit)}))
     done = subprocess.run(["promtool", "test", "rules", *files], capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_every_alert_fires_and_is_quiet(tmp_path):
+    run_promtool(tmp_path, lambda alert, one, unit: [case(alert, one[kind], kind == "fires", unit) for kind in ("fires", "quiet")])
+
+
+def test_no_alert_mixes_clusters_of_one_name_in_different_namespaces(tmp_path):
+    def within(namespace, told):
+        return {f'{name}{{namespace="{namespace}"}}': text for name, text in told.items()}
+
+    def tests_of(alert, one, unit):
+        tests = [case(alert, within("prod", one[kind]) | within("staging", one["quiet"]), kind == "fires", unit)
+                 for kind in ("fires", "quiet")]
+        tests[0]["promql_expr_test"][0]["expr"] = f'count(ALERTS{{alertname="{alert}",alertstate="firing",namespace="prod"}})'
+        return tests
+
+    run_promtool(tmp_path, tests_of)
 
 
 def test_the_charm_misses_lost_units_and_no_removed_ones(tmp_path):

@@ -170,7 +170,7 @@ def test_every_panel_of_the_dashboards_has_data(busy):
 
     def all_told():
         for title, expression in list(missing.items()):
-            if busy(expression.replace("$scope", "local").replace("$__rate_interval", "20s")):
+            if busy(expression.replace("$scope", "local").replace("$namespace", "").replace("$__rate_interval", "20s")):
                 del missing[title]
         return not missing
     try:

@@ -20,6 +20,16 @@ readNodes: true
 # Only one release per Kubernetes cluster can, so set it to false for the others. `helm uninstall` leaves the definitions and all clusters.
 crds: true
 
+# A PodMonitor and alerts for the Prometheus operator, and dashboards and log rules for the sidecars of Grafana and Loki.
+monitoring:
+  enabled: false
+  # Where these objects are created. Default: the release's namespace.
+  namespace: ""
+  # kube-prometheus-stack selects only what has the label `release: ITS-RELEASE`.
+  labels: {}
+  # Keys of a PodMonitor's endpoint, such as scheme, tlsConfig and basicAuth, for clusters with monitoring.tls or monitoring.password.
+  exporters: {}
+
 # As in a container.
 resources:
   requests:
