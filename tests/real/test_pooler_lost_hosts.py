@@ -27,10 +27,14 @@ def connect(client, pooler, port=6432):
 def test_errors_at_the_pooler_of_another_member_are_found_in_the_supervisors_log(machines):
     leader = settled_leader(machines)
     other = next(machine for machine in machines if machine is not leader)
-    with connect(other, other) as client, pytest.raises(libpq.Refused):
-        client.value("deallocate pdo_stmt_1")
-    status = "pgherd ctl -c /etc/pgherd/agent.yml status || true"
-    wait_for("the warning", lambda: "DEALLOCATE fails" in " ".join(leader.run("sh", "-c", status).split()))
+
+    def status_after_an_error():
+        """The steward checks a sample of an application's errors, and none from before it has started."""
+        with connect(other, other) as client, pytest.raises(libpq.Refused):
+            client.value("deallocate pdo_stmt_1")
+        return " ".join(leader.run("sh", "-c", "pgherd ctl -c /etc/pgherd/agent.yml status || true").split())
+
+    wait_for("the warning", lambda: "DEALLOCATE fails" in status_after_an_error())
 
 
 def test_sessions_with_a_lost_client_or_standby_are_closed_and_a_paused_reader_is_not(machines):

@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kAdjustEvery = 10ms;
-constexpr Duration kLongestAbandon = 3s;  // SocketWatch closes those that remain
+constexpr Duration kLongestAbandon = 10s;  // from then on, SocketWatch closes those that remain
 // From PgBouncer 1.26 on, query_timeout spares a session that is idle in its transaction.
 constexpr std::array kTimeouts{"query_timeout", "idle_transaction_timeout"};
 constexpr std::array kPoolLimits{"default_pool_size", "max_db_connections"};
@@ -70,7 +70,8 @@ asio::awaitable<void> PgBouncer::abandon() {
 }
 
 Async<void> PgBouncer::time_sessions_out(sql::Connection& console) {
-    std::set<std::string> stranded;
+    // The pooler may have resumed before the console was open. The limit spares sessions on the new primary.
+    PGHERD_CO_TRY(std::set<std::string> stranded, co_await sessions_in_use(console));
     for (const Instant end = after(kLongestAbandon); boottime_now() < end; co_await pause_for(kAdjustEvery)) {
         PGHERD_CO_TRY(const std::set<std::string> in_use, co_await sessions_in_use(console));
         if (!resumed_since_) stranded = in_use;
