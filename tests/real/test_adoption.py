@@ -75,7 +75,7 @@ def test_debians_instance_becomes_a_cluster_that_keeps_its_data_settings_and_rul
 
     logs = db1.run(f"{CTL} logs --lines all")
     labels = {line.split("|")[0].strip() for line in logs.stdout.splitlines()}
-    assert labels == {"db1 agent", "db1 postgres", "db1 steward", "db1 pooler", "db2 agent"}
+    assert labels == {"db1 agent", "db1 postgres", "db1 steward", "db1 gateway", "db1 pooler", "db2 agent"}
     assert "Only the agent's log of db2" in logs.stderr
     site.etcd.stop()
     assert "db1 postgres" in db1.run(f"{CTL} logs db1 --service postgres").stdout
