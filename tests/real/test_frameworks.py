@@ -72,7 +72,11 @@ def test_no_application_notices_a_planned_change_of_the_primary():
                 leader, began = herd.wait_healthy(), time.monotonic()
                 print(f"{number}: {event.__name__}, with {leader} as the leader")
                 event(herd, leader)
-                applications.await_rounds()
+                try:
+                    applications.await_rounds()
+                except AssertionError:
+                    print(herd.ctl("why"))
+                    raise
                 print(f"   passed in {time.monotonic() - began:.1f} s")
             print("rounds:", applications.finish())
 
