@@ -110,6 +110,9 @@ metadata:
   name: pg
   labels:
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -117,6 +120,9 @@ metadata:
   name: pg
   labels:
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 rules:
 - apiGroups:
   - ""
@@ -137,13 +143,38 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  verbs:
   - patch
+  resourceNames:
+  - pg-0
+  - pg-1
+  - pg-2
+  - pg-3
+  - pg-4
+  - pg-5
+  - pg-6
+  - pg-7
+  - pg-8
 - apiGroups:
   - ""
   resources:
   - pods/status
   verbs:
   - patch
+  resourceNames:
+  - pg-0
+  - pg-1
+  - pg-2
+  - pg-3
+  - pg-4
+  - pg-5
+  - pg-6
+  - pg-7
+  - pg-8
 - apiGroups:
   - apps
   resources:
@@ -160,6 +191,16 @@ rules:
   - pods/eviction
   verbs:
   - create
+  resourceNames:
+  - pg-0
+  - pg-1
+  - pg-2
+  - pg-3
+  - pg-4
+  - pg-5
+  - pg-6
+  - pg-7
+  - pg-8
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -167,6 +208,9 @@ metadata:
   name: pg
   labels:
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -181,6 +225,9 @@ metadata:
   name: pg-settings
   labels:
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 data:
   cluster.yml: |
     bootstrap:
@@ -199,6 +246,9 @@ metadata:
   labels:
     cluster-name: pg
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   selector:
     cluster-name: pg
@@ -214,6 +264,9 @@ metadata:
   labels:
     cluster-name: pg
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   selector:
     cluster-name: pg
@@ -229,6 +282,9 @@ metadata:
   labels:
     cluster-name: pg
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   selector:
     cluster-name: pg
@@ -247,6 +303,9 @@ metadata:
   labels:
     cluster-name: pg
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   selector:
     cluster-name: pg
@@ -264,6 +323,9 @@ metadata:
   name: pg
   labels:
     pgherd.dev/cluster: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -278,6 +340,9 @@ metadata:
   labels:
     pgherd.dev/cluster: pg
     cluster-name: pg
+    app.kubernetes.io/name: postgresql
+    app.kubernetes.io/instance: pg
+    app.kubernetes.io/component: database
 spec:
   replicas: 3
   serviceName: pg-members
@@ -291,6 +356,11 @@ spec:
     metadata:
       labels:
         cluster-name: pg
+        app.kubernetes.io/name: postgresql
+        app.kubernetes.io/instance: pg
+        app.kubernetes.io/component: database
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       serviceAccountName: pg
       terminationGracePeriodSeconds: 180

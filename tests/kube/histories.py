@@ -22,6 +22,10 @@ ROUNDS = 3
 CLUSTERS = "postgresclusters"
 USERS = ("app", "batch", "report")
 OWN = "chosen-"  # each password that a history sets begins so
+# Each of these is refused, or waits for a Secret that never comes. A later change of the spec corrects it.
+MISTAKES = [{"backup": {"full": "0 25 * * *"}}, {"tls": {"secretName": "missing"}}, {"superuserSecretRef": {"name": "missing"}},
+            {"resources": {"requests": {"cpu": 2}, "limits": {"cpu": 1}}}, {"podTemplate": {"spec": {"dnsPolicy": "Wrong"}}},
+            {"users": {"app": {"passwordSecretRef": {"name": "missing"}}}}, {"services": {"primary": {"labels": {"no label": "x"}}}}]
 # The operator must undo each of these.
 EDITS = {
     "serviceaccounts": {"metadata": {"labels": {"pgherd.dev/cluster": None}}},
@@ -43,7 +47,11 @@ class History:
         self.spec = {"members": 1, "storage": {"size": "1Gi"}, "users": {"app": {}}}
         self.own = {"password": f"{OWN}first", "key": "first"}
         self.rounds = [[("write_own_secret", dict(self.own)), ("create", copy.deepcopy(self.spec))]]
-        self.rounds += [[self._step() for _ in range(self.dice.randint(2, 5))] for _ in range(ROUNDS)]
+        for _ in range(ROUNDS):
+            self.rounds.append([self._step() for _ in range(self.dice.randint(2, 5))])
+            if self.dice.random() < 0.5:
+                self.rounds[-1].append(("replace", copy.deepcopy(self.spec) | self.dice.choice(MISTAKES)))
+        self.rounds.append([("replace", copy.deepcopy(self.spec))])
 
     def __str__(self):
         return f"seed {self.seed}; HISTORY={self.seed} plays it alone:\n" + "\n".join(f"  {steps}" for steps in self.rounds)
@@ -305,7 +313,7 @@ def play(kube, seeds):
           ThreadPoolExecutor(len(stages)) as pool):
         for history in histories:
             Stage(history, direct).play([("write_own_secret", history.own), ("create", history.spec)])
-        for number in range(1 + ROUNDS):
+        for number in range(2 + ROUNDS):
             for done in [pool.submit(stage.play, stage.history.rounds[number]) for stage in stages]:
                 done.result()
             _wait_for_resources(f"a pass after round {number}", histories, places, is_seen)

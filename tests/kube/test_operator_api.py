@@ -230,7 +230,7 @@ _REPOSITORIES = {"near": {"bucket": "backups", "endpoint": "https://127.0.0.1:9"
 @pytest.mark.parametrize("mistake, reason, cause", [
     ({"backup": {"repositories": _REPOSITORIES, "full": "0 25 * * *"}}, "InvalidSpec", "spec.backup.full"),
     ({"backup": {"repositories": _REPOSITORIES}}, "SecretUnusable", "Secret bucket does not exist"),
-    ({"users": {"app": {"passwordSecretRef": {"name": "mine"}}}}, "SecretUnusable", "Secret mine does not exist"),
+    ({"podTemplate": {"spec": {"containers": [{"name": "postgres"}]}}}, "InvalidSpec", "container is named `postgresql`"),
     ({"tls": {"secretName": "certificate"}}, "SecretMissing", "Secret certificate does not exist"),
 ])
 def test_a_mistake_stands_in_ready_and_changes_nothing(kube, place, mistake, reason, cause):
@@ -297,7 +297,7 @@ def test_a_backup_says_why_the_leader_does_not_take_its_order(kube, place):
 def test_a_secret_that_comes_late_is_taken_up(kube, place):
     with Operator(kube, "--namespace", place.name):
         place.create_cluster("shop", {"members": 1, "users": {"app": {"passwordSecretRef": {"name": "mine"}}}})
-        assert condition(after_a_pass(place), "Ready")["reason"] == "SecretUnusable"
+        assert condition(after_a_pass(place), "Synced")["reason"] == "SecretUnusable"
         mine = place.create("secrets", "mine", stringData={"password": "chosen"})
         place.wait_until_applied("shop")
     assert place.get("secrets", "shop-app")["data"]["password"] == mine["data"]["password"]
@@ -305,6 +305,7 @@ def test_a_secret_that_comes_late_is_taken_up(kube, place):
 
 @pytest.mark.parametrize("kind, name, fields", [
     ("services", "shop-primary", {"spec": {"ports": [{"port": 80}]}}), ("serviceaccounts", "shop", {}),
+    ("configmaps", "shop-config", {"data": {"theme": "dark"}}),
     ("services", "shop-gateway", {"spec": {"ports": [{"port": 80}]}})])
 def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, name, fields):
     place.create(kind, name, **fields)
@@ -326,6 +327,68 @@ def test_an_own_object_that_has_lost_its_label_is_not_foreign(kube, place):
     with Operator(kube, "--namespace", place.name):
         assert condition(after_a_pass(place), "Synced")["reason"] != "NameTaken"
     assert place.get("statefulsets", "shop")["spec"]["replicas"] == 2
+
+
+def test_a_member_can_change_only_the_pods_of_its_own_cluster(kube, place):
+    def may(verb, name, subresource=""):
+        asked = {"namespace": place.name, "verb": verb, "resource": "pods", "subresource": subresource, "name": name}
+        review = {"spec": {"user": f"system:serviceaccount:{place.name}:shop", "resourceAttributes": asked}}
+        return kube.api.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", review)["status"]["allowed"]
+
+    place.create_cluster("shop", {"members": 1})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+    for verb, subresource in (("patch", ""), ("patch", "status"), ("create", "eviction")):
+        assert (may(verb, "shop-8", subresource), may(verb, "web-0", subresource)) == (True, False)
+
+
+# --- admission and quotas --------------------------------------------------------------------------------------------------------
+
+
+def test_what_admission_changes_is_applied_once(kube, place):
+    policies = "/apis/admissionregistration.k8s.io/v1beta1/mutatingadmissionpolic"
+    changes = {"template/spec/containers/0/resources/requests/cpu": "250m",
+               "volumeClaimTemplates/0/spec/resources/requests/storage": "10Gi"}
+    patches = ", ".join(f'JSONPatch{{op: "replace", path: "/spec/{path}", value: "{value}"}}' for path, value in changes.items())
+    rule = {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"], "resources": ["statefulsets"]}
+    kube.api.create(f"{policies}ies", {"metadata": {"name": place.name}, "spec": {
+        "reinvocationPolicy": "Never", "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": f"[{patches}]"}}],
+        "matchConstraints": {"resourceRules": [rule], "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": place.name}}}}})
+    kube.api.create(f"{policies}ybindings", {"metadata": {"name": place.name}, "spec": {"policyName": place.name}})
+    probe = {"metadata": {"name": "probe"}, "spec": {
+        "selector": {"matchLabels": {"a": "b"}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}],
+        "template": {"metadata": {"labels": {"a": "b"}},
+                     "spec": {"containers": [{"name": "a", "image": "a", "resources": {"requests": {"cpu": "1m"}}}]}}}}
+    wait_for("the policy", lambda: "250m" in str(place.api.create(place.path("statefulsets") + "?dryRun=All", probe)), PATIENCE)
+
+    place.create_cluster("shop", {"members": 1})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+    before = versions(place)
+    with Operator(kube, "--namespace", place.name):
+        place.merge(CLUSTERS, "shop", spec={"allowUpgradeTo": 18})
+        place.wait_until_applied("shop")
+    assert "250m" in str(place.get("statefulsets", "shop")) and versions(place) == before
+
+
+def test_a_full_quota_holds_up_only_what_would_exceed_it(kube, place):
+    def image():
+        return place.get("statefulsets", "shop")["spec"]["template"]["spec"]["containers"][0]["image"]
+
+    place.create_cluster("shop", {"members": 1, "services": {"primary": {"type": "LoadBalancer"}}})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+        limits = {"services.loadbalancers": "1", "count/statefulsets.apps": "1"}
+        place.create("resourcequotas", "team", spec={"hard": limits})
+        wait_for("a full quota", lambda: place.get("resourcequotas", "team")["status"]["used"] == limits, PATIENCE)
+        place.merge(CLUSTERS, "shop", spec={"image": "pgherd:next", "storage": {"size": "3Gi"}, "services": {
+            "primary": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}, "replicas": {"type": "LoadBalancer"}}})
+        wait_for("the new image", lambda: image() == "pgherd:next", PATIENCE, hint=lambda: place.get(CLUSTERS, "shop")["status"])
+        assert place.get("services", "shop-primary")["spec"]["loadBalancerSourceRanges"] == ["10.0.0.0/8"]
+        assert "exceeded quota" in condition(after_a_pass(place), "Synced")["message"]
+        place.merge(CLUSTERS, "shop", spec={"services": {"replicas": None}})
+        place.wait_until_applied("shop")
 
 
 # --- histories -------------------------------------------------------------------------------------------------------------------

@@ -25,6 +25,7 @@ def lasting(objects):
             "records": objects["configmaps"][f"{NAME}-config"]["metadata"]["annotations"],
             "spec": objects["postgresclusters"][NAME]["spec"],
             "members": objects["statefulsets"][NAME]["spec"]["replicas"],
+            "pods": objects["statefulsets"][NAME]["spec"]["template"],
             "backup": (backup["status"]["phase"], backup["status"]["label"])}
 
 

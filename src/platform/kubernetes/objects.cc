@@ -1,10 +1,12 @@
 #include "platform/kubernetes/objects.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "lib/json/yaml.h"
+#include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/pod.h"
 
 namespace pgherd::kubernetes {
@@ -12,6 +14,7 @@ namespace {
 
 constexpr int kPostgresPort = 5432;
 constexpr int kStandbysPort = 5433;
+constexpr int kMostMembers = 9;  // as in the cluster spec
 
 JsonObject members_of(const Shape& shape) {
     return {{kScopeLabel, shape.name}};
@@ -21,16 +24,25 @@ JsonObject gateways_of(const Shape& shape) {
     return {{kGatewayLabel, shape.name}};
 }
 
+// RBAC cannot limit `list`, `watch` and `create` by name. Nor can it limit the rights on ConfigMaps, because
+// each lease is one with a random name.
 std::vector<JsonObject> members_account(const Shape& shape) {
-    return account(shape.name, shape.name,
-                   {// The agents' own records, and the annotations and labels of their pods.
-                    {"", "configmaps", {"get", "list", "watch", "create", "patch", "delete"}},
-                    {"", "pods", {"get", "list", "watch", "patch"}},
-                    // A new leader takes the pod of a lost one out of the Services.
-                    {"", "pods/status", {"patch"}},
-                    // The primary's pod sees a changed StatefulSet, and replaces the others before itself.
-                    {"apps", "statefulsets", {"get", "list", "watch"}, {shape.name}},
-                    {"", "pods/eviction", {"create"}}});
+    std::vector<std::string> pods(static_cast<std::size_t>(std::max(shape.members, kMostMembers)));
+    for (std::size_t at = 0; at < pods.size(); ++at) pods[at] = fmt::format("{}-{}", shape.name, at);
+    std::vector<JsonObject> objects =
+        account(shape.name, shape.name,
+                {// The agents' own records, and the annotations and labels of their pods.
+                 {"", "configmaps", {"get", "list", "watch", "create", "patch", "delete"}},
+                 {"", "pods", {"get", "list", "watch"}},
+                 {"", "pods", {"patch"}, pods},
+                 // A new leader takes the pod of a lost one out of the Services.
+                 {"", "pods/status", {"patch"}, pods},
+                 // The primary's pod sees a changed StatefulSet, and replaces the others before itself.
+                 {"apps", "statefulsets", {"get", "list", "watch"}, {shape.name}},
+                 {"", "pods/eviction", {"create"}, pods}});
+    if (!shape.account_annotations.empty())
+        make_section(objects.front(), {"metadata", "annotations"}) = shape.account_annotations;
+    return objects;
 }
 
 JsonObject cluster_service(const Shape& shape, const std::string& purpose, std::string_view role,
@@ -68,8 +80,10 @@ JsonObject claim_template(const Shape& shape, std::string_view name, const Volum
     JsonObject spec{{"accessModes", JsonArray{"ReadWriteOnce"}},
                     {"resources", JsonObject{{"requests", JsonObject{{"storage", volume.size}}}}}};
     if (volume.storage_class) spec["storageClassName"] = *volume.storage_class;
-    return {{"metadata", JsonObject{{"name", name}, {"labels", members_of(shape)}}},
-            {"spec", std::move(spec)}};
+    JsonObject claim{{"metadata", JsonObject{{"name", name}, {"labels", members_of(shape)}}},
+                     {"spec", std::move(spec)}};
+    inherit(claim, shape.inherited_metadata);
+    return claim;
 }
 
 // Kubernetes would update the pods by their numbers, and might change the primary with each. With OnDelete,
@@ -176,12 +190,16 @@ std::vector<JsonObject> cluster_objects(const Shape& shape, const std::string& s
     objects.push_back(members_service(shape));
     objects.push_back(disruption_budget(shape, shape.name, members_of(shape)));
     objects.push_back(stateful_set(shape));
+    for (JsonObject& object : objects) add_usual_metadata(object, shape, kDatabaseComponent);
     return objects;
 }
 
 std::vector<JsonObject> gateway_objects(const Shape& shape, const JsonObject& pod) {
-    return {gateway_service(shape), disruption_budget(shape, gateway_name(shape.name), gateways_of(shape)),
-            gateway_deployment(shape, pod)};
+    std::vector<JsonObject> objects{gateway_service(shape),
+                                    disruption_budget(shape, gateway_name(shape.name), gateways_of(shape)),
+                                    gateway_deployment(shape, pod)};
+    for (JsonObject& object : objects) add_usual_metadata(object, shape, kGatewayComponent);
+    return objects;
 }
 
 }  // namespace pgherd::kubernetes

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "lib/json/yaml.h"
+#include "platform/kubernetes/metadata.h"
+#include "platform/kubernetes/overlay.h"
 
 namespace pgherd::kubernetes {
 namespace {
@@ -90,7 +92,7 @@ JsonArray mounts(const Shape& shape) {
     if (shape.wal) add("wal", kWalVolume);
     add("passwords", "/etc/pgherd/secrets")["readOnly"] = true;
     add("settings", "/etc/pgherd/conf.d")["readOnly"] = true;
-    add("tls", kTlsFiles)["readOnly"] = true;
+    if (!shape.tls_secret.empty()) add("tls", kTlsFiles)["readOnly"] = true;
     add("backup", kBackupFiles)["readOnly"] = true;
     add("run", "/run/pgherd")["subPath"] = "pgherd";
     add("run", "/run/postgresql")["subPath"] = "postgresql";
@@ -124,9 +126,10 @@ JsonObject empty_volume(std::string_view volume, JsonObject source) {
 }
 
 JsonObject settings_volume(const Shape& shape) {
-    JsonArray sources{
-        JsonObject{{"configMap", JsonObject{{"name", shape.name + "-settings"}}}},
-        JsonObject{{"secret", JsonObject{{"name", shape.name + "-hashes"}, {"optional", true}}}}};
+    JsonArray sources{JsonObject{{"configMap", JsonObject{{"name", shape.name + "-settings"}}}}};
+    if (shape.has_hashes)
+        sources.push_back(
+            JsonObject{{"secret", JsonObject{{"name", shape.name + "-hashes"}, {"optional", true}}}});
     if (!shape.pod_parameters.empty()) {
         const JsonObject file{
             {"path", "pod.yml"},
@@ -138,18 +141,16 @@ JsonObject settings_volume(const Shape& shape) {
 }
 
 JsonObject tls_volume(const Shape& shape) {
-    const bool given = !shape.tls_secret.empty();
-    return secret_volume("tls", given ? shape.tls_secret : shape.name + "-tls", !given);
+    return secret_volume("tls", shape.tls_secret, shape.tls_secret_is_optional);
 }
 
 JsonArray volumes(const Shape& shape) {
-    return {secret_volume("passwords", shape.name + "-passwords", false),
-            settings_volume(shape),
-            tls_volume(shape),
-            secret_volume("backup", shape.name + "-backup", true),
-            empty_volume("run", {{"medium", "Memory"}, {"sizeLimit", "64Mi"}}),
-            empty_volume("tmp", {}),
-            empty_volume("shm", {{"medium", "Memory"}})};
+    JsonArray all{secret_volume("passwords", shape.name + "-passwords", false), settings_volume(shape)};
+    if (!shape.tls_secret.empty()) all.push_back(tls_volume(shape));
+    all.insert(all.end(), {secret_volume("backup", shape.name + "-backup", true),
+                           empty_volume("run", {{"medium", "Memory"}, {"sizeLimit", "64Mi"}}),
+                           empty_volume("tmp", {}), empty_volume("shm", {{"medium", "Memory"}})});
+    return all;
 }
 
 // A dead node's members may be replaced elsewhere soon, where their volume allows it.
@@ -189,7 +190,10 @@ void place(JsonObject& pod, const Placement& placement, const JsonObject& labels
 JsonObject member_metadata(const Shape& shape) {
     JsonObject metadata{{"labels", shape.pod_labels}};
     make_section(metadata, {"labels"})[kScopeLabel] = shape.name;
-    if (!shape.pod_annotations.empty()) metadata["annotations"] = shape.pod_annotations;
+    // The cluster autoscaler removes no node whose pods have an emptyDir on disk, unless they allow it.
+    metadata["annotations"] = shape.pod_annotations;
+    make_section(metadata, {"annotations"})
+        .emplace("cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes", "tmp");
     if (shape.pod_parameters.empty()) return metadata;
     JsonObject settings;
     for (const auto& [name, value] : shape.pod_parameters)
@@ -221,8 +225,17 @@ JsonObject gateway_container(const Shape& shape) {
     container["resources"] = shape.gateway.resources.empty()
                                  ? JsonObject{{"requests", JsonObject{{"cpu", "50m"}, {"memory", "64Mi"}}}}
                                  : shape.gateway.resources;
-    container["volumeMounts"] = JsonArray{mount("gateway", kGatewayFiles), mount("tls", kTlsFiles)};
+    JsonArray mounted{mount("gateway", kGatewayFiles)};
+    if (!shape.tls_secret.empty()) mounted.push_back(mount("tls", kTlsFiles));
+    container["volumeMounts"] = std::move(mounted);
     return container;
+}
+
+JsonObject finish_template(JsonObject pod, const JsonObject& overlay, const Shape& shape,
+                           std::string_view component) {
+    apply_overlay(pod, overlay);
+    add_usual_metadata(pod, shape, component);
+    return pod;
 }
 
 }  // namespace
@@ -234,7 +247,8 @@ JsonObject member_pod(const Shape& shape) {
     pod["securityContext"] = pod_security(shape, true);
     pod["containers"] = JsonArray{member_container(shape)};
     pod["volumes"] = volumes(shape);
-    return {{"metadata", member_metadata(shape)}, {"spec", std::move(pod)}};
+    return finish_template({{"metadata", member_metadata(shape)}, {"spec", std::move(pod)}},
+                           shape.pod_overlay, shape, kDatabaseComponent);
 }
 
 JsonObject gateway_pod(const Shape& shape, std::chrono::seconds grace_period) {
@@ -248,9 +262,11 @@ JsonObject gateway_pod(const Shape& shape, std::chrono::seconds grace_period) {
     place(pod, shape.gateway.placement, {{kGatewayLabel, shape.name}});
     pod["securityContext"] = pod_security(shape, true);
     pod["containers"] = JsonArray{gateway_container(shape)};
-    pod["volumes"] =
-        JsonArray{secret_volume("gateway", gateway_secret_name(shape.name), false), tls_volume(shape)};
-    return {{"metadata", std::move(metadata)}, {"spec", std::move(pod)}};
+    JsonArray mounted{secret_volume("gateway", gateway_secret_name(shape.name), false)};
+    if (!shape.tls_secret.empty()) mounted.push_back(tls_volume(shape));
+    pod["volumes"] = std::move(mounted);
+    return finish_template({{"metadata", std::move(metadata)}, {"spec", std::move(pod)}},
+                           shape.gateway.pod_overlay, shape, kGatewayComponent);
 }
 
 JsonObject job_pod(const Shape& shape, const std::string& account, const std::string& container,

@@ -117,7 +117,10 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
                                    ? kubernetes::image_for(kubernetes::kUsualImage, document.postgres)
                                    : choices.image,
                       .data = {.size = choices.storage},
-                      .assigned_user_ids = choices.assigned_user_ids};
+                      .assigned_user_ids = choices.assigned_user_ids,
+                      .tls_secret = scope_of(document) + "-tls",
+                      .tls_secret_is_optional = true,
+                      .has_hashes = true};
     PGHERD_CHECK(kubernetes::check_cluster_name(shape.name));
     PGHERD_CHECK(kubernetes::check_user_secret_names(shape.name, document.care));
     PGHERD_CHECK(check_plain("image name", shape.image));

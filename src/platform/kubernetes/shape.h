@@ -45,6 +45,7 @@ struct GatewayShape {
     Placement placement;
     JsonObject pod_labels;
     JsonObject pod_annotations;
+    JsonObject pod_overlay;
 };
 
 struct Shape {
@@ -60,10 +61,15 @@ struct Shape {
     std::map<std::string, std::string> pod_parameters;
     Placement placement;
     bool assigned_user_ids = false;       // the platform chooses user and group, as OpenShift does
-    std::string tls_secret;               // empty = NAME-tls, if that exists
+    std::string tls_secret;               // with the user's certificate; empty = none
+    bool tls_secret_is_optional = false;  // without it, the members use the cluster's own CA
+    bool has_hashes = false;              // the pods mount the Secret NAME-hashes
     std::vector<std::string> host_names;  // for the members' certificates, besides those of the Services
     JsonObject pod_labels;
     JsonObject pod_annotations;
+    JsonObject pod_overlay;          // see overlay.h
+    JsonObject account_annotations;  // of the members' ServiceAccount
+    JsonObject inherited_metadata;   // see metadata.h
     // By "primary", "replicas", "pooler" and "gateway": a merge patch for that Service.
     std::map<std::string, JsonObject> services;
     GatewayShape gateway;

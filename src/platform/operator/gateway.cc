@@ -7,7 +7,8 @@
 #include "cluster/spec/care_mark.h"
 #include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/pod.h"
-#include "platform/operator/workload.h"
+#include "platform/operator/ownership.h"
+#include "platform/operator/pod_template.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -60,6 +61,7 @@ JsonObject gateway_template(const Observed& observed, const Resource& resource,
         return *kept;
     kubernetes::Shape shape = resource.shape;
     if (shape.gateway.image.empty()) shape.gateway.image = default_gateway_image(observed, members_image);
+    choose_certificate(observed, shape);
     return kubernetes::gateway_pod(shape, resource.gateway_grace_period);
 }
 
@@ -98,8 +100,8 @@ std::vector<JsonObject> wanted_gateway_objects(const Observed& observed, const R
     if (resource.hibernated) shape.gateway.replicas = 0;
     const JsonObject pod = gateway_template(observed, resource, members_image);
     std::vector<JsonObject> objects = kubernetes::gateway_objects(shape, pod);
-    kubernetes::make_section(objects.back(), {"metadata", "annotations"}) = {
-        {kPodTemplate, to_text(pod)}, {kPodKeys, resource.gateway_pod_keys}};
+    merge_patch(kubernetes::make_section(objects.back(), {"metadata", "annotations"}),
+                {{kPodTemplate, to_text(pod)}, {kPodKeys, resource.gateway_pod_keys}});
     for (JsonObject& object : objects) make_own(object, observed.resource);
     return objects;
 }

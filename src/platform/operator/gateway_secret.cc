@@ -5,10 +5,10 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/gateway_config.h"
 #include "cluster/spec/platform_settings.h"
-#include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/pod.h"
+#include "platform/operator/ownership.h"
 #include "platform/operator/secrets.h"
-#include "platform/operator/workload.h"
+#include "platform/operator/trust.h"
 #include "postgres/scram/scram.h"
 #include "steward/policy/render_pgbouncer.h"
 
@@ -78,14 +78,13 @@ SecretValues gateway_secret_values(const Observed& observed) {
 
 // Running pods count, since the spec may name another Secret that the operator refuses to change to.
 std::string given_gateway_certificate(const Observed& observed) {
-    const JsonObject& pod = kubernetes::section_at(observed.gateway_deployment(), {"spec", "template"});
-    const JsonObject& volume = object_or_empty(
-        kubernetes::entry_with(list_in(object_or_empty(pod, "spec"), "volumes"), "name", "tls"), "secret");
+    const JsonObject& pod = template_of(observed.gateway_deployment());
     std::string named =
-        volume.empty() ? text_in(kubernetes::section_at(observed.resource, {"spec", "tls"}), "secretName")
-                       : text_in(volume, "secretName");
-    if (!named.empty() && !flag_in(volume, "optional")) return named;
-    return trust_of(observed, "").given ? observed.name + "-tls" : "";
+        pod.empty() ? text_in(kubernetes::section_at(observed.resource, {"spec", "tls"}), "secretName")
+                    : tls_secret_of(pod);
+    if (!named.empty() && !mounts_unnamed_certificate(pod)) return named;
+    const std::string unnamed = certificate_secret(observed, "");
+    return trust_of(observed, unnamed).given ? unnamed : "";
 }
 
 std::vector<std::string> gateway_host_names(const Observed& observed) {
@@ -108,7 +107,7 @@ std::string stored_authority(const Observed& observed, const std::string& key) {
 void plan_new_gateway_secret(const Observed& observed, Plan& plan) {
     const std::string name = kubernetes::gateway_secret_name(observed.name);
     if (!observed.find(Kind::secret, name).empty()) return;
-    JsonObject fresh = kubernetes::cluster_object(Kind::secret, observed.name, name);
+    JsonObject fresh = new_secret(observed, name);
     make_own(fresh, observed.resource);
     plan_values({}, std::move(fresh), gateway_secret_values(observed), plan);
 }
@@ -124,7 +123,7 @@ void plan_gateway_refresh(const Observed& observed, Plan& plan) {
     plan_values(secret, {}, gateway_secret_values(observed), plan);
     for (const JsonObject& pod : observed.gateway_pods)
         if (is_scheduled(pod) && !kubernetes::is_being_deleted(pod))
-            plan_delivery_to(observed, pod, {name, tls_secret_of(pod)}, plan);
+            plan_delivery_to(observed, pod, {name, certificate_secret_of(observed, pod)}, plan);
 }
 
 }  // namespace pgherd::kube_operator

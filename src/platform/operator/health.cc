@@ -9,6 +9,7 @@
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/pod.h"
+#include "platform/operator/volumes.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -95,10 +96,32 @@ void add_if_stuck(const JsonObject& pod, std::string_view container, std::vector
         findings.push_back({text_in(waiting, "reason"), about(name, text_in(waiting, "message"))});
 }
 
+// An agent that gives up exits, and is restarted after a delay. The status keeps its last words meanwhile.
+std::optional<Finding> failed_bootstrap(const Observed& observed) {
+    constexpr const char* kReason = "BootstrapFailed";
+    if (observed.is_initialized() || observed.replicas() == 0) return std::nullopt;
+    for (const auto& [name, answers] : observed.answers)
+        if (const auto told = answers.status.troubles.find("bootstrap");
+            told != answers.status.troubles.end())
+            return Finding{kReason, fmt::format("{0}: {1}; run `kubectl logs {0}`.", name, told->second)};
+    const JsonObject& before = kubernetes::condition_of(observed.resource, "Available");
+    if (text_in(before, "reason") != kReason ||
+        number_in(before, "observedGeneration") !=
+            number_in(object_or_empty(observed.resource, "metadata"), "generation"))
+        return std::nullopt;
+    return Finding{kReason, text_in(before, "message")};
+}
+
+std::optional<Finding> lack_of_data(const Observed& observed) {
+    if (auto failed = failed_bootstrap(observed)) return failed;
+    return empty_volumes(observed);
+}
+
 }  // namespace
 
-std::vector<Finding> stuck_pods(const Observed& observed) {
+std::vector<Finding> start_findings(const Observed& observed) {
     std::vector<Finding> findings;
+    if (auto lack = lack_of_data(observed)) findings.push_back(std::move(*lack));
     for (const JsonObject* pod : observed.all(Kind::pod))
         add_if_stuck(*pod, kubernetes::kContainer, findings);
     return findings;
@@ -123,7 +146,7 @@ std::vector<Finding> gateway_findings(const Observed& observed) {
 }
 
 std::vector<Finding> health_findings(const Observed& observed) {
-    std::vector<Finding> findings = stuck_pods(observed);
+    std::vector<Finding> findings = start_findings(observed);
     if (observed.replicas() == 0) findings.push_back({"NoMembers", "No member is running."});
     for (int ordinal = 0; ordinal < observed.replicas(); ++ordinal)
         add_member(observed, observed.member_name(ordinal), findings);
@@ -139,6 +162,7 @@ std::vector<Finding> health_findings(const Observed& observed) {
 }
 
 std::vector<Finding> availability_findings(const Observed& observed) {
+    if (auto lack = lack_of_data(observed)) return {std::move(*lack)};
     std::vector<Finding> findings;
     add_problems(observed, to_string(health::Kind::no_writes), findings);
     if (!findings.empty()) return findings;

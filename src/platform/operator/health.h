@@ -9,8 +9,8 @@
 
 namespace pgherd::kube_operator {
 
-// Those that cannot be scheduled or started, with Kubernetes' reason.
-std::vector<Finding> stuck_pods(const Observed& observed);
+// Why members cannot start: they get no data, or Kubernetes cannot schedule or run their pods.
+std::vector<Finding> start_findings(const Observed& observed);
 // The cause comes before its consequences.
 std::vector<Finding> health_findings(const Observed& observed);
 // What is wrong with the gateway's pods. The leader's agent reports the troubles of those that run.

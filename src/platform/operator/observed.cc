@@ -51,6 +51,16 @@ int Observed::replicas() const {
     return static_cast<int>(number_in(object_or_empty(stateful_set(), "spec"), "replicas"));
 }
 
+bool Observed::is_stopped() const {
+    return replicas() == 0 && std::ranges::all_of(all(Kind::pod), [](const JsonObject* pod) {
+               return kubernetes::is_being_deleted(*pod);
+           });
+}
+
+bool Observed::is_initialized() const {
+    return !kubernetes::annotation_of(find(Kind::config_map, name + "-config"), "initialize").empty();
+}
+
 std::optional<int> Observed::ordinal_of(Kind kind, std::string_view object) const {
     if (kind == Kind::claim) {
         if (!object.starts_with("data-") && !object.starts_with("wal-")) return std::nullopt;
@@ -124,6 +134,10 @@ std::string gateway_image_of(const JsonObject& pod) {
     return text_in(kubernetes::entry_with(containers, "name", kubernetes::kGatewayContainer), "image");
 }
 
+const JsonObject& template_of(const JsonObject& workload) {
+    return kubernetes::section_at(workload, {"spec", "template"});
+}
+
 bool is_ready(const JsonObject& pod) {
     return text_in(kubernetes::condition_of(pod, "Ready"), "status") == "True" &&
            !kubernetes::is_being_deleted(pod);
@@ -141,18 +155,6 @@ bool is_seen_by_controller(const JsonObject& workload) {
 bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set) {
     return kubernetes::label_of(pod, "controller-revision-hash") !=
            text_in(object_or_empty(stateful_set, "status"), "updateRevision");
-}
-
-Trust trust_of(const Observed& observed, const std::string& tls_secret) {
-    const JsonObject& given =
-        observed.find(Kind::secret, tls_secret.empty() ? observed.name + "-tls" : tls_secret);
-    if (!kubernetes::secret_value(given, "tls.crt").empty())
-        return {kubernetes::secret_value(given, "ca.crt"), true};
-    const auto renewed = observed.authority.find("ca.crt");
-    return {
-        renewed != observed.authority.end()
-            ? renewed->second
-            : kubernetes::secret_value(observed.find(Kind::secret, observed.name + "-passwords"), "ca.crt")};
 }
 
 }  // namespace pgherd::kube_operator

@@ -37,13 +37,16 @@ struct GatewayCertificate {
     bool lacks_host = false;  // the user's certificate is not valid for the gateway's Service
 };
 
+using ObjectId = std::pair<Kind, std::string>;
+
 struct Observed {
     std::string name_space;
     std::string name;
     JsonObject resource;  // empty for a cluster of plain manifests
-    std::map<std::pair<Kind, std::string>, JsonObject> objects;
+    std::map<ObjectId, JsonObject> objects;
     JsonObject config;                     // the dynamic configuration in the store; empty = a new cluster
     std::set<std::string> lost_claims;     // whose volumes are bound to a node that no longer exists
+    bool has_unlabelled_claim = false;     // with a member's name; known only while is_stopped()
     std::vector<JsonObject> gateway_pods;  // `objects` has only the members' pods
 
     std::map<std::string, Answers> answers;     // of each pod that has an address
@@ -53,9 +56,10 @@ struct Observed {
     std::optional<std::vector<api::ClusterProblem>>
         problems;  // from the members' events; none = these are not heard
 
-    // The operator's only memory: the restarts that it has ordered, so that one which does not help is not
-    // ordered for ever.
+    // These two are the operator's only memory: the restarts that it has ordered, so that one which does not
+    // help is not ordered for ever, and the admission_mark() of each object that it has applied.
     std::set<std::string> restarts;
+    std::map<ObjectId, std::string> admitted;
     std::map<std::string, std::string> authority;  // ca.crt and ca.key of NAME-passwords, as they should be
     GatewayCertificate gateway_certificate;
     std::string entropy;  // random, for new passwords
@@ -71,7 +75,10 @@ struct Observed {
     const JsonObject& status() const { return object_or_empty(resource, "status"); }
     const Answers& answers_of(const std::string& member) const;
     std::string member_name(int ordinal) const;
-    int replicas() const;  // of the StatefulSet
+    int replicas() const;     // of the StatefulSet
+    bool is_stopped() const;  // no member is running, or is about to
+    // The store has the system identifier of a cluster that had data.
+    bool is_initialized() const;
 
     // The number of a member's pod or claim. None for another name, as other programs use the label, too.
     std::optional<int> ordinal_of(Kind kind, std::string_view object) const;
@@ -91,15 +98,10 @@ struct Observed {
 std::string tls_secret_of(const JsonObject& pod);
 std::string image_of(const JsonObject& pod);
 std::string gateway_image_of(const JsonObject& pod);
+const JsonObject& template_of(const JsonObject& workload);
 bool is_ready(const JsonObject& pod);
 bool is_scheduled(const JsonObject& pod);
 bool is_seen_by_controller(const JsonObject& workload);  // its status is about its present spec
 bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set);
-// The CA certificates with which members are verified, and whether the members' own are given by the user.
-struct Trust {
-    std::string ca;
-    bool given = false;
-};
-Trust trust_of(const Observed& observed, const std::string& tls_secret);
 
 }  // namespace pgherd::kube_operator

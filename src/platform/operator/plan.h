@@ -1,7 +1,9 @@
 // What a pass is to do, and what it has to say.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <variant>
@@ -14,8 +16,9 @@ namespace pgherd::kube_operator {
 
 struct Write {
     enum class Verb : std::uint8_t {
-        create,    // fails if the object exists
-        validate,  // a dry run of creating it, whether it exists or not
+        create,        // fails if the object exists
+        validate,      // a dry run of `apply`
+        validate_new,  // a dry run of creating it in place of the existing object
         apply,
         apply_status,
         patch,   // a merge patch
@@ -25,6 +28,7 @@ struct Write {
     Kind kind;
     std::string name;
     JsonObject body;
+    bool essential = true;  // later changes depend on it
 };
 
 // To a member's REST API.
@@ -43,17 +47,31 @@ struct Finding {
 };
 
 struct Plan {
-    // In this order. The pass ends at a write that fails, and at a configuration that a member refuses. It
-    // may be killed anywhere, and the next one begins from what it finds.
+    // In this order. The pass ends at an essential write that fails, and at a configuration that a member
+    // refuses. It may be killed anywhere, and the next one begins from what it finds.
     std::vector<Change> changes;
     std::vector<Finding> pending;  // why the spec is not at work yet, or cannot be
-    JsonObject upgrade_order;      // for the status, if it changes
+    // Parts of the spec that are left out until the user mends something. They hold up nothing else.
+    std::vector<Finding> obstacles;
+    JsonObject upgrade_order;  // for the status, if it changes
 
     void wait(std::string reason, std::string message) {
         pending.push_back({std::move(reason), std::move(message)});
     }
     void write(Write::Verb verb, Kind kind, std::string name, JsonObject body) {
         changes.emplace_back(Write{verb, kind, std::move(name), std::move(body)});
+    }
+    void append(Plan more) {
+        std::ranges::move(more.changes, std::back_inserter(changes));
+        std::ranges::move(more.pending, std::back_inserter(pending));
+        std::ranges::move(more.obstacles, std::back_inserter(obstacles));
+    }
+    // Takes the changes of `part`, on which no other change depends, and leaves it its findings.
+    void take_independent_changes(Plan& part) {
+        for (Change& change : std::exchange(part.changes, {})) {
+            if (auto* one = std::get_if<Write>(&change)) one->essential = false;
+            changes.push_back(std::move(change));
+        }
     }
     // These two fail if somebody has changed or replaced the object since it was observed.
     void patch(Kind kind, const JsonObject& object, JsonObject body) {

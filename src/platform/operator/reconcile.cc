@@ -1,11 +1,11 @@
 #include "platform/operator/reconcile.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include <fmt/format.h>
 
 #include "cluster/spec/hashes_apart.h"
+#include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/user_secret.h"
 #include "platform/operator/configuration.h"
@@ -13,10 +13,14 @@
 #include "platform/operator/gateway_secret.h"
 #include "platform/operator/maintenance.h"
 #include "platform/operator/members.h"
+#include "platform/operator/ownership.h"
 #include "platform/operator/quantity.h"
 #include "platform/operator/removal.h"
 #include "platform/operator/replacements.h"
+#include "platform/operator/resource_fields.h"
 #include "platform/operator/secrets.h"
+#include "platform/operator/trust.h"
+#include "platform/operator/volumes.h"
 #include "platform/operator/workload.h"
 
 namespace pgherd::kube_operator {
@@ -42,15 +46,15 @@ Refusal check_version(const Observed& observed, const Resource& resource) {
 
 Refusal check_certificate(const Observed& observed, const Resource& resource) {
     const std::string& named = resource.shape.tls_secret;
-    for (const char* key : {"tls.crt", "tls.key", "ca.crt"})
-        if (!named.empty() && kubernetes::secret_value(observed.find(Kind::secret, named), key).empty())
-            return Finding{
-                "SecretMissing",
-                fmt::format("spec.tls.secretName: the Secret {} does not exist or lacks the key {}", named,
-                            key)};
-    const std::string wanted = named.empty() ? observed.name + "-tls" : named;
+    if (const std::string key = missing_certificate_key(observed.find(Kind::secret, named));
+        !named.empty() && !key.empty())
+        return Finding{
+            "SecretMissing",
+            fmt::format("spec.tls.secretName: the Secret {} does not exist or lacks the key {}", named, key)};
+    const std::string wanted = certificate_secret(observed, named);
     for (const JsonObject* pod : observed.all(Kind::pod))
-        if (tls_secret_of(*pod) != wanted && !resource.hibernated && !observed.config.empty())
+        if (certificate_secret_of(observed, *pod) != wanted && !resource.hibernated &&
+            !observed.config.empty())
             return Finding{"HibernationNeeded",
                            "Members with different CAs would reject each other. Change spec.tls.secretName "
                            "together with `hibernated: true`, and resume the cluster after it has stopped."};
@@ -80,35 +84,80 @@ Refusal check_inheritance(const Observed& observed, const Resource& resource) {
     return std::nullopt;
 }
 
-Plan refuse(Finding finding) {
-    return {.pending = {std::move(finding)}};
+Refusal check_names(const Observed& observed, const Resource& resource) {
+    const bool is_new = !is_managed(observed);
+    for (const JsonObject& object : kubernetes::cluster_objects({.name = observed.name}, "")) {
+        const bool is_service = kubernetes::kind_of(object) == Kind::service;
+        if (Refusal taken = foreign_object(observed, object); taken && (is_new || !is_service)) return taken;
+    }
+    if (Refusal taken = foreign_record(observed)) return taken;
+    return gateway_state(observed, resource).runs ? foreign_gateway_object(observed) : std::nullopt;
 }
 
-void append(Plan& plan, Plan more) {
-    std::ranges::move(more.changes, std::back_inserter(plan.changes));
-    std::ranges::move(more.pending, std::back_inserter(plan.pending));
-}
-
-// Also gives the users their verifiers.
-Result<Plan> plan_secrets(const Observed& observed, const GatewayState& gateway, Resource& resource) {
+// None of these changes depends on another one, or on the cluster spec.
+Plan plan_upkeep(const Observed& observed, const kubernetes::Shape& shape, std::vector<JsonObject> objects) {
     Plan plan;
-    PGHERD_CHECK(plan_cluster_secret(observed, plan));
-    PGHERD_CHECK(plan_backup_files(observed, resource.backup_files, plan));
-    if (gateway.runs) plan_new_gateway_secret(observed, plan);
-    const UserSecrets how{.passwords = resource.passwords,
-                          .ca = trust_of(observed, resource.shape.tls_secret).ca,
-                          .replaces_passwords = is_managed(observed),
-                          .gateway = gateway.runs};
-    PGHERD_CHECK(plan_user_secrets(observed, how, resource.document.care, plan));
+    for (JsonObject& service : wanted_services(observed, shape)) {
+        if (Refusal taken = foreign_object(observed, service))
+            plan.obstacles.push_back(std::move(*taken));
+        else
+            objects.push_back(std::move(service));
+    }
+    plan_objects(observed, objects, plan);
+    plan_growth(observed, shape, plan);
     return plan;
 }
 
-// The gateway's objects come before the StatefulSet, so that they exist before the cluster has a
-// configuration.
-void add_gateway(const Observed& observed, const Resource& resource, std::vector<JsonObject>& objects) {
-    const std::string image = image_of(kubernetes::section_at(objects.back(), {"spec", "template"}));
-    const std::vector<JsonObject> gateway = wanted_gateway_objects(observed, resource, image);
-    objects.insert(objects.end() - 1, gateway.begin(), gateway.end());
+Plan refuse(const Observed& observed, Finding finding) {
+    Plan plan{.pending = {std::move(finding)}};
+    if (!is_managed(observed)) return plan;
+    Resource keys;
+    read_resource_keys(object_or_empty(observed.resource, "spec"), keys);
+    keys.shape.name = observed.name;
+    if (!kubernetes::check_metadata(keys.shape.inherited_metadata)) return plan;
+    std::vector<JsonObject> gateway;
+    if (JsonObject service = kubernetes::gateway_objects(keys.shape, {}).front();
+        !observed.gateway_deployment().empty() && !foreign_object(observed, service)) {
+        make_own(service, observed.resource);
+        gateway.push_back(std::move(service));
+    }
+    Plan upkeep = plan_upkeep(observed, keys.shape, std::move(gateway));
+    plan.take_independent_changes(upkeep);
+    return plan;
+}
+
+// Takes from `resource` the backups that lack their Secrets, and gives the users their verifiers.
+Result<Plan> plan_secrets(const Observed& observed, const GatewayState& gateway, Resource& resource) {
+    Plan plan;
+    const bool has_files = plan_backup_files(observed, resource.backup_files, plan);
+    // A new cluster may need them for its data.
+    if (!plan.obstacles.empty() && observed.config.empty()) return invalid(plan.obstacles.front().message);
+    if (!has_files) {
+        resource.document.care.backup = read_care(observed.config).value_or(Care{}).backup;
+        if (plan.obstacles.empty())
+            plan.wait("Applying", fmt::format("The Secret {}-backup is being applied.", observed.name));
+    }
+    if (gateway.runs) plan_new_gateway_secret(observed, plan);
+    const UserSecrets how{
+        .passwords = resource.passwords,
+        .ca = trust_of(observed, certificate_secret(observed, resource.shape.tls_secret)).ca,
+        .replaces_passwords = is_managed(observed),
+        .gateway = gateway.runs};
+    plan_user_secrets(observed, how, resource.document.care, plan);
+    return plan;
+}
+
+// For the objects that the operator does not apply. The members' pods get theirs from the template.
+void plan_inherited_metadata(const Observed& observed, const JsonObject& inherited, Plan& plan) {
+    const auto update = [&](Kind kind, const JsonObject& object) {
+        if (JsonObject patch = kubernetes::inheritance_patch(object, inherited); !patch.empty())
+            plan.write(Write::Verb::patch, kind, kubernetes::name_of(object), std::move(patch));
+    };
+    for (const JsonObject* claim : observed.all(Kind::claim)) update(Kind::claim, *claim);
+    for (const JsonObject& pod : observed.gateway_pods) update(Kind::pod, pod);
+    for (const JsonObject* secret : observed.all(Kind::secret))
+        if (kubernetes::label_of(*secret, kubernetes::kClusterLabel) == observed.name)
+            update(Kind::secret, *secret);
 }
 
 Plan plan_changes(const Observed& observed, Resource resource) {
@@ -117,47 +166,56 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     // The users get their passwords from the operator, once a member runs.
     JsonObject first_config = kubernetes::first_config(resource.document);
     take_hashes(first_config);
-    std::vector<JsonObject> objects = wanted_objects(observed, resource, replicas, first_config);
-    if (Refusal refusal = foreign_object(observed, objects)) return refuse(std::move(*refusal));
+    const std::vector<JsonObject> objects = wanted_member_objects(observed, resource, replicas, first_config);
     const GatewayState gateway = gateway_state(observed, resource);
-    if (gateway.runs) {
-        if (Refusal refusal = foreign_gateway_object(observed)) return refuse(std::move(*refusal));
-        add_gateway(observed, resource, objects);
-    }
+    // The gateway's objects come before the StatefulSet, so that they exist before the cluster has a
+    // configuration.
+    Plan aside = plan_upkeep(
+        observed, resource.shape,
+        gateway.runs ? wanted_gateway_objects(observed, resource, image_of(template_of(objects.back())))
+                     : std::vector<JsonObject>());
     if (!gateway.configured) resource.document.care.gateway = {};
+    Plan passwords;
+    if (const Status own = plan_cluster_secret(observed, resource.superuser_password, passwords); !own)
+        return refuse(observed, {"SecretUnusable", own.error().message});
     Result<Plan> secrets = plan_secrets(observed, gateway, resource);
-    if (!secrets) return refuse({"SecretUnusable", secrets.error().message});
+    if (!secrets) return refuse(observed, {"SecretUnusable", secrets.error().message});
     JsonObject config = apply_document(resource.document, observed.config);
     count_members(observed, replicas, config);
 
     Plan plan;
-    if (!resource.hibernated) plan_config_check(observed, config, plan);
-    plan_object_checks(observed, objects, plan);
     plan_finalizer(observed, resource.deletes_data, plan);
-    std::ranges::move(secrets->changes, std::back_inserter(plan.changes));
+    plan.append(std::move(passwords));
+    plan.take_independent_changes(*secrets);
+    plan.take_independent_changes(aside);
+    if (!resource.hibernated) plan_config_check(observed, config, plan);
+    plan_stateful_set_check(observed, objects.back(), plan);
     if (!resource.hibernated) plan_config(observed, config, plan);
     plan_objects(observed, objects, plan);
-    append(plan, std::move(scaling));
+    plan.append(std::move(scaling));
     if (!resource.hibernated) {
         plan_replacements(observed, resource, plan);
         plan_maintenance(observed, resource, plan);
-        plan_delivery(observed, plan);
-        wait_for_gateway(observed, gateway, plan);
+        plan_delivery(observed, aside);
+        wait_for_gateway(observed, gateway, aside);
     }
-    if (!gateway.runs) plan_gateway_removal(observed, plan);
-    // An unknown password and a growing volume may last long. They come last, so that they block no restart.
-    append(plan, {.pending = std::move(secrets->pending)});
-    plan_growth(observed, resource, plan);
+    if (!gateway.runs) plan_gateway_removal(observed, aside);
+    plan_inherited_metadata(observed, resource.shape.inherited_metadata, aside);
+    plan.take_independent_changes(aside);
+    // What these wait for comes last, so that it blocks no restart.
+    plan.append(std::move(*secrets));
+    plan.append(std::move(aside));
     return plan;
 }
 
 Plan plan_spec(const Observed& observed) {
     Result<Resource> resource = read_resource(observed.resource);
-    if (!resource) return refuse({"InvalidSpec", resource.error().message});
+    if (!resource) return refuse(observed, {"InvalidSpec", resource.error().message});
     // Members are stopped on purpose, and the agents convert the configuration.
-    if (observed.is_upgrading()) return refuse({"Upgrading", observed.upgrade->text});
-    for (const auto check : {check_version, check_certificate, check_inheritance})
-        if (Refusal refusal = check(observed, *resource)) return refuse(std::move(*refusal));
+    if (observed.is_upgrading()) return refuse(observed, {"Upgrading", observed.upgrade->text});
+    for (const auto check : {check_version, check_certificate, check_inheritance, check_names})
+        if (Refusal refusal = check(observed, *resource)) return refuse(observed, std::move(*refusal));
+    if (std::optional<Plan> recovery = plan_start_without_volumes(observed, *resource)) return *recovery;
     return plan_changes(observed, std::move(*resource));
 }
 
@@ -178,6 +236,7 @@ std::set<std::pair<Kind, std::string>> objects_to_read(const JsonObject& resourc
     if (!read) return ids;
     for (const auto& [user, wish] : read->document.care.users)
         ids.emplace(Kind::secret, kubernetes::user_secret_name(name, user));
+    if (!read->superuser_password.secret.empty()) ids.emplace(Kind::secret, read->superuser_password.secret);
     for (const auto* sources : {&read->passwords, &read->backup_files})
         for (const auto& [purpose, source] : *sources) ids.emplace(Kind::secret, source.secret);
     return ids;
@@ -187,8 +246,10 @@ Plan reconcile(const Observed& observed) {
     if (kubernetes::is_being_deleted(observed.resource)) return plan_removal(observed);
     Plan refresh;
     plan_gateway_refresh(observed, refresh);
-    Plan plan = plan_spec(observed);
-    plan.changes.insert(plan.changes.begin(), refresh.changes.begin(), refresh.changes.end());
+    Plan spec = plan_spec(observed);
+    Plan plan{.upgrade_order = std::move(spec.upgrade_order)};
+    plan.take_independent_changes(refresh);
+    plan.append(std::move(spec));
     return plan;
 }
 

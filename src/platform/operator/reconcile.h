@@ -1,7 +1,11 @@
 // From what is observed of a PostgresCluster to the changes that bring it closer to its spec.
 //
 // It is the same for every event and remembers nothing, so a pass that was cut short is completed by the next
-// one. A spec that cannot be carried out gives only the reason, and no change except to the gateway's Secret.
+// one.
+//
+// One wrong or missing thing holds up only what depends on it. The members' pods and their configuration
+// depend on each other, so a mistake in the spec changes neither. Services, the size of volumes and the
+// gateway's Secret are kept up even then.
 #pragma once
 
 #include <set>

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "platform/operator/ownership.h"
+
 namespace pgherd::kube_operator {
 namespace {
 
@@ -41,10 +43,7 @@ Plan plan_removal(const Observed& observed) {
             return plan;
         }
         for (const JsonObject* claim : observed.all(Kind::claim)) plan.remove(Kind::claim, *claim);
-        for (const JsonObject* record : observed.all(Kind::config_map))
-            if (kubernetes::label_of(*record, kubernetes::kScopeLabel) == observed.name &&
-                kubernetes::name_of(*record).starts_with(observed.name + "-"))
-                plan.remove(Kind::config_map, *record);
+        plan_record_removal(observed, plan);
         for (const JsonObject* secret : observed.all(Kind::secret))
             if (kubernetes::label_of(*secret, kubernetes::kClusterLabel) == observed.name)
                 plan.remove(Kind::secret, *secret);

@@ -10,6 +10,7 @@
 #include "platform/kubernetes/user_secret.h"
 #include "platform/operator/configuration.h"
 #include "platform/operator/secrets.h"
+#include "platform/operator/trust.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -69,7 +70,9 @@ Result<Plan> reconcile_rendered(const Observed& observed) {
     merge_patch(whole, given);
     PGHERD_TRY(Care care, read_care(whole));
     Plan secrets;
-    PGHERD_CHECK(plan_user_secrets(observed, {.ca = trust_of(observed, "").ca}, care, secrets));
+    plan_user_secrets(observed, {.ca = trust_of(observed, certificate_secret(observed, "")).ca}, care,
+                      secrets);
+    if (!secrets.obstacles.empty()) return invalid(secrets.obstacles.front().message);
     for (const auto& [name, user] : care.users)
         if (!user.password.empty())
             kubernetes::make_section(whole, {"pgherd", "users", name})["password"] = user.password;

@@ -45,6 +45,13 @@ bool has_running_container(const JsonObject& pod) {
                                });
 }
 
+// A pod's container may run although its PostgreSQL cannot, as when the memory limit is too low. In a pause,
+// an administrator may have stopped that on purpose.
+bool is_out_of_service(const Observed& observed, const JsonObject& pod) {
+    return !has_running_container(pod) || (!flag_in(observed.config, "pause") &&
+                                           !observed.answers_of(kubernetes::name_of(pod)).status.running());
+}
+
 // As the StatefulSet would.
 void make_pod(const Observed& observed, const std::string& member, Plan& plan) {
     const JsonObject& spec = object_or_empty(observed.stateful_set(), "spec");
@@ -112,11 +119,12 @@ void plan_replacements(const Observed& observed, const Resource& resource, Plan&
     const std::vector<const JsonObject*> pods = observed.all(Kind::pod);
     // If no pod is ready, there is no primary to carry out the rolling update that would mend the pods.
     const bool none_ready = std::ranges::none_of(pods, [](const JsonObject* pod) { return is_ready(*pod); });
+    const bool leaderless = none_ready && observed.leader().empty();
     for (const JsonObject* pod : pods) {
         if (!is_scheduled(*pod)) replace_lost_member(observed, kubernetes::name_of(*pod), plan);
         // The StatefulSet makes the claims together with the pod.
         if ((!is_scheduled(*pod) && lacks_claim(observed, *pod)) ||
-            (none_ready && is_outdated(*pod, stateful_set) && !has_running_container(*pod)))
+            (leaderless && is_outdated(*pod, stateful_set) && is_out_of_service(observed, *pod)))
             plan.remove(Kind::pod, *pod);
     }
     make_pods_behind_outdated_one(observed, plan);

@@ -8,6 +8,9 @@
 #include "lib/base/hash.h"
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
+#include "platform/kubernetes/metadata.h"
+#include "platform/kubernetes/overlay.h"
+#include "platform/kubernetes/pod.h"
 #include "platform/kubernetes/user_secret.h"
 #include "platform/operator/quantity.h"
 #include "platform/operator/resource_fields.h"
@@ -88,6 +91,18 @@ Status read_gateway(const JsonObject& spec, Resource& resource) {
     return {};
 }
 
+Status check_overlays(kubernetes::Shape shape) {
+    const JsonObject members = std::exchange(shape.pod_overlay, {});
+    const JsonObject gateways = std::exchange(shape.gateway.pod_overlay, {});
+    for (const auto& [key, checked] :
+         {std::pair{"spec.inheritedMetadata", kubernetes::check_metadata(shape.inherited_metadata)},
+          {"spec.podTemplate", kubernetes::check_overlay(kubernetes::member_pod(shape), members)},
+          {"spec.gateway.podTemplate",
+           kubernetes::check_overlay(kubernetes::gateway_pod(shape, {}), gateways)}})
+        if (!checked) return std::unexpected(with_context(checked.error(), key));
+    return {};
+}
+
 }  // namespace
 
 Result<Resource> read_resource(const JsonObject& object) {
@@ -111,6 +126,7 @@ Result<Resource> read_resource(const JsonObject& object) {
             "the pod label `role` and the pod annotation `status` are reserved for the agents; remove that "
             "key");
     PGHERD_CHECK(follow_memory(resource));
+    PGHERD_CHECK(check_overlays(resource.shape));
     PGHERD_CHECK(read_gateway(spec, resource));
     resource.pod_keys = hash_of_pod_keys(spec, resource.shape);
     return resource;

@@ -13,7 +13,8 @@ namespace pgherd::kube_operator {
 inline constexpr const char* kLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
 
 struct Resource : DocumentInResource {
-    kubernetes::Shape shape;  // its image is empty unless the resource names one
+    kubernetes::Shape shape;       // its image is empty unless the resource names one
+    SecretKey superuser_password;  // empty = it is generated
     int allow_upgrade_to = 0;
     bool hibernated = false;
     bool deletes_data = false;

@@ -18,6 +18,19 @@ properties:
   loadBalancerSourceRanges: {type: array, items: {type: string}}
   externalTrafficPolicy: {type: string, enum: [Cluster, Local]})";
 
+constexpr std::string_view kMetadata = R"(
+properties:
+  labels: {type: object, additionalProperties: {type: string}}
+  annotations: {type: object, additionalProperties: {type: string}})";
+constexpr std::string_view kOverlay = R"(
+properties:
+  metadata:
+    type: object
+    properties:
+      labels: {type: object, additionalProperties: {type: string}}
+      annotations: {type: object, additionalProperties: {type: string}}
+  spec: {type: object, x-kubernetes-preserve-unknown-fields: true})";
+
 constexpr std::string_view kAboutSize =
     "The size of each member's volume, such as 50Gi. Volumes are expanded online if the StorageClass allows "
     "it.";
@@ -80,6 +93,18 @@ std::vector<ResourceKey> pod_keys(kubernetes::Shape& shape) {
         {"podLabels", &shape.pod_labels, "Additional labels for the members' pods.", kStrings, Pods::members},
         {"podAnnotations", &shape.pod_annotations, "Additional annotations for the members' pods.", kStrings,
          Pods::members},
+        {"podTemplate", &shape.pod_overlay,
+         "Merged into the members' pod template, for variables, volumes, affinity, sidecars and whatever "
+         "else "
+         "has no key of its own. The main container is named postgresql.",
+         kOverlay, Pods::members},
+        {"inheritedMetadata", &shape.inherited_metadata,
+         "Labels and annotations for all objects that the operator creates, including pods, volume claims "
+         "and "
+         "Secrets.",
+         kMetadata, Pods::members},
+        {"serviceAccountAnnotations", &shape.account_annotations,
+         "Annotations for the members' ServiceAccount, such as a cloud identity.", kStrings, Pods::members},
         {"assignedUserIds", &shape.assigned_user_ids,
          "Lets the platform assign the pods' user and group IDs, as OpenShift requires. Otherwise both are "
          "999.",
@@ -105,6 +130,9 @@ std::vector<ResourceKey> gateway_keys(kubernetes::GatewayShape& gateway) {
          Pods::gateways},
         {"gateway.podAnnotations", &gateway.pod_annotations, "Additional annotations for the gateway's pods.",
          kStrings, Pods::gateways},
+        {"gateway.podTemplate", &gateway.pod_overlay,
+         "Merged into the gateway's pod template. The main container is named gateway.", kOverlay,
+         Pods::gateways},
     };
 }
 
@@ -134,6 +162,14 @@ std::vector<ResourceKey> network_keys(kubernetes::Shape& shape) {
 
 std::vector<ResourceKey> life_cycle_keys(Resource& resource) {
     return {
+        {"superuserSecretRef", Nested{},
+         "Your own Secret with the superuser's password. Changing it rotates the password. If omitted, a "
+         "password is generated.",
+         "required: [name]"},
+        {"superuserSecretRef.name", &resource.superuser_password.secret, "The name of the Secret.",
+         "pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'"},
+        {"superuserSecretRef.key", &resource.superuser_password.key, "The key with the password.",
+         "default: password"},
         {"allowUpgradeTo", &resource.allow_upgrade_to, "Confirms the major upgrade to this version."},
         {"hibernated", &resource.hibernated, "Stops all pods, and keeps everything else."},
         {"deletionPolicy", Switch{&resource.deletes_data, "Retain", "Delete"},

@@ -1,11 +1,16 @@
 #include "platform/operator/secrets.h"
 
+#include <algorithm>
+#include <array>
+
 #include <fmt/format.h>
 
 #include "lib/base/characters.h"
 #include "lib/base/text.h"
+#include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/user_secret.h"
+#include "platform/operator/trust.h"
 #include "postgres/scram/scram.h"
 
 namespace pgherd::kube_operator {
@@ -15,28 +20,35 @@ using kubernetes::secret_value;
 
 constexpr std::size_t kPasswordLength = 32;
 constexpr std::size_t kSaltLength = 16;
+constexpr auto kClusterPasswords =
+    std::to_array({"superuser-password", "replication-password", "rewind-password", "restapi-password"});
 
 std::string generated(const Observed& observed, const std::string& purpose, std::size_t length) {
     return derived_password(observed.entropy, purpose).substr(0, length);
 }
 
 // A Secret that the user has made gets no label, and is therefore never deleted.
-Status plan_secret(const Observed& observed, const std::string& name, const SecretValues& values,
-                   Plan& plan) {
-    const JsonObject& secret = observed.find(Kind::secret, name);
+Status check_owner(const Observed& observed, const JsonObject& secret, bool is_meant) {
+    const std::string name = kubernetes::name_of(secret);
+    const std::string cluster = kubernetes::label_of(secret, kubernetes::kClusterLabel);
+    if (secret.empty() || cluster == observed.name || (cluster.empty() && is_meant)) return {};
     // The user "eu-app" of the cluster "shop" has the same name for it as the user "app" of "shop-eu".
-    if (const std::string cluster = kubernetes::label_of(secret, kubernetes::kClusterLabel);
-        !cluster.empty() && cluster != observed.name)
+    if (!cluster.empty())
         return invalid(fmt::format("the Secret {} belongs to the cluster {}", name, cluster));
-    plan_values(secret, kubernetes::cluster_object(Kind::secret, observed.name, name), values, plan);
-    return {};
+    return invalid(
+        fmt::format("the Secret {} already exists and does not belong to this cluster; rename it, "
+                    "or hand it over with the label {}={}",
+                    name, kubernetes::kClusterLabel, observed.name));
+}
+
+void add_obstacle(const Error& error, std::string_view context, Plan& plan) {
+    plan.obstacles.push_back({"SecretUnusable", with_context(error, context).message});
 }
 
 // The CA, and the passwords that `secret` lacks.
 SecretValues cluster_secret_values(const Observed& observed, const JsonObject& secret) {
     SecretValues values = observed.authority;
-    for (const char* key :
-         {"superuser-password", "replication-password", "rewind-password", "restapi-password"})
+    for (const char* key : kClusterPasswords)
         if (secret_value(secret, key).empty()) values[key] = generated(observed, key, kPasswordLength);
     return values;
 }
@@ -102,15 +114,25 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     }
     if (!owner.empty() && owner != user)
         return invalid(fmt::format("the Secret {} belongs to another user", name));
+    const auto source = how.passwords.find(user);
+    const bool is_given = source != how.passwords.end();
+    // Another operator's Secret for the same user has another host.
+    const std::string host = secret_value(secret, "host");
+    const bool is_login = owner == user && (host.empty() || host.starts_with(observed.name + "-primary."));
+    PGHERD_CHECK(check_owner(observed, secret, is_login || (is_given && source->second.secret == name)));
     PGHERD_TRY(const std::string password, password_of(observed, how, user, wish, live, plan));
-    if (wish.password.empty() && !password.empty()) {
+    const bool is_stored = first_line(secret_value(secret, "password")) == password;
+    if (!is_stored && !is_given) {
+        plan.wait("Applying", fmt::format("The Secret {} is being applied.", name));
+    } else if (wish.password.empty() && !password.empty()) {
         PGHERD_TRY(wish.password, verifier_of(observed, user, password, live));
     }
     SecretValues values = kubernetes::user_secret_values(
         {observed.name_space, observed.name, user, password, how.ca, how.gateway}, care);
     // The stored password keeps its line end. A program that manages this key would only write it again.
-    if (first_line(secret_value(secret, "password")) == password) values.erase("password");
-    return plan_secret(observed, name, values, plan);
+    if (is_stored) values.erase("password");
+    plan_values(secret, new_secret(observed, name), values, plan);
+    return {};
 }
 
 }  // namespace
@@ -118,6 +140,12 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
 std::string first_line(const std::string& bytes) {
     const std::string text = decode_text(bytes);
     return text.substr(0, text.find_first_of("\r\n"));
+}
+
+JsonObject new_secret(const Observed& observed, const std::string& name) {
+    JsonObject secret = kubernetes::cluster_object(Kind::secret, observed.name, name);
+    kubernetes::inherit(secret, kubernetes::section_at(observed.resource, {"spec", "inheritedMetadata"}));
+    return secret;
 }
 
 void plan_values(const JsonObject& secret, JsonObject fresh, const SecretValues& values, Plan& plan) {
@@ -137,10 +165,29 @@ std::string cluster_password(const Observed& observed, const std::string& key) {
     return stored.empty() ? generated(observed, key, kPasswordLength) : first_line(stored);
 }
 
-Status plan_cluster_secret(const Observed& observed, Plan& plan) {
+Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser, Plan& plan) {
     const std::string name = observed.name + "-passwords";
-    return plan_secret(observed, name, cluster_secret_values(observed, observed.find(Kind::secret, name)),
-                       plan);
+    const JsonObject& secret = observed.find(Kind::secret, name);
+    const auto is_there = [&](const char* key) { return !secret_value(secret, key).empty(); };
+    PGHERD_CHECK(check_owner(
+        observed, secret,
+        std::ranges::any_of(kClusterPasswords, is_there) || is_there("ca.key") || superuser.secret == name));
+    SecretValues values = cluster_secret_values(observed, secret);
+    if (!superuser.secret.empty()) {
+        if (const auto password = referred_value(observed, superuser))
+            values[kClusterPasswords.front()] = first_line(*password);
+        else
+            add_obstacle(password.error(), "spec.superuserSecretRef", plan);
+    }
+    JsonObject note;
+    kubernetes::make_section(note, {"metadata", "annotations"})[kUsesTlsSecret] =
+        uses_unnamed_certificate(observed) ? "true" : "false";
+    JsonObject fresh = new_secret(observed, name);
+    merge_patch(fresh, note);
+    plan_values(secret, std::move(fresh), values, plan);
+    if (!secret.empty() && kubernetes::annotation_of(secret, kUsesTlsSecret).empty())
+        plan.write(Write::Verb::patch, Kind::secret, name, std::move(note));
+    return {};
 }
 
 void plan_unmanaged_cluster_secret(const Observed& observed, const std::string& name, Plan& plan) {
@@ -149,35 +196,45 @@ void plan_unmanaged_cluster_secret(const Observed& observed, const std::string& 
                 secret.empty() ? cluster_secret_values(observed, secret) : observed.authority, plan);
 }
 
-Status plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan) {
+void plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan) {
     const Care live = read_care(observed.config).value_or(Care{});
     for (const auto& [user, wish] : care.users)
         if (const Status planned = plan_user(observed, how, user, care, live, plan); !planned)
-            return std::unexpected(with_context(planned.error(), fmt::format("the user \"{}\"", user)));
-    return {};
+            add_obstacle(planned.error(), fmt::format("the user \"{}\"", user), plan);
 }
 
-Status plan_backup_files(const Observed& observed, const std::map<std::string, SecretKey>& files,
-                         Plan& plan) {
+bool plan_backup_files(const Observed& observed, const std::map<std::string, SecretKey>& files, Plan& plan) {
     const std::string name = observed.name + "-backup";
+    const JsonObject& secret = observed.find(Kind::secret, name);
     const std::string in_use = to_text(observed.config);
+    bool is_meant = in_use.contains(kubernetes::kBackupFiles);
     SecretValues values;
-    for (const auto& [key, value] : object_or_empty(observed.find(Kind::secret, name), "data"))
-        if (is_copied_backup_file(key) && !in_use.contains(std::string_view(key)))
-            values[std::string(key)] = "";
-    for (const auto& [file, source] : files) {
-        auto value = referred_value(observed, source);
-        if (!value) return std::unexpected(with_context(value.error(), "spec.backup"));
-        values[file] = std::move(*value);
+    for (const auto& [key, value] : object_or_empty(secret, "data")) {
+        if (!is_copied_backup_file(key)) continue;
+        is_meant = true;
+        if (!in_use.contains(std::string_view(key)) && !files.contains(key)) values[key] = "";
     }
-    return plan_secret(observed, name, values, plan);
+    for (const auto& [file, source] : files) {
+        is_meant = is_meant || source.secret == name;
+        if (auto value = referred_value(observed, source))
+            values[file] = std::move(*value);
+        else
+            add_obstacle(value.error(), "spec.backup", plan);
+    }
+    if (const Status own = check_owner(observed, secret, is_meant); own)
+        plan_values(secret, new_secret(observed, name), values, plan);
+    else if (!files.empty())
+        add_obstacle(own.error(), "spec.backup", plan);
+    return std::ranges::none_of(files,
+                                [&](const auto& file) { return secret_value(secret, file.first).empty(); });
 }
 
 void plan_delivery(const Observed& observed, Plan& plan) {
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (observed.answers.contains(kubernetes::name_of(*pod)))
             plan_delivery_to(observed, *pod,
-                             {observed.name + "-passwords", observed.name + "-backup", tls_secret_of(*pod)},
+                             {observed.name + "-passwords", observed.name + "-backup",
+                              certificate_secret_of(observed, *pod)},
                              plan);
 }
 
@@ -187,6 +244,10 @@ void plan_delivery_to(const Observed& observed, const JsonObject& pod,
     std::vector<std::string> versions;
     for (const std::string& name : secrets)
         versions.push_back(kubernetes::version_of(observed.find(Kind::secret, name)));
+    // A first start that fails may need corrected settings.
+    if (!observed.is_initialized() && kubernetes::label_of(pod, kubernetes::kScopeLabel) == observed.name)
+        versions.push_back(
+            kubernetes::version_of(observed.find(Kind::config_map, observed.name + "-settings")));
     const std::string text = join(versions, ",");
     if (kubernetes::annotation_of(pod, kDelivered) == text) return;
     JsonObject patch;

@@ -2,6 +2,9 @@
 //
 // A password is generated once. It is stored in its Secret before PostgreSQL hears of it, and a Secret is
 // only created where there is none and only changed as it was read, so no password is ever overwritten.
+//
+// An existing Secret is changed only if it has the cluster's label, if the spec refers to it, or if its
+// content shows that it is meant for this cluster. One that is missing or foreign is an obstacle of the plan.
 #pragma once
 
 #include <map>
@@ -18,12 +21,14 @@ namespace pgherd::kube_operator {
 std::string first_line(const std::string& bytes);
 
 using SecretValues = std::map<std::string, std::string>;  // an empty value = no such key
+JsonObject new_secret(const Observed& observed, const std::string& name);
 // Sets these keys, and leaves the others. `fresh` is the object to create if the Secret does not exist.
 void plan_values(const JsonObject& secret, JsonObject fresh, const SecretValues& values, Plan& plan);
 
 // A password of the Secret NAME-passwords, as it is after plan_cluster_secret().
 std::string cluster_password(const Observed& observed, const std::string& key);
-Status plan_cluster_secret(const Observed& observed, Plan& plan);
+// Fails if the Secret belongs to something else. `superuser`: where the spec has that password, if anywhere.
+Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser, Plan& plan);
 // The same for plain manifests, whose Secret may have any name. An existing one gets no further passwords,
 // and a new one no label.
 void plan_unmanaged_cluster_secret(const Observed& observed, const std::string& name, Plan& plan);
@@ -36,12 +41,12 @@ struct UserSecrets {
     bool replaces_passwords = false;
     bool gateway = false;  // the cluster has one
 };
-// Also gives the users of `care` the verifiers of their passwords. An error names the Secret that is of no
-// use.
-Status plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan);
+// Also gives the users of `care` the verifiers of their stored passwords.
+void plan_user_secrets(const Observed& observed, const UserSecrets& how, Care& care, Plan& plan);
 
 // Copies them into the Secret NAME-backup, which the pods mount already. So new backups need no new pods.
-Status plan_backup_files(const Observed& observed, const std::map<std::string, SecretKey>& files, Plan& plan);
+// Returns whether all of them are stored there.
+bool plan_backup_files(const Observed& observed, const std::map<std::string, SecretKey>& files, Plan& plan);
 
 // A kubelet brings changed Secrets into a pod within a minute or two, but at once when the pod changes.
 void plan_delivery(const Observed& observed, Plan& plan);

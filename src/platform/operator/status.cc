@@ -58,8 +58,8 @@ JsonArray conditions(const Observed& observed, std::vector<Finding> unsynced) {
     std::vector<Finding> unhealthy = stopped ? asleep : health_findings(observed);
     for (Finding& finding : gateway_findings(observed)) unhealthy.push_back(std::move(finding));
     const std::vector<Finding> unavailable = stopped ? asleep : availability_findings(observed);
-    // A pod that cannot start is the cause of whatever else waits.
-    std::vector<Finding> all = stopped ? std::vector<Finding>() : stuck_pods(observed);
+    // A member that cannot start is the cause of whatever else waits.
+    std::vector<Finding> all = stopped ? std::vector<Finding>() : start_findings(observed);
     all.insert(all.end(), unsynced.begin(), unsynced.end());
     all.insert(all.end(), unhealthy.begin(), unhealthy.end());
     const int standbys = observed.replicas() - 1;
@@ -100,8 +100,13 @@ JsonObject unknown_status(Kind kind, const JsonObject& resource, std::string_vie
 
 JsonObject cluster_status(const Observed& observed, const Plan& plan, const std::optional<Finding>& failure) {
     const std::vector<const JsonObject*> pods = observed.all(Kind::pod);
+    std::vector<Finding> unsynced = plan.obstacles;
+    if (failure)
+        unsynced.insert(unsynced.begin(), *failure);
+    else
+        unsynced.insert(unsynced.end(), plan.pending.begin(), plan.pending.end());
     JsonObject status{
-        {"conditions", conditions(observed, failure ? std::vector{*failure} : plan.pending)},
+        {"conditions", conditions(observed, std::move(unsynced))},
         {"observedGeneration", number_in(object_or_empty(observed.resource, "metadata"), "generation")},
         {"members", pods.size()},
         {"readyMembers", std::ranges::count_if(pods, [](const JsonObject* pod) { return is_ready(*pod); })},
@@ -111,13 +116,11 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         status["announced"] = news.announced;
     add_sizes(observed, status);
     if (const int postgres = observed.running_postgres(); postgres != 0) status["postgres"] = postgres;
-    if (const std::string image =
-            image_of(kubernetes::section_at(observed.stateful_set(), {"spec", "template"}));
-        !image.empty())
+    if (const std::string image = image_of(template_of(observed.stateful_set())); !image.empty())
         status["image"] = image;
     if (const JsonObject& gateway = observed.gateway_deployment(); !gateway.empty()) {
         status["readyGateways"] = number_in(object_or_empty(gateway, "status"), "readyReplicas");
-        status["gatewayImage"] = gateway_image_of(kubernetes::section_at(gateway, {"spec", "template"}));
+        status["gatewayImage"] = gateway_image_of(template_of(gateway));
     }
     const JsonObject& order =
         plan.upgrade_order.empty() ? object_or_empty(observed.status(), "upgradeOrder") : plan.upgrade_order;

@@ -1,13 +1,15 @@
 #include "platform/operator/workload.h"
 
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
 #include "lib/base/hash.h"
 #include "lib/json/difference.h"
 #include "platform/kubernetes/objects.h"
-#include "platform/kubernetes/pod.h"
+#include "platform/operator/ownership.h"
+#include "platform/operator/pod_template.h"
 #include "platform/operator/quantity.h"
 
 namespace pgherd::kube_operator {
@@ -20,9 +22,12 @@ using kubernetes::make_section;
 using kubernetes::name_of;
 using kubernetes::section_at;
 
-// A hash of all that was applied. It tells when a field is no longer wanted.
-constexpr const char* kApplied = "pgherd.dev/applied";
 constexpr const char* kClaims = "volumeClaimTemplates";
+constexpr const char* kAppliedClaims = "pgherd.dev/applied-claims";  // their hash, before admission
+
+std::string hash_text(const Json& value) {
+    return fmt::format("{:016x}", hash_of(to_text(sorted_keys(value))));
+}
 
 // The API server adds defaults, leaves out what is empty or false, and rewrites quantities.
 bool has_all_of(const Json* seen, const Json& wanted, bool quantities = false) {
@@ -51,9 +56,11 @@ bool is_as_wanted(const JsonObject& seen, const JsonObject& wanted) {
            section_at(seen, {"spec", "selector"}) == section_at(wanted, {"spec", "selector"});
 }
 
-double size_in(const JsonObject& sizes) {
-    const Json* size = sizes.if_contains("storage");
-    return size ? quantity_of(*size).value_or(0) : 0;
+bool is_current(const Observed& observed, const JsonObject& wanted) {
+    const JsonObject& seen = observed.find(kind_of(wanted), name_of(wanted));
+    const auto admitted = observed.admitted.find({kind_of(wanted), name_of(wanted)});
+    return is_as_wanted(seen, wanted) ||
+           (admitted != observed.admitted.end() && admitted->second == admission_mark(wanted, seen));
 }
 
 const JsonArray& claims_of(const JsonObject& stateful_set) {
@@ -61,48 +68,14 @@ const JsonArray& claims_of(const JsonObject& stateful_set) {
 }
 
 bool needs_other_claims(const JsonObject& seen, const JsonObject& wanted) {
+    if (const std::string applied = annotation_of(seen, kAppliedClaims); !applied.empty())
+        return applied != annotation_of(wanted, kAppliedClaims);
     const Json claims = claims_of(seen);
     return !seen.empty() && !has_all_of(&claims, claims_of(wanted));
 }
 
-// Without an image in the spec, a cluster keeps the one that it has, unless that may lack the version of a
-// major upgrade. The operator's images for that version are known by the end of their names.
-JsonObject pod_template(const Observed& observed, const Resource& resource) {
-    const JsonObject& role = observed.find(Kind::role, observed.name);
-    const auto kept = parse_json_object(annotation_of(role, kPodTemplate));
-    const std::string former =
-        image_of(kept.value_or(section_at(observed.stateful_set(), {"spec", "template"})));
-    const int postgres = resource.document.postgres;
-    const int running = observed.running_postgres();
-    const bool needs_image = resource.shape.image.empty() && running != 0 && postgres > running &&
-                             !former.ends_with(kubernetes::image_for("", postgres));
-    if (kept && annotation_of(role, kPodKeys) == resource.pod_keys && !needs_image) return *kept;
-    kubernetes::Shape shape = resource.shape;
-    if (shape.image.empty())
-        shape.image = needs_image || former.empty() || observed.config.empty()
-                          ? kubernetes::image_for(observed.usual_image, std::max(postgres, running))
-                          : former;
-    return kubernetes::member_pod(shape);
-}
-
-// `kubectl rollout restart` notes its time in the template. A StatefulSet that is made anew without that
-// would replace all pods.
-JsonObject with_last_restart(JsonObject pod, const Observed& observed) {
-    constexpr const char* kRestarted = "kubectl.kubernetes.io/restartedAt";
-    std::string time = annotation_of(section_at(observed.stateful_set(), {"spec", "template"}), kRestarted);
-    if (observed.stateful_set().empty())
-        for (const JsonObject* running : observed.all(Kind::pod))
-            time = std::max(time, annotation_of(*running, kRestarted));
-    if (!time.empty()) make_section(pod, {"metadata", "annotations"})[kRestarted] = time;
-    return pod;
-}
-
-const JsonArray& owners_of(const JsonObject& object) {
-    return list_in(object_or_empty(object, "metadata"), "ownerReferences");
-}
-
-bool is_owned(const JsonObject& object, const Observed& observed) {
-    return !entry_with(owners_of(object), "uid", kubernetes::uid_of(observed.resource)).empty();
+bool is_service_or_budget(const JsonObject& object) {
+    return kind_of(object) == Kind::service || kind_of(object) == Kind::disruption_budget;
 }
 
 // The pods go on running, and the next StatefulSet adopts them. They get the resource as a second owner, in
@@ -112,19 +85,11 @@ void remove_without_pods(const Observed& observed, Plan& plan) {
     owner.erase("controller");
     for (const JsonObject* pod : observed.all(Kind::pod)) {
         if (is_owned(*pod, observed)) continue;
-        JsonArray owners = owners_of(*pod);
+        JsonArray owners = list_in(object_or_empty(*pod, "metadata"), "ownerReferences");
         owners.push_back(owner);
         plan.patch(Kind::pod, *pod, {{"metadata", JsonObject{{"ownerReferences", std::move(owners)}}}});
     }
     plan.remove(Kind::stateful_set, observed.stateful_set(), {{"propagationPolicy", "Orphan"}});
-}
-
-bool is_of_pgherd(const JsonObject& stateful_set) {
-    const JsonArray& containers =
-        list_in(section_at(stateful_set, {"spec", "template", "spec"}), "containers");
-    const JsonArray& variables = list_in(entry_with(containers, "name", kubernetes::kContainer), "env");
-    return !entry_with(variables, "name", "PGHERD_HOST_NAMES").empty() &&
-           text_in(entry_with(variables, "name", "PATRONI_SCOPE"), "value") == name_of(stateful_set);
 }
 
 // The fields that `kubectl apply` has set become ours. Otherwise they would stay when the spec drops them.
@@ -140,64 +105,44 @@ void take_over_fields(Kind kind, const JsonObject& seen, Plan& plan) {
 
 }  // namespace
 
-void make_own(JsonObject& object, const JsonObject& resource) {
-    JsonObject& metadata = make_section(object, {"metadata"});
-    make_section(metadata, {"labels"})[kManagedBy] = kManager;
-    metadata["ownerReferences"] = JsonArray{kubernetes::owner_reference(resource)};
-    const std::string hash = fmt::format("{:016x}", hash_of(to_text(sorted_keys(object))));
-    make_section(metadata, {"annotations"})[kApplied] = hash;
-}
-
-std::vector<JsonObject> wanted_objects(const Observed& observed, const Resource& resource, int replicas,
-                                       const JsonObject& first_config) {
+std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Resource& resource,
+                                              int replicas, const JsonObject& first_config) {
     kubernetes::Shape shape = resource.shape;
     shape.members = replicas;
     std::vector<JsonObject> objects = kubernetes::cluster_objects(
         shape, kubernetes::settings_file(first_config, resource.document.postgres));
+    std::erase_if(objects, is_service_or_budget);
     const JsonObject pod = pod_template(observed, resource);
+    JsonObject& stateful_set = objects.back();
+    make_section(stateful_set, {"spec"})["template"] = with_last_restart(pod, observed);
+    make_section(stateful_set, {"metadata", "annotations"})[kAppliedClaims] =
+        hash_text(claims_of(stateful_set));
     for (JsonObject& object : objects) {
         // The Role outlasts a StatefulSet that is made anew. A ConfigMap would not do, since members may
         // write ConfigMaps and could then choose their own pods.
         if (kind_of(object) == Kind::role)
-            make_section(object, {"metadata", "annotations"}) = {{kPodTemplate, to_text(pod)},
-                                                                 {kPodKeys, resource.pod_keys}};
-        if (kind_of(object) == Kind::stateful_set)
-            make_section(object, {"spec"})["template"] = with_last_restart(pod, observed);
+            merge_patch(make_section(object, {"metadata", "annotations"}),
+                        {{kPodTemplate, to_text(pod)}, {kPodKeys, resource.pod_keys}});
         make_own(object, observed.resource);
-        // These cannot be changed, so they are sent back as they are.
-        if (kind_of(object) == Kind::stateful_set && !observed.stateful_set().empty() &&
-            !needs_other_claims(observed.stateful_set(), object))
-            make_section(object, {"spec"})[kClaims] = claims_of(observed.stateful_set());
     }
+    // These cannot be changed, so they are sent back as they are.
+    if (!observed.stateful_set().empty() && !needs_other_claims(observed.stateful_set(), stateful_set))
+        make_section(stateful_set, {"spec"})[kClaims] = claims_of(observed.stateful_set());
     return objects;
 }
 
-bool is_managed(const Observed& observed) {
-    return is_owned(observed.stateful_set(), observed) ||
-           is_owned(observed.find(Kind::config_map, observed.name + "-settings"), observed);
+std::vector<JsonObject> wanted_services(const Observed& observed, const kubernetes::Shape& shape) {
+    std::vector<JsonObject> objects = kubernetes::cluster_objects(shape, "");
+    std::erase_if(objects, std::not_fn(is_service_or_budget));
+    for (JsonObject& object : objects) make_own(object, observed.resource);
+    return objects;
 }
 
-std::optional<Finding> foreign_object(const Observed& observed, const std::vector<JsonObject>& wanted) {
-    if (is_of_pgherd(observed.stateful_set())) return std::nullopt;
-    for (const JsonObject& object : wanted) {
-        const JsonObject& seen = observed.find(kind_of(object), name_of(object));
-        if (!seen.empty() && observed.find_own(kind_of(object), name_of(object)).empty())
-            return Finding{"NameTaken", fmt::format("The {} {} already exists and does not belong to this "
-                                                    "cluster. Choose another name for the cluster.",
-                                                    to_string(kind_of(object)), name_of(object))};
-    }
-    return std::nullopt;
-}
-
-void plan_object_checks(const Observed& observed, const std::vector<JsonObject>& wanted, Plan& plan) {
-    for (const JsonObject& object : wanted) {
-        const Kind kind = kind_of(object);
-        const JsonObject& seen = observed.find(kind, name_of(object));
-        const bool has_users_keys =
-            kind == Kind::stateful_set || kind == Kind::deployment || kind == Kind::service;
-        if (has_users_keys && !observed.stateful_set().empty() && !is_as_wanted(seen, object))
-            plan.write(Write::Verb::validate, kind, name_of(object), object);
-    }
+void plan_stateful_set_check(const Observed& observed, const JsonObject& wanted, Plan& plan) {
+    const JsonObject& seen = observed.stateful_set();
+    if (seen.empty() || is_current(observed, wanted)) return;
+    plan.write(needs_other_claims(seen, wanted) ? Write::Verb::validate_new : Write::Verb::validate,
+               Kind::stateful_set, observed.name, wanted);
 }
 
 void plan_objects(const Observed& observed, const std::vector<JsonObject>& wanted, Plan& plan) {
@@ -205,8 +150,11 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
         const Kind kind = kind_of(object);
         const JsonObject& seen = observed.find(kind, name_of(object));
         const bool leaving = kubernetes::is_being_deleted(seen);
-        if (!leaving && is_as_wanted(seen, object)) continue;
-        plan.wait("Applying", fmt::format("The {} {} is being applied.", to_string(kind), name_of(object)));
+        if (!leaving && is_current(observed, object)) continue;
+        // After its own restart, the operator applies again what admission has changed. That is no news.
+        if (leaving || annotation_of(seen, kApplied) != annotation_of(object, kApplied))
+            plan.wait("Applying",
+                      fmt::format("The {} {} is being applied.", to_string(kind), name_of(object)));
         if (leaving) continue;
         if (kind == Kind::stateful_set && needs_other_claims(seen, object)) {
             remove_without_pods(observed, plan);
@@ -217,24 +165,12 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
     }
 }
 
-void plan_growth(const Observed& observed, const Resource& resource, Plan& plan) {
-    for (const JsonObject* claim : observed.all(Kind::claim)) {
-        const std::string name = name_of(*claim);
-        const auto volume = name.starts_with("wal-") ? resource.shape.wal : resource.shape.data;
-        const JsonObject& status = object_or_empty(*claim, "status");
-        const bool in_use = observed.ordinal_of(Kind::claim, name) < observed.replicas();
-        if (!volume || !in_use || text_in(status, "phase") != "Bound") continue;
-        const JsonObject wanted{{"storage", volume->size}};
-        if (size_in(object_or_empty(status, "capacity")) >= size_in(wanted)) continue;
-        plan.wait(
-            "Resizing",
-            fmt::format("The volume {} is being expanded to {}. See `kubectl describe pvc {}` for details.",
-                        name, volume->size, name));
-        if (size_in(section_at(*claim, {"spec", "resources", "requests"})) >= size_in(wanted)) continue;
-        JsonObject patch;
-        make_section(patch, {"spec", "resources", "requests"}) = wanted;
-        plan.patch(Kind::claim, *claim, std::move(patch));
-    }
+std::string admission_mark(const JsonObject& applied, const JsonObject& stored) {
+    JsonObject content = stored;
+    content.erase("status");
+    for (const char* key : {"resourceVersion", "managedFields"})
+        make_section(content, {"metadata"}).erase(key);
+    return annotation_of(applied, kApplied) + hash_text(content);
 }
 
 }  // namespace pgherd::kube_operator

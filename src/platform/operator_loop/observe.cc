@@ -1,5 +1,7 @@
 #include "platform/operator_loop/observe.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "cluster/spec/care.h"
@@ -7,6 +9,7 @@
 #include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "platform/operator/gateway.h"
+#include "platform/operator/ownership.h"
 #include "platform/operator/reconcile.h"
 #include "platform/operator/resource.h"
 #include "platform/operator/secrets.h"
@@ -88,7 +91,7 @@ Contact contact_of(const Observed& observed) {
     for (const JsonObject* pod : observed.all(Kind::pod))
         if (std::string url = api_url_of(*pod); !url.empty()) {
             contact.api_urls.push_back(std::move(url));
-            contact.trust = trust_of(observed, tls_secret_of(*pod));
+            contact.trust = trust_of(observed, certificate_secret_of(observed, *pod));
         }
     contact.password = first_line(
         secret_value(observed.find(Kind::secret, observed.name + "-passwords"), "restapi-password"));
@@ -163,6 +166,30 @@ Async<void> find_lost_claims(World& world, Observed& observed) {
     co_return Status{};
 }
 
+// What is left of a former cluster of this name, and what is in the way of a new one.
+Async<void> observe_before_start(World& world, Observed& observed) {
+    PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));
+    const auto names_of = [&](Kind kind) {
+        return world.call({.method = "GET",
+                           .path = kubernetes::collection_path(kind, observed.name_space),
+                           .metadata_only = true});
+    };
+    if (observed.config.empty()) {
+        const std::vector<std::string> records = record_names(observed.name);
+        PGHERD_CO_TRY(const JsonObject list, co_await names_of(Kind::config_map));
+        for (const Json& item : list_in(list, "items"))
+            if (const std::string name = name_of(item.as_object()); std::ranges::count(records, name) > 0)
+                observed.objects.emplace(ObjectId(Kind::config_map, name), item.as_object());
+    } else {
+        PGHERD_CO_TRY(const JsonObject list, co_await names_of(Kind::claim));
+        for (const Json& item : list_in(list, "items"))
+            if (const std::string name = name_of(item.as_object());
+                observed.ordinal_of(Kind::claim, name) && observed.find(Kind::claim, name).empty())
+                observed.has_unlabelled_claim = true;
+    }
+    co_return Status{};
+}
+
 // A CA that cannot be read is left alone: the members report it.
 void tend_authority(Observed& observed) {
     const Result<Resource> resource = read_resource(observed.resource);
@@ -224,6 +251,7 @@ Async<void> observe_cluster(World& world, Observed& observed) {
         PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));
         co_return co_await read_labelled(world, Kind::secret, kubernetes::kClusterLabel, observed);
     }
+    if (observed.is_stopped()) PGHERD_CO_CHECK(co_await observe_before_start(world, observed));
     tend_authority(observed);
     PGHERD_CO_CHECK(co_await observe_gateway(world, observed));
     co_return co_await find_lost_claims(world, observed);

@@ -8,7 +8,9 @@
 #include "platform/operator/reconcile.h"
 #include "platform/operator/rendered.h"
 #include "platform/operator/status.h"
+#include "platform/operator/workload.h"
 #include "platform/operator_loop/observe.h"
+#include "platform/operator_loop/writes.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -17,36 +19,17 @@ constexpr Duration kCallLimit =
     std::chrono::seconds(60);  // a switchover or a restart is answered when it has ended
 constexpr const char* kRefused = "ConfigurationRefused";
 
-kube::Request request_for(const Write& write, const std::string& name_space) {
-    using enum Write::Verb;
-    const std::string collection = kubernetes::collection_path(write.kind, name_space);
-    const std::string path = kubernetes::object_path(write.kind, name_space, write.name);
-    switch (write.verb) {
-        case create: return {"POST", collection, to_text(write.body)};
-        case validate: return {"POST", collection + "?dryRun=All", to_text(write.body)};
-        case apply: return kube::apply(path, write.body);
-        case apply_status: return kube::apply(path + "/status", write.body);
-        case patch: return {"PATCH", path, to_text(write.body)};
-        case remove: break;
-    }
-    return {"DELETE", path, to_text(write.body)};
-}
-
 // The log never has a body, which may hold a secret.
-Async<void> carry_out(World& world, Write write, const Subject& subject, Log& log) {
+Async<void> carry_out(World& world, Write write, Subject& subject, Log& log) {
     using enum Write::Verb;
     const kube::Request request = request_for(write, subject.name_space);
     const auto done = co_await world.call(request);
-    if (done && write.verb != validate && write.verb != apply_status)
+    if (!done) co_return is_harmless(write, done.error()) ? Status{} : std::unexpected(done.error());
+    if (write.verb == apply) subject.admitted[{write.kind, write.name}] = admission_mark(write.body, *done);
+    if (write.verb != validate && write.verb != validate_new && write.verb != apply_status)
         log.info("changed", fmt::format("{}/{}: {} {} {}", subject.name_space, subject.name, request.method,
                                         to_string(write.kind), write.name));
-    if (done) co_return Status{};
-    const ErrorCode code = done.error().code;
-    const bool was_there =
-        code == ErrorCode::conflict && (write.verb == validate || write.kind == Kind::event);
-    const bool is_gone = code == ErrorCode::not_found &&
-                         (write.verb == remove || write.verb == apply_status || write.kind == Kind::pod);
-    co_return was_there || is_gone ? Status{} : std::unexpected(done.error());
+    co_return Status{};
 }
 
 Async<void> carry_out(World& world, Call call, const Observed& observed, Subject& subject, Log& log) {
@@ -69,8 +52,9 @@ Async<void> carry_out(World& world, Call call, const Observed& observed, Subject
     co_return Status{};
 }
 
-// Gives the first failure. A member that cannot be reached holds up no other change, since that may be the
-// cure. A conflict is no failure: the object has changed meanwhile, and the next pass sees that.
+// Gives the failure that has ended the pass, or else the first. A member that cannot be reached holds up no
+// other change, since that may be the cure. A conflict is no failure: the object has changed meanwhile, and
+// the next pass sees that.
 asio::awaitable<std::optional<Finding>> carry_out(World& world, const Plan& plan, const Observed& observed,
                                                   Subject& subject, Log& log) {
     std::optional<Finding> failure;
@@ -82,11 +66,14 @@ asio::awaitable<std::optional<Finding>> carry_out(World& world, const Plan& plan
             if (!done && !failure) failure = Finding{"MemberCallFailed", done.error().message};
             continue;
         }
-        const Status done = co_await carry_out(world, std::get<Write>(change), subject, log);
+        const auto& write = std::get<Write>(change);
+        const Status done = co_await carry_out(world, write, subject, log);
         if (done) continue;
-        if (done.error().code == ErrorCode::conflict)
-            co_return Finding{"Applying", "An object was modified concurrently."};
-        co_return Finding{"ApplyFailed", done.error().message};
+        Finding finding = done.error().code == ErrorCode::conflict
+                              ? Finding{"Applying", "An object was modified concurrently."}
+                              : Finding{"ApplyFailed", done.error().message};
+        if (write.essential) co_return finding;
+        if (!failure) failure = std::move(finding);
     }
     co_return failure;
 }
@@ -95,19 +82,20 @@ Observed begin_observing(const Subject& subject, const std::string& cluster) {
     return {.name_space = subject.name_space,
             .name = cluster,
             .restarts = subject.restarts,
+            .admitted = subject.admitted,
             .usual_image = subject.usual_image,
             .now = wall_now()};
 }
 
 Async<void> write_status(World& world, Kind kind, const JsonObject& resource, JsonObject status,
-                         const Subject& subject, Log& log) {
+                         Subject& subject, Log& log) {
     const auto write = status_write(kind, resource, status);
     if (!write) co_return Status{};
     co_return co_await carry_out(world, *write, subject, log);
 }
 
 // Ends a pass that could not observe. The last status must not pass for the present one.
-Async<Outcome> give_up(World& world, Kind kind, const JsonObject& resource, Error why, const Subject& subject,
+Async<Outcome> give_up(World& world, Kind kind, const JsonObject& resource, Error why, Subject& subject,
                        Log& log) {
     const JsonObject status = unknown_status(kind, resource, why.message, wall_now());
     if (const Status told = co_await write_status(world, kind, resource, status, subject, log); !told)

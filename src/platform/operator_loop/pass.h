@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -15,8 +16,9 @@ struct Subject {
     std::string name_space;
     std::string name;
     std::string usual_image = {};
-    std::set<std::string> restarts = {};  // as in Observed
-    WallTime renewal = WallTime::max();   // of the gateway's certificate, which needs a pass
+    std::set<std::string> restarts = {};            // as in Observed
+    std::map<ObjectId, std::string> admitted = {};  // as in Observed
+    WallTime renewal = WallTime::max();             // of the gateway's certificate, which needs a pass
 };
 
 enum class Outcome : std::uint8_t {

@@ -7,7 +7,8 @@
 
 #include "lib/base/hash.h"
 #include "lib/eventloop/spawn.h"
-#include "platform/operator/workload.h"
+#include "platform/operator/ownership.h"
+#include "platform/operator/resource.h"
 
 namespace pgherd::kube_operator {
 namespace {

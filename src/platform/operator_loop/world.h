@@ -14,7 +14,7 @@
 #include "cluster/client/member_client.h"
 #include "cluster/kube_api/api.h"
 #include "lib/eventloop/async.h"
-#include "platform/operator/observed.h"
+#include "platform/operator/trust.h"
 
 namespace pgherd::kube_operator {
 

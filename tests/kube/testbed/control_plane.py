@@ -119,6 +119,7 @@ class ControlPlane:
             f"--service-account-key-file={key('sa.pub')}", f"--service-account-signing-key-file={key('sa.key')}",
             f"--service-cluster-ip-range={SERVICES}", "--authorization-mode=Node,RBAC",
             "--enable-admission-plugins=NodeRestriction", "--allow-privileged=true",
+            "--feature-gates=MutatingAdmissionPolicy=true", "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
             f"--kubelet-client-certificate={key('apiserver-kubelet.crt')}",
             f"--kubelet-client-key={key('apiserver-kubelet.key')}", f"--kubelet-certificate-authority={key('ca.crt')}",
             "--kubelet-preferred-address-types=InternalIP", "--enable-aggregator-routing=true", "--profiling=false")

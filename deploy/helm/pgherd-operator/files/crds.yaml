@@ -268,6 +268,24 @@ spec:
                     description: Additional annotations for the gateway's pods.
                     additionalProperties:
                       type: string
+                  podTemplate:
+                    type: object
+                    description: Merged into the gateway's pod template. The main container is named gateway.
+                    properties:
+                      metadata:
+                        type: object
+                        properties:
+                          labels:
+                            type: object
+                            additionalProperties:
+                              type: string
+                          annotations:
+                            type: object
+                            additionalProperties:
+                              type: string
+                      spec:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
                   placement:
                     type: object
                     description: Where the pods are scheduled.
@@ -730,6 +748,41 @@ spec:
                 description: Additional annotations for the members' pods.
                 additionalProperties:
                   type: string
+              podTemplate:
+                type: object
+                description: Merged into the members' pod template, for variables, volumes, affinity, sidecars and whatever else has no key of its own. The main container is named postgresql.
+                properties:
+                  metadata:
+                    type: object
+                    properties:
+                      labels:
+                        type: object
+                        additionalProperties:
+                          type: string
+                      annotations:
+                        type: object
+                        additionalProperties:
+                          type: string
+                  spec:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+              inheritedMetadata:
+                type: object
+                description: Labels and annotations for all objects that the operator creates, including pods, volume claims and Secrets.
+                properties:
+                  labels:
+                    type: object
+                    additionalProperties:
+                      type: string
+                  annotations:
+                    type: object
+                    additionalProperties:
+                      type: string
+              serviceAccountAnnotations:
+                type: object
+                description: Annotations for the members' ServiceAccount, such as a cloud identity.
+                additionalProperties:
+                  type: string
               assignedUserIds:
                 type: boolean
                 description: "Lets the platform assign the pods' user and group IDs, as OpenShift requires. Otherwise both are 999. Default: false."
@@ -853,6 +906,20 @@ spec:
                         enum:
                         - Cluster
                         - Local
+              superuserSecretRef:
+                type: object
+                description: Your own Secret with the superuser's password. Changing it rotates the password. If omitted, a password is generated.
+                required:
+                - name
+                properties:
+                  name:
+                    type: string
+                    description: The name of the Secret.
+                    pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                  key:
+                    type: string
+                    description: The key with the password.
+                    default: password
               allowUpgradeTo:
                 type: integer
                 description: Confirms the major upgrade to this version.

@@ -31,7 +31,8 @@ inline JsonObject yaml(std::string_view text) {
 
 // Such as "apply Service shop-primary" or "POST switchover at shop-2". Checks and deliveries are left out.
 inline Texts changes_of(const Plan& plan) {
-    constexpr auto kVerbs = std::to_array({"create", "validate", "apply", "apply_status", "patch", "remove"});
+    constexpr auto kVerbs =
+        std::to_array({"create", "validate", "validate_new", "apply", "apply_status", "patch", "remove"});
     Texts texts;
     for (const Change& change : plan.changes) {
         const auto* write = std::get_if<Write>(&change);
@@ -39,7 +40,7 @@ inline Texts changes_of(const Plan& plan) {
         if (call && call->request.path != "config/check")
             texts.push_back(
                 fmt::format("{} {} at {}", call->request.method, call->request.path, call->member));
-        if (!write || write->verb == Write::Verb::validate ||
+        if (!write || write->verb == Write::Verb::validate || write->verb == Write::Verb::validate_new ||
             (write->verb == Write::Verb::patch && write->kind == Kind::pod))
             continue;
         texts.push_back(fmt::format("{} {}{}", kVerbs.at(std::to_underlying(write->verb)),
@@ -50,6 +51,7 @@ inline Texts changes_of(const Plan& plan) {
 }
 
 inline std::string reason_of(const Plan& plan) {
+    if (!plan.obstacles.empty()) return plan.obstacles.front().reason;
     return plan.pending.empty() ? "" : plan.pending.front().reason;
 }
 
@@ -77,6 +79,28 @@ struct Example : Observed {
         cluster.run("shop-0");
         cluster.settle();
         return cluster;
+    }
+
+    // As `render` and its first start leave it.
+    static Example rendered(std::string_view config) {
+        Example cluster("users: {app: {}}");
+        const kubernetes::Shape shape{.name = "shop",
+                                      .image = "old:1",
+                                      .tls_secret = "shop-tls",
+                                      .tls_secret_is_optional = true,
+                                      .has_hashes = true};
+        for (const JsonObject& object : kubernetes::cluster_objects(shape, ""))
+            cluster.objects[{kubernetes::kind_of(object), kubernetes::name_of(object)}] = object;
+        cluster.config = yaml(config);
+        cluster.run("shop-0");
+        return cluster;
+    }
+
+    const JsonObject& pod_template() const { return template_of(stateful_set()); }
+    // What the agents store when the first primary runs.
+    void initialize() {
+        merge_patch(object(Kind::config_map, "shop-config"),
+                    yaml("metadata: {labels: {cluster-name: shop}, annotations: {initialize: '7'}}"));
     }
 
     void change(std::string_view patch) {
@@ -170,6 +194,7 @@ struct Example : Observed {
             return tell_members();
         }
         const auto& write = std::get<Write>(one);
+        if (write.verb == Write::Verb::remove && write.name == "shop-config") config.clear();
         if (write.verb == Write::Verb::remove) objects.erase({write.kind, write.name});
         if (write.verb == Write::Verb::create)
             EXPECT_TRUE(find(write.kind, write.name).empty()) << write.name;

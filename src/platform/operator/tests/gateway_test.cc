@@ -70,7 +70,8 @@ TEST(Gateway, HasPodsThatNoSelectorOfTheMembersMatches) {
     const Example cluster = Example::running("{podLabels: {team: a}, gateway: {podLabels: {tier: b}}}");
     const JsonObject own = yaml("pgherd.dev/gateway: shop");
     EXPECT_EQ(section_at(gateway_pod_of(cluster), {"metadata", "labels"}),
-              yaml("{tier: b, pgherd.dev/gateway: shop}"));
+              yaml("{tier: b, pgherd.dev/gateway: shop, app.kubernetes.io/name: postgresql, "
+                   "app.kubernetes.io/instance: shop, app.kubernetes.io/component: gateway}"));
     EXPECT_EQ(section_at(cluster.find(Kind::service, "shop-gateway"), {"spec", "selector"}), own);
     EXPECT_EQ(section_at(cluster.find(Kind::disruption_budget, "shop-gateway"),
                          {"spec", "selector", "matchLabels"}),

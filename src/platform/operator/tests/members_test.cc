@@ -10,11 +10,10 @@ void make_unready(Example& cluster, const std::string& member) {
 
 void make_unschedulable(Example& cluster, const std::string& member) {
     make_unready(cluster, member);
-    merge_patch(
-        cluster.object(Kind::pod, member),
-        yaml(fmt::format("spec: {{nodeName: null, volumes: [{{name: tls, secret: {{secretName: shop-tls}}}}, "
-                         "{{persistentVolumeClaim: {{claimName: data-{}}}}}]}}",
-                         member)));
+    merge_patch(cluster.object(Kind::pod, member),
+                yaml(fmt::format("spec: {{nodeName: null, volumes: ["
+                                 "{{persistentVolumeClaim: {{claimName: data-{}}}}}]}}",
+                                 member)));
     cluster.answers.erase(member);
 }
 
@@ -100,6 +99,12 @@ TEST(Replacement, TakesOutdatedPodsOnlyIfNoneOfThemRuns) {
     make_unready(cluster, "shop-1");
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{}) << "the primary's pod does it";
     cluster.object(Kind::pod, "shop-0")["status"] = yaml("containerStatuses: [{state: {running: {}}}]");
+    cluster.cluster.members.clear();
+    EXPECT_EQ(changes_of(reconcile(cluster)), Texts{"remove Pod shop-1"});
+    cluster.answers["shop-0"].status.state = MemberState::start_failed;
+    EXPECT_EQ(changes_of(reconcile(cluster)), (Texts{"remove Pod shop-0", "remove Pod shop-1"}))
+        << "only its container runs";
+    cluster.config["pause"] = true;
     EXPECT_EQ(changes_of(reconcile(cluster)), Texts{"remove Pod shop-1"});
 }
 

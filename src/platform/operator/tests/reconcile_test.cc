@@ -7,20 +7,6 @@
 namespace pgherd::kube_operator {
 namespace {
 
-const JsonObject& template_of(const Example& cluster) {
-    return section_at(cluster.stateful_set(), {"spec", "template"});
-}
-
-// As `render` and its first start leave it.
-Example rendered_cluster(std::string_view config) {
-    Example cluster("users: {app: {}}");
-    for (const JsonObject& object : kubernetes::cluster_objects({.name = "shop", .image = "old:1"}, ""))
-        cluster.objects[{kubernetes::kind_of(object), kubernetes::name_of(object)}] = object;
-    cluster.config = yaml(config);
-    cluster.run("shop-0");
-    return cluster;
-}
-
 TEST(Reconcile, MakesTheSecretsBeforeThePodsAndThenNothing) {
     Example cluster("{users: {app: {}}, databases: {orders: {owner: app}}}");
     const Texts changes = changes_of(cluster.step());
@@ -72,24 +58,24 @@ TEST(Reconcile, RemovesWhatSomebodyAddsToASelectorOrARole) {
     make_section(cluster.object(Kind::service, "shop-primary"), {"spec", "selector"})["more"] = "x";
     make_section(cluster.object(Kind::service, "shop-pooler"), {"metadata", "labels"})["more"] = "x";
     cluster.object(Kind::role, "shop")["rules"].as_array().push_back(yaml("verbs: ['*']"));
-    EXPECT_EQ(changes_of(cluster.step()), (Texts{"apply Role shop", "apply Service shop-primary"}));
+    EXPECT_EQ(changes_of(cluster.step()), (Texts{"apply Service shop-primary", "apply Role shop"}));
 }
 
 TEST(Reconcile, ChangesNoPodForANewVersionOfTheOperator) {
     Example cluster = Example::running();
     // The former version has made another template.
-    JsonObject former = template_of(cluster);
+    JsonObject former = cluster.pod_template();
     make_section(former, {"spec"})["terminationGracePeriodSeconds"] = 7;
     make_section(cluster.object(Kind::role, "shop"), {"metadata", "annotations"})["pgherd.dev/pod-template"] =
         to_text(former);
     cluster.usual_image = "pgherd:2";
     cluster.change("{members: 4, parameters: {work_mem: 8MB}, storage: {size: 9Gi}}");
     cluster.settle();
-    EXPECT_EQ(template_of(cluster), former);
+    EXPECT_EQ(cluster.pod_template(), former);
     cluster.change("podLabels: {team: a}");
     cluster.settle();
-    EXPECT_EQ(number_in(section_at(template_of(cluster), {"spec"}), "terminationGracePeriodSeconds"), 180);
-    EXPECT_EQ(image_of(template_of(cluster)), "pgherd:1");
+    EXPECT_EQ(number_in(section_at(cluster.pod_template(), {"spec"}), "terminationGracePeriodSeconds"), 180);
+    EXPECT_EQ(image_of(cluster.pod_template()), "pgherd:1");
 }
 
 TEST(Reconcile, IsNotDoneUntilARotatedPasswordIsAtWork) {
@@ -120,10 +106,10 @@ TEST(Reconcile, KeepsThePodsOfARolloutRestartWhenVolumesGrow) {
                  {"spec", "template", "metadata", "annotations"})["kubectl.kubernetes.io/restartedAt"] =
         "noon";
     cluster.run("shop-0");
-    const JsonObject before = template_of(cluster);
+    const JsonObject before = cluster.pod_template();
     cluster.change("storage: {size: 3Gi}");
     cluster.settle();
-    EXPECT_EQ(template_of(cluster), before);
+    EXPECT_EQ(cluster.pod_template(), before);
 }
 
 TEST(Reconcile, PutsNoPasswordIntoTheSecretOfAnotherCluster) {
@@ -135,6 +121,7 @@ TEST(Reconcile, PutsNoPasswordIntoTheSecretOfAnotherCluster) {
 
 TEST(Reconcile, DeletesOnlyTheSecretsThatItHasMadeForAbsentUsers) {
     Example cluster("users: {made: {}, given: {}, dropped: {}}");
+    cluster.put_secret("shop-given", "username", "given");
     cluster.put_secret("shop-given", "password", "mine");
     cluster.step();
     EXPECT_EQ(cluster.secret("shop-given", "password"), "mine");
@@ -154,14 +141,13 @@ TEST(Reconcile, ChangesNothingForASpecThatCannotBeCarriedOut) {
         {"postgres: 14", "InvalidSpec"},
         {"postgres: 17", "UpgradeNotAllowed"},
         {"{postgres: 17, allowUpgradeTo: 16}", "UpgradeNotAllowed"},
-        {"users: {app: {passwordSecretRef: {name: none, key: password}}}", "SecretUnusable"},
-        {"users: {other: {}}", "SecretUnusable"},
+        {"inheritedMetadata: {labels: {cluster-name: x}}", "InvalidSpec"},
+        {"podTemplate: {spec: {serviceAccountName: other}}", "InvalidSpec"},
         {"tls: {secretName: none}", "SecretMissing"},
         {"tls: {secretName: given}", "HibernationNeeded"}};
     for (const auto& [spec, reason] : cases) {
         Example cluster = Example::running();
         for (const char* key : {"tls.crt", "tls.key", "ca.crt"}) cluster.put_secret("given", key, "PEM");
-        cluster.put_secret("shop-other", "username", "somebody else");
         cluster.change(spec);
         cluster.change("members: 5");
         const Plan plan = reconcile(cluster);
@@ -170,26 +156,45 @@ TEST(Reconcile, ChangesNothingForASpecThatCannotBeCarriedOut) {
     }
 }
 
-TEST(Reconcile, LeavesAnObjectOfSomethingElseAlone) {
-    Example cluster;
-    cluster.object(Kind::service_account, "shop");
-    const Plan plan = reconcile(cluster);
-    EXPECT_EQ(reason_of(plan), "NameTaken");
-    EXPECT_TRUE(plan.changes.empty());
+TEST(Reconcile, TakesTheSuperusersPasswordFromAGivenSecret) {
+    Example cluster = Example::running();
+    const std::string generated = cluster.secret("shop-passwords", "superuser-password");
+    cluster.change("superuserSecretRef: {name: root, key: password}");
+    EXPECT_EQ(reason_of(cluster.step()), "SecretUnusable");
+    EXPECT_EQ(cluster.secret("shop-passwords", "superuser-password"), generated);
+    cluster.put_secret("root", "password", "chosen\r\n");
+    cluster.settle();
+    EXPECT_EQ(cluster.secret("shop-passwords", "superuser-password"), "chosen");
+}
+
+TEST(Reconcile, GivesEveryObjectTheInheritedMetadataAndTakesItBack) {
+    Example cluster = Example::running("{users: {app: {}}, podLabels: {tier: own}}");
+    const auto teams = [&](std::string_view patch) {
+        cluster.change(patch);
+        cluster.settle();
+        cluster.run("shop-0");
+        std::set<std::string> found;
+        for (const auto& [id, object] : cluster.objects) found.insert(kubernetes::label_of(object, "team"));
+        return found;
+    };
+    EXPECT_EQ(teams("inheritedMetadata: {labels: {team: a, tier: all}}"), std::set<std::string>{"a"});
+    EXPECT_EQ(kubernetes::label_of(cluster.pod_template(), "tier"), "own");
+    EXPECT_EQ(teams("inheritedMetadata: {labels: {team: b}}"), std::set<std::string>{"b"});
+    EXPECT_EQ(teams("inheritedMetadata: null"), std::set<std::string>{""});
 }
 
 TEST(Takeover, KeepsThePodsAndTheirImage) {
-    Example cluster = rendered_cluster("pgherd: {users: {app: {}}}");
-    const JsonObject before = template_of(cluster);
+    Example cluster = Example::rendered("pgherd: {users: {app: {}}}");
+    const JsonObject before = cluster.pod_template();
     cluster.settle();
-    EXPECT_EQ(template_of(cluster), before);
+    EXPECT_EQ(cluster.pod_template(), before);
     EXPECT_TRUE(scram_accepts(cluster.verifier("app"), cluster.secret("shop-app", "password")));
 }
 
 TEST(Takeover, KeepsAPasswordThatItDoesNotKnowUntilTheSecretIsDeleted) {
     const std::string verifier = *scram_verifier("in use", "salt");
     Example cluster =
-        rendered_cluster(fmt::format("pgherd: {{users: {{app: {{password: '{}'}}}}}}", verifier));
+        Example::rendered(fmt::format("pgherd: {{users: {{app: {{password: '{}'}}}}}}", verifier));
     cluster.settle();
     EXPECT_EQ(cluster.verifier("app"), verifier);
     EXPECT_EQ(cluster.secret("shop-app", "username") + cluster.secret("shop-app", "password"), "app");
@@ -199,17 +204,17 @@ TEST(Takeover, KeepsAPasswordThatItDoesNotKnowUntilTheSecretIsDeleted) {
 }
 
 TEST(Takeover, IsRefusedIfItWouldEndBackupsOrLoseAVolume) {
-    Example backed_up = rendered_cluster("pgherd: {backup: {repositories: {r: {path: /b}}}}");
+    Example backed_up = Example::rendered("pgherd: {backup: {repositories: {r: {path: /b}}}}");
     EXPECT_EQ(reason_of(reconcile(backed_up)), "InvalidSpec");
     backed_up.change("backup: {}");
     backed_up.settle();
     EXPECT_FALSE(section_at(backed_up.config, {"pgherd"}).contains("backup"));
 
-    Example with_wal = rendered_cluster("ttl: 8");
+    Example with_wal = Example::rendered("ttl: 8");
     with_wal.object(Kind::claim, "wal-shop-0");
     EXPECT_EQ(reason_of(reconcile(with_wal)), "InvalidSpec");
 
-    Example large = rendered_cluster("ttl: 8");
+    Example large = Example::rendered("ttl: 8");
     merge_patch(large.object(Kind::claim, "data-shop-0"),
                 yaml("spec: {resources: {requests: {storage: 50Gi}}}"));
     EXPECT_EQ(reason_of(reconcile(large)), "InvalidSpec");

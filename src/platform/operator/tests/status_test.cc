@@ -56,6 +56,23 @@ TEST(Status, NamesTheCauseOfWhateverIsNotKnownToBeWell) {
     }
 }
 
+TEST(Status, NamesAFailedFirstStartUntilTheSpecChanges) {
+    Example cluster;
+    cluster.step();
+    const auto ready = [&] {
+        write_status(cluster);
+        const JsonObject& condition = kubernetes::condition_of(cluster.resource, "Ready");
+        return text_in(condition, "reason") + " " + text_in(condition, "message");
+    };
+    cluster.answers["shop-1"].status.troubles = {{"bootstrap", "No such library"}};
+    const std::string told = ready();
+    EXPECT_TRUE(told.starts_with("BootstrapFailed shop-1: No such library; run")) << told;
+    cluster.answers.clear();
+    EXPECT_EQ(ready(), told) << "the agent is being restarted";
+    cluster.change("parameters: {work_mem: 1MB}");
+    EXPECT_FALSE(ready().contains("library"));
+}
+
 TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
     Example cluster = Example::running();
     cluster.now = *parse_iso("2030-01-02T00:00:00Z");
