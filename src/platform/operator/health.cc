@@ -96,7 +96,7 @@ void add_if_stuck(const JsonObject& pod, std::string_view container, std::vector
         findings.push_back({text_in(waiting, "reason"), about(name, text_in(waiting, "message"))});
 }
 
-// An agent that gives up exits, and is restarted after a delay. The status keeps its last words meanwhile.
+// An agent that gives up exits, and is restarted after a delay. The status keeps its error until then.
 std::optional<Finding> failed_bootstrap(const Observed& observed) {
     constexpr const char* kReason = "BootstrapFailed";
     if (observed.is_initialized() || observed.replicas() == 0) return std::nullopt;

@@ -29,7 +29,7 @@ Finding name_taken(Kind kind, const std::string& name) {
                                      to_string(kind), name)};
 }
 
-// Records have no data. The agents of an earlier release may have written into somebody's ConfigMap.
+// A record has no data. A ConfigMap with data is somebody else's, even if the agents have annotated it.
 void remove_record(const JsonObject& record, Plan& plan) {
     if (!record.contains("data") && !record.contains("binaryData"))
         return plan.remove(Kind::config_map, record);

@@ -51,7 +51,7 @@ struct Plan {
     // refuses. It may be killed anywhere, and the next one begins from what it finds.
     std::vector<Change> changes;
     std::vector<Finding> pending;  // why the spec is not at work yet, or cannot be
-    // Parts of the spec that are left out until the user mends something. They hold up nothing else.
+    // Parts of the spec that are skipped until the user corrects them. They block no other change.
     std::vector<Finding> obstacles;
     JsonObject upgrade_order;  // for the status, if it changes
 
@@ -66,7 +66,7 @@ struct Plan {
         std::ranges::move(more.pending, std::back_inserter(pending));
         std::ranges::move(more.obstacles, std::back_inserter(obstacles));
     }
-    // Takes the changes of `part`, on which no other change depends, and leaves it its findings.
+    // Moves the changes of `part` into this plan and marks them as not essential. Its findings stay there.
     void take_independent_changes(Plan& part) {
         for (Change& change : std::exchange(part.changes, {})) {
             if (auto* one = std::get_if<Write>(&change)) one->essential = false;

@@ -126,7 +126,8 @@ Plan refuse(const Observed& observed, Finding finding) {
     return plan;
 }
 
-// Takes from `resource` the backups that lack their Secrets, and gives the users their verifiers.
+// Gives the users in `resource` their verifiers. Until the files for its backups are stored, `resource` gets
+// the running backup configuration instead.
 Result<Plan> plan_secrets(const Observed& observed, const GatewayState& gateway, Resource& resource) {
     Plan plan;
     const bool has_files = plan_backup_files(observed, resource.backup_files, plan);
@@ -202,7 +203,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     if (!gateway.runs) plan_gateway_removal(observed, aside);
     plan_inherited_metadata(observed, resource.shape.inherited_metadata, aside);
     plan.take_independent_changes(aside);
-    // What these wait for comes last, so that it blocks no restart.
+    // Their findings are added after plan_maintenance(), which restarts nothing while any is pending.
     plan.append(std::move(*secrets));
     plan.append(std::move(aside));
     return plan;

@@ -151,7 +151,7 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
         const JsonObject& seen = observed.find(kind, name_of(object));
         const bool leaving = kubernetes::is_being_deleted(seen);
         if (!leaving && is_current(observed, object)) continue;
-        // After its own restart, the operator applies again what admission has changed. That is no news.
+        // If the wanted object has not changed, applying it is only a repair, so the spec stays synced.
         if (leaving || annotation_of(seen, kApplied) != annotation_of(object, kApplied))
             plan.wait("Applying",
                       fmt::format("The {} {} is being applied.", to_string(kind), name_of(object)));

@@ -166,7 +166,7 @@ Async<void> find_lost_claims(World& world, Observed& observed) {
     co_return Status{};
 }
 
-// What is left of a former cluster of this name, and what is in the way of a new one.
+// Reads the records and claims of a former cluster of this name, and ConfigMaps that would block a new one.
 Async<void> observe_before_start(World& world, Observed& observed) {
     PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));
     const auto names_of = [&](Kind kind) {

@@ -70,7 +70,7 @@ asio::awaitable<void> PgBouncer::abandon() {
 }
 
 Async<void> PgBouncer::time_sessions_out(sql::Connection& console) {
-    // The pooler may have resumed before the console was open. The limit spares sessions on the new primary.
+    // If the pooler has already resumed, this has sessions on the new primary too; query_limit() spares them.
     PGHERD_CO_TRY(std::set<std::string> stranded, co_await sessions_in_use(console));
     for (const Instant end = after(kLongestAbandon); boottime_now() < end; co_await pause_for(kAdjustEvery)) {
         PGHERD_CO_TRY(const std::set<std::string> in_use, co_await sessions_in_use(console));
