@@ -227,11 +227,23 @@ void Requests::claim_timeline(Answer answer) {
                   });
 }
 
+// During these operations the member is listed as running, so a user cannot know of them. A request waits for
+// their end. A promotion changes the role, which a request may depend on, until that is published.
+bool Requests::is_busy() const {
+    using enum ha::Operation;
+    const auto& running = instance_.running();
+    if (!running) return false;
+    if (running->operation == promote) return state_.published.role != Role::primary;
+    return running->operation != reload && running->operation != checkpoint && running->operation != follow;
+}
+
 void Requests::ask_restart(const RestartRequest& request, Answer answer) {
     if (auto refusal = refuse_restored(request)) return answer(std::move(*refusal));
     if (!meets_conditions(request)) return answer({503, "restart conditions are not satisfied"});
-    // A reload takes a moment, after which the restart begins.
-    if (const auto& running = instance_.running(); running && running->operation != ha::Operation::reload)
+    // The checks for restored data may no longer hold after a longer wait.
+    const auto& running = instance_.running();
+    if (is_busy() ||
+        (request.restored_timeline.known() && running && running->operation != ha::Operation::reload))
         return answer(
             {503, fmt::format("{} already in progress", ha::to_string(running->operation)), Reason::busy});
     if (restart_) return answer({503, "restart already in progress", Reason::busy});
@@ -306,7 +318,7 @@ void Requests::reinitialize(bool force, bool from_leader, Answer answer) {
     if (state_.decision.memory.rewind == ha::Memory::Rewind::refused && !force)
         return answer(
             {503, "This member has commits that are missing on the leader. Use force to discard them."});
-    if (const auto& running = instance_.running(); (running && !force) || asked_.to_reinitialize)
+    if (const auto& running = instance_.running(); (is_busy() && !force) || asked_.to_reinitialize)
         return answer({503,
                        fmt::format("{} already in progress",
                                    running ? ha::to_string(running->operation) : "reinitialize"),

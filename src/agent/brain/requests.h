@@ -87,6 +87,7 @@ class Requests : public Commands {
 
     void look_at_restored();
     std::optional<CommandAnswer> refuse_restored(const RestartRequest& request) const;
+    bool is_busy() const;
     bool meets_conditions(const RestartRequest& request) const;
     void ask_restart(const RestartRequest& request, Answer answer);
     void look_at_schedule();
