@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <csignal>
 #include <future>
+#include <numeric>
 #include <random>
 #include <thread>
 
@@ -257,26 +258,27 @@ TEST_F(LogHubTest, SharesTheLoopBetweenAHundredFollowersAWriterAndOthers) {
     ::fcntl(*end, F_SETFL, O_NONBLOCK);
     std::string block;
     while (block.size() < 32 * 1024) block += fmt::format("{:079}\n", block.size());
-    std::vector<Duration> waits;
-    Instant asked = loop_.clock().now();
+    // Work is counted instead of time, which depends on what else the machine does.
+    std::size_t turns = 0;
+    std::size_t most_lines_in_a_turn = 0;
+    std::size_t lines_before = 0;
     std::function<void()> ask = [&] {
-        waits.push_back(loop_.clock().now() - asked);
-        asked = loop_.clock().now();
+        ++turns;
+        const std::size_t lines = std::accumulate(counts.begin(), counts.end(), std::size_t{0});
+        most_lines_in_a_turn = std::max(most_lines_in_a_turn, lines - std::exchange(lines_before, lines));
         loop_.post(ask);
     };
     loop_.post(ask);
-    const Instant stop = loop_.clock().now() + std::chrono::seconds(1);
     loop_.run_until(
         [&] {
             (void)!::write(*end, block.data(), block.size());
-            return loop_.clock().now() > stop;
+            return turns > 1000;
         },
         kLimit);
     ::close(*end);
-    std::ranges::sort(waits);
-    ASSERT_GT(waits.size(), 100u);
-    // Not the slowest of all: on a busy machine those are the kernel's.
-    EXPECT_LT(waits[waits.size() * 9 / 10], std::chrono::milliseconds(10));
+    ASSERT_GT(turns, 1000u);
+    const std::size_t lines_of_a_batch = block.size() / 80;
+    EXPECT_LT(most_lines_in_a_turn, 50 * lines_of_a_batch) << "others wait for some followers, not for all";
     const auto [least, most] = std::ranges::minmax(counts);
     EXPECT_GT(least, 0u);
     EXPECT_LT(most, 3 * least + 5000) << "all have their turns";
