@@ -39,6 +39,7 @@ Result<Object> parse_object(const JsonObject& json) {
         object.hostname = text_in(*spec, "hostname");
     }
     if (const Json* subsets = json.if_contains("subsets")) object.subsets = *subsets;
+    object.has_data = json.contains("data") || json.contains("binaryData");
     if (object.version == 0) return std::unexpected(not_understood("an object without a version"));
     return object;
 }

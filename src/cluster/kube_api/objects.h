@@ -29,6 +29,7 @@ struct Object {
     Json subsets;  // of Endpoints
     std::string name_space;
     std::int64_t generation = 0;
+    bool has_data = false;  // of a ConfigMap
 
     const std::string* annotation(const std::string& key) const {
         const auto found = annotations.find(key);

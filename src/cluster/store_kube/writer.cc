@@ -165,6 +165,12 @@ asio::awaitable<Result<CachedObjectPtr>> Writer::change(Kind kind, std::string o
         if (const auto other = base ? layout_.other_cluster(base->object.labels) : std::nullopt)
             co_return fail(ErrorCode::invalid, fmt::format("{} \"{}\" belongs to cluster \"{}\"",
                                                            collection(kind), object, *other));
+        // The label would expose it to whoever deletes the cluster's state.
+        if (base && base->object.has_data && !layout_.belongs(base->object.labels))
+            co_return fail(ErrorCode::invalid,
+                           fmt::format("{} \"{}\" has data of another application; rename it, or choose "
+                                       "another name for the cluster",
+                                       collection(kind), object));
         if (lost) {
             const Outcome outcome = outcome_of(write, lost->version, lost->write, base.get());
             if (outcome == Outcome::done) co_return base;

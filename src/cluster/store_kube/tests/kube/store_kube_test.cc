@@ -162,6 +162,16 @@ TEST_F(KubeStoreTest, AMemberDoesNotSpeakForThePodThatReplacedItsOwn) {
     EXPECT_EQ(label("m1", "role"), "");
 }
 
+TEST_F(KubeStoreTest, AnApplicationsConfigMapIsNotTakenForARecord) {
+    ASSERT_TRUE(server_.request(loop_, "POST", fmt::format("/api/v1/namespaces/{}/configmaps", name_space_),
+                                R"({"metadata": {"name": "c1-config"}, "data": {"mode": "fast"}})"));
+    const auto one = open({}, "m1");
+    const auto written = call_.put(*one, "config", "{}");
+    ASSERT_FALSE(written);
+    EXPECT_EQ(written.error().code, ErrorCode::invalid) << written.error().message;
+    EXPECT_EQ(annotation("configmaps", "c1-config", "config"), "");
+}
+
 TEST_F(KubeStoreTest, ADeadPrimarysLabelGoesWithItsLease) {
     for (const char* pod : {"m1", "m2"}) server_.new_pod(loop_, name_space_, pod, "c1");
     auto one = open({}, "m1");
