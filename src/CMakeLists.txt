@@ -79,8 +79,8 @@ pgherd_module(NAME steward/checks DEPS lib/json lib/eventloop postgres/sql postg
   steward/policy steward/core)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/gateway steward/duties steward/upgrade steward/checks)
-pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process postgres/sql
-  THIRD_PARTY crypt)
+pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/spec
+  postgres/sql THIRD_PARTY crypt)
 
 pgherd_wing(gateway USES lib cluster postgres)
 pgherd_module(NAME gateway/protocol PURE)

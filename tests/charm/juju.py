@@ -14,7 +14,8 @@ from herdtest.waiting import NOT_YET
 HERE = os.path.dirname(os.path.abspath(__file__))
 DISPATCH = os.environ.get("PGHERD_DISPATCH", os.path.join(HERE, "..", "..", "build", "charm", "dispatch"))
 TOOLS = ("is-leader", "config-get", "goal-state", "relation-ids", "relation-list", "relation-get", "relation-set", "secret-add", "secret-set",
-         "secret-get", "secret-info-get", "secret-grant", "status-set", "application-version-set", "juju-log", "action-get", "action-set",
+         "secret-get", "secret-info-get", "secret-grant", "secret-ids", "secret-remove",
+         "status-set", "application-version-set", "juju-log", "action-get", "action-set",
          "action-fail", "action-log", "open-port", "close-port", "relation-model-get", "state-get", "state-set")
 MODEL, OTHER_MODEL = "0b54a7b2-6d0c-4a3f-8c53-0d8a0f1f0b1a", "7c1d9e40-2f6b-4d58-9a17-5e3b8c6f2d94"
 

@@ -62,6 +62,33 @@ def test_an_application_may_choose_its_name_and_password(charm):
     charm.until("the user to be gone", lambda: "password authentication failed" in charm.psql(login["uris"], "select 1").stderr)
 
 
+def test_secrets_go_with_their_relation_and_a_suspended_one_gets_new_ones(charm):
+    def labels():
+        return [secret["label"] for secret in charm.juju.state["secrets"].values() if secret["label"].startswith("database.31.")]
+
+    def works():
+        address = charm.juju.data("database:31").get("secret-user", "")
+        secret = charm.juju.state["secrets"].get(address.split("/")[-1])
+        return secret and charm.psql(secret["content"]["uris"], "select 1").stdout.strip() == "1"
+
+    charm.juju.relate("database:31", "journal", {"database": "journal"})
+    charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:31")
+    charm.until("a login", works)
+    address, relations = charm.juju.data("database:31")["secret-user"], charm.juju.state["relations"]
+    charm.hook("pgherd/0", "secret-remove", JUJU_SECRET_ID=address, JUJU_SECRET_REVISION="1")
+    assert charm.juju.secret(address)["removed_revisions"] == ["1"]
+
+    others = len(charm.juju.state["secrets"]) - len(labels())
+    charm.juju.unrelate("database:31")
+    charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:31")
+    assert (labels(), len(charm.juju.state["secrets"])) == ([], others)
+    charm.juju.change(relations=relations)
+    charm.hook("pgherd/0", "database-relation-joined", JUJU_RELATION_ID="database:31")
+    charm.until("a new login", works)
+    charm.juju.unrelate("database:31")
+    charm.hook("pgherd/0", "database-relation-broken", JUJU_RELATION_ID="database:31")
+
+
 def as_operator(charm, statement):
     password = charm.juju.action("pgherd/0", "get-password")[0]["password"]
     done = charm.psql(f"postgresql://operator:{quote(password, safe='')}@x:5432/postgres", statement)
@@ -320,6 +347,26 @@ def test_a_backup_brings_back_what_was_there(charm):
     backup = listed.splitlines()[-1].split(" ")[0]
     assert charm.juju.action("pgherd/0", "restore", **{"backup-id": backup}) == ({"restore-status": "restore started"}, None)
     charm.until("the table to be back", lambda: charm.psql(uri, "select n from t").stdout.strip() == "1")
+
+
+def test_a_secret_describes_a_repository_and_a_mistake_in_it_stops_no_backup(charm):
+    def use(content):
+        charm.juju.change(config={**charm.juju.state["config"], "backup-repository": charm.juju.put_secret("repository", content)})
+        charm.hook("pgherd/0", "config-changed")
+
+    def backs_up_to(path):
+        charm.until("a backup", lambda: charm.juju.action("pgherd/0", "create-backup")[1] is None)
+        return f"Backups base path: {path}/backup/" in charm.juju.action("pgherd/0", "list-backups")[0]["backups"]
+
+    server = charm.juju.data("s3-parameters:6", "s3-integrator")
+    content = {"bucket": "backups", "endpoint": server["endpoint"], "path": "/own", "key-file": "backup", "host-style": "false",
+               "secret-file": "the-right-secret", "ca-file": json.loads(server["tls-ca-chain"])[0], "keep": "30d"}
+    use(content)
+    assert backs_up_to("/own")
+    use({**content, "buckt": "other"})
+    assert charm.juju.status("pgherd/0")[0] == "blocked" and 'did you mean "bucket"' in charm.juju.status("pgherd/0")[1]
+    assert backs_up_to("/own")
+    use(content)
 
 
 def test_the_check_before_a_refresh_fails_while_a_backup_is_made(charm):

@@ -52,6 +52,13 @@ class BackedUpHerd(RestoredHerd):
     def duty(self, name="backup"):
         return json.loads(self.get("steward"))[name]
 
+    def wait_report(self, duty, words):
+        try:
+            wait_for(f'"{words}" from the steward', lambda: words in self.duty(duty)["text"], 90)
+        except AssertionError:
+            print(self.get("steward"))
+            raise
+
     def window(self):
         """The first and the last moment that the steward calls restorable, in seconds."""
         window = self.duty()["window"]

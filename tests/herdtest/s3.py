@@ -9,12 +9,14 @@ import urllib.request
 
 from . import conda, processes
 from .cluster import free_ports
+from .servers import certify
 from .waiting import wait_for
 
 VERSION = "2025.01.20.14.49.07"
 # It neither looks for updates nor reports to its makers, and takes the memory of a test instead of a server's.
 SETTINGS = {"MINIO_ROOT_USER": "backup", "MINIO_ROOT_PASSWORD": "the-right-secret", "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
-            "MINIO_BROWSER": "off", "MINIO_CI_CD": "on", "MINIO_PROMETHEUS_AUTH_TYPE": "public"}
+            "MINIO_BROWSER": "off", "MINIO_CI_CD": "on", "MINIO_PROMETHEUS_AUTH_TYPE": "public",
+            "MINIO_KMS_SECRET_KEY": "backups-key:" + "A" * 43 + "="}
 
 
 def program():
@@ -26,14 +28,15 @@ class S3Server:
 
     It listens at `host`, which `inside` may take to another network: a function from a command to one that runs it there."""
 
-    def __init__(self, folder, host="localhost", inside=list):
+    def __init__(self, folder, host="localhost", inside=list, tls=True):
         self.folder, self.port, self.process = folder, free_ports(1)[0], None
-        self.host, self.inside = host, inside
+        self.host, self.inside, self.tls = host, inside, tls
         self.data = os.path.join(folder, "data")
         os.makedirs(os.path.join(self.data, "backups"))
         os.makedirs(self.path("tls"))
         self.ca_file = self.path("ca.crt")
-        self._certify()
+        if tls:
+            certify(self.ca_file, self.path("tls/public.crt"), self.path("tls/private.key"), host)
         self.use_secret("the-right-secret")
         self.write("key", "backup")
 
@@ -51,17 +54,16 @@ class S3Server:
 
     def repository(self):
         """A repository for the section `backup` of a cluster's document."""
-        return {"bucket": "backups", "endpoint": f"{self.host}:{self.port}", "region": "us-east-1", "ca_file": self.ca_file,
+        server = {"endpoint": f"{self.host}:{self.port}", "ca_file": self.ca_file} if self.tls else {"endpoint": self.url()}
+        return {"bucket": "backups", **server, "region": "us-east-1",
                 "key_file": self.path("key"), "secret_file": self.path("secret")}
 
-    def _certify(self):
-        key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"]
-        authority = ["-x509", *key, "-keyout", self.path("ca.key"), "-out", self.ca_file, "-subj", "/CN=test authority"]
-        server = ["-x509", "-CA", self.ca_file, "-CAkey", self.path("ca.key"), *key, "-keyout", self.path("tls/private.key"),
-                  "-out", self.path("tls/public.crt"), "-subj", f"/CN={self.host}", "-addext", f"subjectAltName=DNS:{self.host}",
-                  "-addext", "basicConstraints=critical,CA:FALSE"]
-        for words in (authority, server):
-            subprocess.run(["openssl", "req", *words], check=True, capture_output=True)
+    def url(self):
+        return f"http{'s' * self.tls}://{self.host}:{self.port}"
+
+    def curl(self, path, *options):
+        return subprocess.run(self.inside(["curl", "--silent", "--noproxy", "*", *options, self.url() + path]),
+                              capture_output=True, text=True, timeout=10, check=False).stdout
 
     def start(self):
         with open(self.path("log"), "ab") as log:
@@ -77,6 +79,8 @@ class S3Server:
             with open(self.path("log")) as log:
                 raise AssertionError(f"the S3 server has ended:\n{log.read()}")
         # It listens before it can store anything.
+        if not self.tls:
+            return self.curl("/minio/health/cluster", "--write-out", "%{http_code}") == "200"
         ask = self.inside(["openssl", "s_client", "-quiet", "-connect", f"{self.host}:{self.port}", "-CAfile", self.ca_file])
         answer = subprocess.run(ask, input=b"GET /minio/health/cluster HTTP/1.0\r\n\r\n", capture_output=True, timeout=10).stdout
         return answer.startswith(b"HTTP/1.0 200")

@@ -26,6 +26,7 @@ struct UsualHint {
 constexpr auto kUsualHints = std::to_array<UsualHint>({
     {"accounts", "Correct the configured databases and users, or the object named in the message."},
     {"backup", "Check that the repository is reachable and writable, and then run `pgherd ctl backup`."},
+    {"access", "Check `pg_hba` and `ldap` in the cluster spec."},
     {"certificates", "Check the certificate files and the `tls` section of the cluster spec."},
     {"collations", "Rebuild the affected indexes with the script written by the primary's steward."},
     {"configuration", "Correct the `pgherd` section with `pgherd ctl edit-config`."},

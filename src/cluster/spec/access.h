@@ -22,6 +22,9 @@ Restrictions restrictions(const JsonObject& config, const std::vector<std::strin
 // alone, so they may stand before any other line. The lookup user of pgbouncer_charm.h gets a line, too.
 std::vector<std::string> access_lines(const JsonObject& config, const std::vector<std::string>& except);
 
+// May look up passwords for PgBouncer, and do nothing else. The logins of the poolers are its members.
+inline constexpr const char* kPoolerRole = "pgherd_pooler";
+
 // Whether clients get TLS where the server has a certificate, and must use it.
 struct Encryption {
     bool offered = true;

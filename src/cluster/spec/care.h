@@ -7,10 +7,12 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cluster/spec/repository.h"
 #include "lib/base/time.h"
 
 namespace pgherd {
@@ -19,12 +21,17 @@ struct DatabaseWish {
     std::string owner;  // empty = the superuser, or whoever owns it already
     std::vector<std::string> extensions;
     bool absent = false;
+    // These take effect when the database is created. Empty = as in template1.
+    std::string encoding = {};
+    std::string locale = {};
+    std::string icu_locale = {};
+    std::vector<std::string> init_sql = {};
     bool operator==(const DatabaseWish&) const = default;
 };
 
 // What a user may be allowed on the whole server.
-inline constexpr std::array<std::string_view, 4> kRights{"superuser", "createdb", "createrole",
-                                                         "replication"};
+inline constexpr std::array<std::string_view, 5> kRights{"superuser", "createdb", "createrole", "replication",
+                                                         "bypassrls"};
 
 struct UserWish {
     std::string password;       // as PostgreSQL stores it (SCRAM-SHA-256$…); empty = it is left as it is
@@ -37,6 +44,8 @@ struct UserWish {
     int connections = -1;             // at the same time; -1 = no limit
     bool adopt = true;                // also a role of this name that somebody else has made
     bool absent = false;
+    bool login = true;
+    std::optional<bool> inherit = {};  // none = it is left as it is
     bool operator==(const UserWish&) const = default;
 };
 
@@ -73,30 +82,33 @@ struct TlsWish {
     bool operator==(const TlsWish&) const = default;
 };
 
+struct LdapWish {
+    std::string bind_password_file;
+    std::string ca_file;  // empty = the CAs that the system trusts
+    bool operator==(const LdapWish&) const = default;
+};
+
+struct QueryWish {
+    std::string sql;
+    std::string database = "postgres";
+    std::vector<std::string> labels;    // columns
+    std::vector<std::string> counters;  // columns; all others are gauges
+    std::string help;
+    bool primary_only = false;
+    bool operator==(const QueryWish&) const = default;
+};
+
 struct MonitoringWish {
     bool enabled = false;
     bool tls = false;      // the exporters serve nobody without TLS
     std::string password;  // that they ask for, as bcrypt stores it; empty = none
+    std::map<std::string, QueryWish> queries = {};
     bool operator==(const MonitoringWish&) const = default;
 };
 
 struct DiskWish {
     std::int64_t reserve = 64 * 1024 * 1024;  // bytes of the file that is given back when the disk is full
     bool operator==(const DiskWish&) const = default;
-};
-
-// Where backups go: a directory, or a bucket of an S3 server if there is one.
-struct RepositoryWish {
-    std::string path = "/pgherd";  // in the bucket; or the directory
-    std::string bucket;
-    std::string endpoint;  // "s3.eu-central-1.amazonaws.com", or host:port
-    std::string region = "us-east-1";
-    bool host_style = false;      // the bucket's name is a part of the host's
-    std::string ca_file;          // empty = the authorities that the system trusts
-    std::string key_file;         // the first line is the access key's name …
-    std::string secret_file;      // … and the first line here the key
-    std::string passphrase_file;  // backups are encrypted with its first line; empty = they are not
-    bool operator==(const RepositoryWish&) const = default;
 };
 
 // Where a new cluster has its first data from.
@@ -141,6 +153,8 @@ struct Care {
     MonitoringWish monitoring;
     DiskWish disk;
     BackupWish backup;
+    std::vector<std::string> pg_hba = {};  // see client_rules.h
+    LdapWish ldap = {};
     bool operator==(const Care&) const = default;
 };
 

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct ClusterDocument {
     int postgres = 0;  // major version; 0 = the newest that is installed
     int members = 3;
     SynchronousMode synchronous = SynchronousMode::quorum;
+    int synchronous_standbys = 0;            // 0 = it is left as it is
+    std::optional<bool> synchronous_strict;  // none = it is left as it is
     std::map<std::string, std::string> parameters;
     Care care;
     bool names_backup = false;  // there is a section for backups
@@ -51,7 +54,7 @@ Result<Care> read_care(const JsonObject& config);
 Status check_new_care(const JsonObject& config, const JsonObject& before = {});
 
 // How the configuration of a running cluster should be, given how it is: the document's keys are replaced,
-// what it has no keys for (`ttl`, `pause`, `pg_hba`, …) stays. Users must have their passwords in the form of
+// what it has no keys for (`ttl`, `pause`, `slots`, …) stays. Users must have their passwords in the form of
 // the record; one without a password keeps what the record has.
 JsonObject apply_document(const ClusterDocument& document, const JsonObject& config);
 

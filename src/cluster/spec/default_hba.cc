@@ -15,6 +15,7 @@ std::vector<std::string> default_hba(const HbaSpec& spec) {
         fmt::format("local replication {} scram-sha-256", spec.replication_user),
         fmt::format("host replication {} all scram-sha-256", spec.replication_user)};
     lines.insert(lines.end(), spec.access.begin(), spec.access.end());
+    lines.insert(lines.end(), spec.rules.begin(), spec.rules.end());
     lines.emplace_back("local all all scram-sha-256");
     lines.push_back(fmt::format("host all all all {}", spec.client_method));
     return lines;

@@ -16,6 +16,7 @@ struct HbaSpec {
     std::string replication_user;
     bool superuser_by_peer = true;    // on the socket; otherwise it needs its password
     std::vector<std::string> access;  // lines for single users (access.h); they precede those for everybody
+    std::vector<std::string> rules = {};          // the cluster spec's (client_rules.h); they follow those
     std::string client_method = "scram-sha-256";  // of everybody else over TCP
 };
 

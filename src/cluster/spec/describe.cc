@@ -17,6 +17,9 @@ JsonObject kind_of(const std::string&) {
 JsonObject kind_of(bool) {
     return {{"type", "boolean"}};
 }
+JsonObject kind_of(std::optional<bool>) {
+    return kind_of(true);
+}
 JsonObject kind_of(Duration) {
     return {{"type", {"string", "number"}}, {"pattern", "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"}};
 }
@@ -50,7 +53,7 @@ std::string plain(std::string_view text) {
 
 bool is_empty(const Json& json) {
     const std::string text = to_text(json);
-    return text == "\"\"" || text == "[]" || text == "{}";
+    return text == "\"\"" || text == "[]" || text == "{}" || json.is_null();
 }
 
 template <class Value>

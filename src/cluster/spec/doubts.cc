@@ -1,7 +1,11 @@
 #include "cluster/spec/doubts.h"
 
+#include <algorithm>
+#include <array>
+
 #include <fmt/format.h>
 
+#include "cluster/spec/client_rules.h"
 #include "cluster/spec/cron.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
@@ -51,6 +55,75 @@ void doubt_backup(ClusterDocument& document) {
                                 "at most one 16MB WAL segment can be queued, and the rest are discarded");
 }
 
+// Their parameters are accepted without the library, and then do nothing.
+constexpr auto kPreloaded = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"auto_explain", "auto_explain"},
+    {"citus", "citus"},
+    {"cron", "pg_cron"},
+    {"pg_failover_slots", "pg_failover_slots"},
+    {"pg_partman_bgw", "pg_partman_bgw"},
+    {"pg_prewarm", "pg_prewarm"},
+    {"pg_qualstats", "pg_qualstats"},
+    {"pg_stat_kcache", "pg_stat_kcache"},
+    {"pg_stat_monitor", "pg_stat_monitor"},
+    {"pg_stat_statements", "pg_stat_statements"},
+    {"pg_wait_sampling", "pg_wait_sampling"},
+    {"pgaudit", "pgaudit"},
+    {"timescaledb", "timescaledb"},
+    {"vchordrq", "vchord"},
+});
+
+void doubt_libraries(ClusterDocument& document) {
+    std::string loaded;
+    for (const auto& [name, value] : document.parameters)
+        if (to_lower(name).ends_with("_preload_libraries")) loaded += value + ",";
+    for (const auto& [prefix, library] : kPreloaded) {
+        const auto first = std::ranges::find_if(document.parameters, [&](const auto& parameter) {
+            return to_lower(parameter.first).starts_with(fmt::format("{}.", prefix));
+        });
+        if (first != document.parameters.end() && !loaded.contains(library))
+            document.doubts.emplace(
+                "parameters." + first->first,
+                fmt::format("has no effect unless shared_preload_libraries includes {}", library));
+    }
+}
+
+void doubt_client_rules(ClusterDocument& document) {
+    const Care& care = document.care;
+    const auto doubt = [&](std::size_t at, std::string_view what) {
+        document.doubts.emplace("pg_hba", fmt::format("rule {}: {}", at + 1, what));
+    };
+    std::vector<ClientRule> rules;
+    for (const std::string& line : care.pg_hba) rules.push_back(*parse_client_rule(line));
+    for (std::size_t at = 0; at < rules.size(); ++at) {
+        const ClientRule& rule = rules[at];
+        if (std::ranges::count(rule.users, "postgres") + std::ranges::count(rule.users, "replicator") > 0)
+            doubt(
+                at,
+                "the agents' own accounts are always admitted with their passwords, whatever the rules say");
+        const bool ends_with_reject = rules.back().method == "reject";
+        if (rule.type == "hostssl" && !rule.admits_with_password() && !care.tls.required && !ends_with_reject)
+            doubt(at,
+                  "clients without TLS skip this rule and log in with a password; end the rules with reject, "
+                  "or set tls.required");
+        if (rule.needs_certificate() && !document.parameters.contains("ssl_ca_file"))
+            doubt(at, "client certificates require the parameter ssl_ca_file");
+        if (rule.method == "ldap" && rule.type != "hostssl" && !care.tls.required)
+            doubt(at, "clients send their LDAP password in clear text; use hostssl");
+    }
+    if (!care.pooler.enabled) return;
+    for (const std::size_t at : rules_widened_for_pgbouncer(rules))
+        doubt(at,
+              "PgBouncer cannot evaluate groups, patterns or host names, so it takes them for `all` and "
+              "rejects these clients");
+}
+
+void doubt_synchronous(ClusterDocument& document) {
+    if (document.synchronous_strict == true && document.members == 2)
+        document.doubts.emplace("synchronous_strict",
+                                "with two members, commits wait whenever one is restarted or down");
+}
+
 }  // namespace
 
 void add_doubts(ClusterDocument& document, const Section& top) {
@@ -61,6 +134,9 @@ void add_doubts(ClusterDocument& document, const Section& top) {
                             document.care.users, "user");
     doubt_users(document, top.section("users"));
     doubt_backup(document);
+    doubt_libraries(document);
+    doubt_client_rules(document);
+    doubt_synchronous(document);
 }
 
 }  // namespace pgherd::cluster_document

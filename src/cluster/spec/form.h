@@ -48,9 +48,34 @@ inline constexpr std::array<std::pair<std::string_view, SynchronousMode>, 3> kSy
 inline constexpr std::array<std::pair<std::string_view, FailoverPolicy>, 2> kFailoverPolicies{
     {{"lease", FailoverPolicy::lease}, {"quorum", FailoverPolicy::quorum}}};
 
+inline constexpr std::array<std::pair<std::string_view, RepositoryType>, 6> kRepositoryTypes{
+    {{"auto", RepositoryType::automatic},
+     {"directory", RepositoryType::directory},
+     {"s3", RepositoryType::s3},
+     {"azure", RepositoryType::azure},
+     {"gcs", RepositoryType::gcs},
+     {"sftp", RepositoryType::sftp}}};
+inline constexpr std::array<std::pair<std::string_view, RepositoryLogin>, 5> kRepositoryLogins{
+    {{"key", RepositoryLogin::key},
+     {"sas", RepositoryLogin::sas},
+     {"instance", RepositoryLogin::instance},
+     {"web_identity", RepositoryLogin::web_identity},
+     {"pod_identity", RepositoryLogin::pod_identity}}};
+
 void form(auto& show, DatabaseWish& database) {
     show("owner", database.owner, "The owner of the database. If omitted, the superuser owns it.");
     show("extensions", database.extensions, "Extensions to create in it, such as `pg_trgm`.");
+    show("encoding", database.encoding,
+         "The encoding of a new database. If omitted, it is the cluster's, usually `UTF8`.");
+    show("locale", database.locale,
+         "The locale of a new database, such as `C` or `en_US.UTF-8`. If omitted, it is the cluster's, "
+         "usually `C.UTF-8`.");
+    show("icu_locale", database.icu_locale,
+         "An ICU locale for the default collation of a new database, such as `de-DE`. Requires PostgreSQL 15 "
+         "or later.");
+    show("init_sql", database.init_sql,
+         "SQL that the superuser runs once, in one transaction, after the database and its extensions are "
+         "created.");
     show("absent", database.absent, "If `true`, the database is dropped with all its data.");
 }
 
@@ -61,7 +86,11 @@ void form(auto& show, UserWish& user) {
     show("writes", user.writes, "Databases in which the user can read and modify all tables.");
     show("roles", user.roles, "Additional roles to grant to the user, such as `pg_monitor`.");
     show("rights", user.rights,
-         "Role attributes of the user: `superuser`, `createdb`, `createrole`, `replication`.");
+         "Role attributes of the user: `superuser`, `createdb`, `createrole`, `replication`, `bypassrls`.");
+    show("login", user.login, "If `false`, the role cannot log in, and serves as a group.");
+    show("inherit", user.inherit,
+         "Whether the user has the privileges of its `roles` without `SET ROLE`. If omitted, the attribute "
+         "is not changed.");
     show("from", user.from,
          "Networks, addresses or host names from which the user can connect, such as `10.0.0.0/8`. If "
          "omitted, all are allowed.");
@@ -118,12 +147,29 @@ void form(auto& show, TlsWish& tls) {
          "The validity period of the CA certificate. It is renewed after two thirds of it.");
 }
 
+void form(auto& show, LdapWish& ldap) {
+    show("bind_password_file", ldap.bind_password_file,
+         "A file whose first line is the password for each rule with `ldapbinddn`.");
+    show("ca_file", ldap.ca_file, "A file with the CA certificates that verify the LDAP server.");
+}
+
+void form(auto& show, QueryWish& query) {
+    show("sql", query.sql,
+         "One read-only query. Each numeric column becomes the metric `pg_query_NAME_COLUMN`.");
+    show("database", query.database, "The database in which it runs, as the role `pgherd_monitor`.");
+    show("labels", query.labels, "Columns that are labels instead of metrics.");
+    show("counters", query.counters, "Columns that are counters. The other metrics are gauges.");
+    show("help", query.help, "The help text of its metrics.");
+    show("primary_only", query.primary_only, "If `true`, the query does not run on standbys.");
+}
+
 void form(auto& show, MonitoringWish& monitoring) {
     show("enabled", monitoring.enabled, "Runs Prometheus exporters on each member.");
     show("tls", monitoring.tls, "The exporters accept only HTTPS, and use the members' certificates.");
     show("password", monitoring.password,
          "The bcrypt hash, from `htpasswd -nB`, of a password that the exporters require for the user "
          "`prometheus`.");
+    show("queries", monitoring.queries, "Your own queries, by name. They run at each scrape.");
 }
 
 void form(auto& show, DiskWish& disk) {
@@ -133,15 +179,34 @@ void form(auto& show, DiskWish& disk) {
 }
 
 void form(auto& show, RepositoryWish& repository) {
+    show("type", Choice{repository.type, kRepositoryTypes},
+         "`directory`, `s3`, `azure`, `gcs` or `sftp`; `auto` means `s3` if there is a `bucket`, and "
+         "otherwise `directory`.");
     show("path", repository.path, "A directory, or the path within the bucket.");
-    show("bucket", repository.bucket, "The S3 bucket. If omitted, `path` is a directory.");
-    show("endpoint", repository.endpoint, "The S3 endpoint, such as `s3.eu-central-1.amazonaws.com`.");
-    show("region", repository.region, "The bucket's region.");
+    show("bucket", repository.bucket, "The bucket, or the Azure container.");
+    show("endpoint", repository.endpoint,
+         "The server, such as `s3.eu-central-1.amazonaws.com` or `http://minio:9000`. Optional for Azure and "
+         "GCS.");
+    show("region", repository.region, "The S3 bucket's region.");
     show("host_style", repository.host_style,
          "The bucket is addressed as `BUCKET.ENDPOINT` instead of `ENDPOINT/BUCKET`.");
-    show("ca_file", repository.ca_file, "A file with the CA certificates that verify the S3 server.");
-    show("key_file", repository.key_file, "A file whose first line is the access key ID.");
-    show("secret_file", repository.secret_file, "A file whose first line is the secret access key.");
+    show("account", repository.account, "The Azure storage account, or the SFTP user.");
+    show("credentials", Choice{repository.credentials, kRepositoryLogins},
+         "`key`, `sas` (Azure), `instance` (the machine's cloud identity), `web_identity` or `pod_identity` "
+         "(both for EKS).");
+    show("key_file", repository.key_file, "A file whose first line is the S3 access key ID.");
+    show("secret_file", repository.secret_file,
+         "A file with the S3 secret access key, the Azure account key or SAS, the GCS service account key, "
+         "or the SFTP private key.");
+    show("sts_endpoint", repository.sts_endpoint,
+         "The STS server for `web_identity`, if not `sts.amazonaws.com`.");
+    show("ca_file", repository.ca_file, "A file with the CA certificates that verify the server.");
+    show("known_hosts_file", repository.known_hosts_file,
+         "A file with the SFTP server's host keys, as in `known_hosts`.");
+    show("kms_key", repository.kms_key, "The ID of a KMS key with which S3 encrypts the objects (SSE-KMS).");
+    show("customer_key_file", repository.customer_key_file,
+         "A file with 32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of it "
+         "elsewhere.");
     show("passphrase_file", repository.passphrase_file,
          "A file whose first line is the passphrase that encrypts the backups. Keep a copy of it elsewhere.");
 }
@@ -193,6 +258,10 @@ void form(auto& show, BackupWish& backup) {
 void form(auto& show, Care& care) {
     show("databases", care.databases, "Databases, by name.");
     show("users", care.users, "Login roles, by name.");
+    show("pg_hba", care.pg_hba,
+         "Rules for `pg_hba.conf`. They follow those for pgherd's own accounts and for `from`, and precede "
+         "the rule that admits everybody with a password.");
+    show("ldap", care.ldap, "Files for the rules with the method `ldap`.");
     show("gateway", care.gateway, "The gateway, which moves whole sessions when the primary changes.");
     show("pooler", care.pooler, "PgBouncer, for transaction pooling.");
     show("tls", care.tls, "TLS encryption of connections.");
@@ -219,6 +288,13 @@ void form(auto& show, ClusterDocument& document) {
     show("synchronous", Choice{document.synchronous, kSynchronousModes},
          "Whether a commit waits for a standby to confirm it: `off`, `on` (one designated standby) or "
          "`quorum` (whichever replies first).");
+    show("synchronous_standbys", document.synchronous_standbys,
+         "The number of standbys that confirm each commit; 0 keeps the cluster's setting, which is 1 at "
+         "first.",
+         Range{0, 8});
+    show("synchronous_strict", document.synchronous_strict,
+         "If `true`, commits wait while no standby can confirm them. If omitted, the cluster keeps its "
+         "setting, which is `false` at first.");
     show("parameters", document.parameters, "PostgreSQL configuration parameters, as in `postgresql.conf`.");
     form(show, document.care);
 }

@@ -25,11 +25,11 @@ class ValueCheck {
     void operator()(std::string_view, const auto&, std::string_view, Range = {}) const {}
     void operator()(std::string_view key, std::string& text, std::string_view) const {
         // Passwords have checks that do not quote them, and a schedule is parsed and written nowhere.
-        if (key != "password" && std::ranges::count(kSchedules, key) == 0)
-            check_one_line(section_, key, text);
+        if (key != "password" && std::ranges::count(kSchedules, key) == 0) check_text(key, text);
     }
     void operator()(std::string_view key, std::vector<std::string>& list, std::string_view) const {
-        for (const std::string& text : list) check_one_line(section_, key, text);
+        if (key == "pg_hba") return;  // has checks that do not quote it
+        for (const std::string& text : list) check_text(key, text);
     }
     void operator()(std::string_view key, Duration& duration, std::string_view) const {
         if (duration < Duration::zero()) section_.mistake(key, "a duration cannot be negative");
@@ -57,6 +57,13 @@ class ValueCheck {
     }
 
   private:
+    void check_text(std::string_view key, const std::string& text) const {
+        if (!key.ends_with("sql"))
+            check_one_line(section_, key, text);
+        else if (text.contains('\0'))
+            section_.mistake(key, "SQL must not contain a null character");
+    }
+
     Section section_;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/access.h"
+#include "cluster/spec/client_rules.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/section.h"
@@ -50,6 +51,10 @@ bool yield_to_users_certificate(AgentConfig& member, const DynamicConfig& dynami
 std::map<std::string, std::string> overruled_by_platform(const AgentConfig& member,
                                                          const DynamicConfig& dynamic) {
     std::map<std::string, std::string> overruled;
+    if (!(dynamic.pg_hba.empty() && member.postgres.pg_hba.empty()) &&
+        !client_rules(dynamic.document).empty())
+        overruled["pg_hba"] =
+            "postgresql.pg_hba replaces the whole file, including the spec's rules; keep only one of them";
     if (!object_or_empty(member.document, "steward").contains("supervisor_socket")) return overruled;
     const auto& local = member.postgres.parameters;
     const auto in_data_dir = [&](const std::string& file) {

@@ -5,10 +5,12 @@
 #include <fmt/ranges.h>
 
 #include "cluster/spec/access.h"
+#include "cluster/spec/client_rules.h"
 #include "cluster/spec/cron.h"
 #include "cluster/spec/doubts.h"
 #include "cluster/spec/form.h"
 #include "cluster/spec/former_users.h"
+#include "cluster/spec/metric_queries.h"
 #include "cluster/spec/new_input.h"
 #include "cluster/spec/pooler_settings.h"
 #include "cluster/spec/quantities.h"
@@ -34,6 +36,10 @@ class Reader {
     void operator()(std::string_view key, bool& field, std::string_view) {
         expect_value(key);
         section_.read(key, field);
+    }
+    void operator()(std::string_view key, std::optional<bool>& field, std::string_view) {
+        expect_value(key);
+        if (section_.has(key)) section_.read(key, field.emplace());
     }
     void operator()(std::string_view key, std::string& field, std::string_view) {
         section_.read(key, field);
@@ -160,14 +166,17 @@ class Reader {
     }
 
     void refuse_others() const {
+        bool listed = false;
         for (const auto& [key, value] : section_.object()) {
             if (std::ranges::find(known_, std::string_view(key)) != known_.end()) continue;
             if (written_ && section_.path_of(key).starts_with("x-"))
                 continue;  // at the top, it holds anchors
-            const std::string_view near = nearest_word(key, known_);
-            section_.mistake(key, near.empty() ? fmt::format("unrecognized key; valid keys are {}",
-                                                             fmt::join(known_, ", "))
-                                               : fmt::format("unrecognized key; did you mean \"{}\"?", near));
+            std::string hint;
+            if (const std::string_view near = nearest_word(key, known_); !near.empty())
+                hint = fmt::format("; did you mean \"{}\"?", near);
+            else if (!std::exchange(listed, true))
+                hint = fmt::format("; valid keys are {}", fmt::join(known_, ", "));
+            section_.mistake(key, "unrecognized key" + hint);
         }
     }
 
@@ -186,6 +195,10 @@ void check_databases(const Care& care, const Section& section) {
     for (const auto& [name, database] : care.databases) {
         if (name == "pgbouncer" || name == "template0" || name == "template1")
             section.mistake(name, "this name is reserved by PostgreSQL or PgBouncer");
+        if (name == "postgres" && !database.init_sql.empty())
+            section.mistake(
+                name + ".init_sql",
+                "this database always exists, so the SQL would never run; move it to another database");
         if (is_absent(care.users, database.owner))
             section.mistake(
                 name + ".owner",
@@ -212,6 +225,10 @@ void check_users(const Care& care, const Section& section) {
             section.mistake(
                 name + ".password",
                 "expected a SCRAM hash (SCRAM-SHA-256$…); for a clear-text password, use password_file");
+        if (user.inherit == false && !(user.reads.empty() && user.writes.empty()))
+            section.mistake(
+                name + ".inherit",
+                "cannot be false together with `reads` or `writes`, whose privileges are inherited");
         if (!user.password.empty() && !user.password_file.empty())
             section.mistake(name + ".password_file", "cannot be used together with \"password\"");
         for (const auto& [key, databases] : {std::pair{".reads", &user.reads}, {".writes", &user.writes}})
@@ -222,22 +239,13 @@ void check_users(const Care& care, const Section& section) {
     }
 }
 
-void check_repositories(const BackupWish& backup, const Section& section) {
-    for (const auto& [name, repository] : backup.repositories) {
-        const auto missing = [&](const char* key, const std::string& value, std::string_view what) {
-            if (value.empty()) section.mistake(name + "." + key, what);
-        };
-        if (!repository.path.starts_with('/'))
-            section.mistake(name + ".path", "expected a path that begins with \"/\"");
-        if (repository.bucket.empty()) continue;
-        missing("endpoint", repository.endpoint, "a bucket requires an S3 endpoint");
-        missing("key_file", repository.key_file, "a bucket requires a file with the access key ID");
-        missing("secret_file", repository.secret_file, "a bucket requires a file with the secret access key");
-    }
-}
-
 void check_backup(const BackupWish& backup, const Section& section) {
-    check_repositories(backup, section.section("repositories"));
+    for (const auto& [name, repository] : backup.repositories)
+        check_repository(repository, section.section("repositories").section(name));
+    // Earlier releases have stored an origin unchecked. They knew neither of these keys.
+    if (const RepositoryWish& origin = backup.origin.repository;
+        origin.type != RepositoryType::automatic || origin.credentials != RepositoryLogin::key)
+        check_repository(origin, section.section("origin").section("repository"));
     for (const auto& [key, line] : {std::pair{"full", &backup.full},
                                     {"differential", &backup.differential},
                                     {"incremental", &backup.incremental},
@@ -252,6 +260,8 @@ void check_care(const Care& care, const Section& section) {
     check_databases(care, section.section("databases"));
     check_users(care, section.section("users"));
     check_backup(care.backup, section.section("backup"));
+    check_client_rules(care, section);
+    check_metric_queries(care.monitoring.queries, section);
     if (const std::string& password = care.monitoring.password;
         !password.empty() && !password.starts_with("$2"))
         section.section("monitoring")
@@ -279,6 +289,8 @@ void refuse_keys_of_a_spec(const Section& top) {
     form(refuse_care, care);
     refuse("parameters", "postgresql.parameters");
     refuse("synchronous", "synchronous_mode");
+    refuse("synchronous_standbys", "synchronous_node_count");
+    refuse("synchronous_strict", "synchronous_mode_strict");
 }
 
 // The mistakes of a configuration that is about to be written, one in each line.
@@ -292,6 +304,17 @@ std::vector<std::string> new_mistakes(const JsonObject& config) {
     refuse_keys_of_a_spec(top);
     const Status all = mistakes.all();
     return all ? std::vector<std::string>() : split(all.error().message, '\n');
+}
+
+void check_synchronous(const ClusterDocument& document, const Section& top) {
+    const bool strict = document.synchronous_strict.value_or(false);
+    if (strict && document.synchronous == SynchronousMode::off)
+        top.mistake("synchronous_strict", "has no effect with `synchronous: off`");
+    if (strict && document.members == 1)
+        top.mistake("synchronous_strict", "with one member, every commit would wait forever");
+    if (document.synchronous_standbys >= document.members)
+        top.mistake("synchronous_standbys",
+                    fmt::format("must be less than `members`, which is {}", document.members));
 }
 
 void check_parameters(const ClusterDocument& document, const Section& section) {
@@ -327,6 +350,7 @@ Result<ClusterDocument> read_cluster_document(std::string_view yaml, const std::
     if (document.name.find('/') != std::string::npos)
         top.mistake("name", fmt::format("\"{}\" must not contain \"/\"", document.name));
     check_one_line(top, "name", document.name);
+    check_synchronous(document, top);
     check_parameters(document, top.section("parameters"));
     check_care(document.care, top);
     check_new(document.care, top);

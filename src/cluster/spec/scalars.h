@@ -11,6 +11,9 @@ inline Json to_json(const std::string& text) {
 inline Json to_json(bool flag) {
     return flag;
 }
+inline Json to_json(std::optional<bool> flag) {
+    return flag ? Json(*flag) : Json();
+}
 inline Json to_json(int number) {
     return number;
 }

@@ -96,6 +96,8 @@ Care with_passwords_of(const Care& live, Care care) {
 JsonObject apply_document(const ClusterDocument& document, const JsonObject& config) {
     JsonObject result = config;
     result["synchronous_mode"] = synchronous_mode(document.synchronous);
+    if (document.synchronous_standbys > 0) result["synchronous_node_count"] = document.synchronous_standbys;
+    if (document.synchronous_strict) result["synchronous_mode_strict"] = *document.synchronous_strict;
     const Json* before = config.if_contains("postgresql");
     JsonObject postgresql = before && before->is_object() ? before->get_object() : JsonObject{};
     put_section(postgresql, "parameters",

@@ -67,6 +67,7 @@ struct Changes {
     JsonObject configuration;  // a merge patch for the cluster's; empty = none
     std::vector<NewSecret> secrets;
     std::vector<ChangedSecret> changed_secrets;
+    std::vector<std::string> removed_secrets;  // their ids
     std::vector<Grant> grants;
     std::vector<BagChange> bags;
     std::vector<std::string> notes;  // for Juju's log

@@ -176,6 +176,7 @@ class Server {
             gets_secrets(request) ? secret_id(request, "secret-user").empty() : !request.is_served();
         if (begins || is_unknown(request)) {
             const auto secret = login_of(request, databases, **chosen, user);
+            if (!begins && !secret) return forget_removed_login(request);
             if (begins && (!secret || !is_ready(request, user))) return;
             if (begins && gets_secrets(request)) offer_secrets(request, *secret);
         }
@@ -193,6 +194,13 @@ class Server {
         request.answer["database"] = asked;
         request.answer["version"] = facts_.cluster->version;
         settle_plain_fields(request);
+    }
+
+    // The secrets of a relation are removed while it is suspended, so it is served anew.
+    void forget_removed_login(Request& request) const {
+        const auto seen = facts_.secrets.find(request.label("user"));
+        if (seen == facts_.secrets.end() || seen->second) return;
+        for (const char* field : {"secret-user", "secret-tls", "password"}) request.answer[field] = "";
     }
 
     // Another model may have Juju 2.9, where the library fails on the address of a secret.

@@ -10,6 +10,7 @@
 #include "platform/charm/delivery.h"
 #include "platform/charm/gateway.h"
 #include "platform/charm/options.h"
+#include "platform/charm/own_repository.h"
 #include "platform/charm/trust.h"
 #include "platform/rollout/pause.h"
 
@@ -92,12 +93,20 @@ RepositoryWish repository(const Bag& s3) {
     return wish;
 }
 
+// The charm this one stands in for makes and removes backups only when it is asked to.
 void choose_backups(const Facts& facts, BackupWish& backup) {
+    constexpr std::int64_t kForEver = 36500;
+    if (!repository_secret(facts).empty()) {
+        const auto own = own_repository(facts).value_or(std::nullopt);
+        if (!own) return;
+        backup.repositories["own"] = own->wish;
+        backup.keep = own->keep > Duration::zero() ? own->keep : std::chrono::days(kForEver);
+        backup.full = backup.incremental = "";
+        return;
+    }
     for (const Relation& relation : facts.relations) {
         if (relation.endpoint != "s3-parameters" || value_in(relation.remote, "access-key").empty()) continue;
         backup.repositories["s3"] = repository(relation.remote);
-        // The charm this one stands in for makes and removes backups only when it is asked to.
-        constexpr std::int64_t kForEver = 36500;
         const std::int64_t days = parse_int(value_in(relation.remote, "delete-older-than-days")).value_or(0);
         backup.keep = std::chrono::days(days > 0 ? std::min(days, kForEver) : kForEver);
         backup.full = backup.incremental = "";

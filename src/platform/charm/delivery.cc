@@ -10,6 +10,7 @@
 #include "lib/json/fields.h"
 #include "platform/charm/gateway.h"
 #include "platform/charm/options.h"
+#include "platform/charm/own_repository.h"
 #include "platform/charm/tls.h"
 #include "platform/charm/trust.h"
 #include "platform/member/spec.h"
@@ -117,8 +118,9 @@ JsonObject make_layer(const Facts& facts) {
     return layer;
 }
 
-// What backups need of the S3 server in each container.
-std::vector<File> s3_files(const Facts& facts) {
+// What backups need of the repository in each container.
+std::vector<File> repository_files(const Facts& facts) {
+    if (const auto own = own_repository(facts).value_or(std::nullopt)) return own->files;
     const Relation* s3 = find_relation(facts, "s3-parameters");
     if (!s3 || value_in(s3->remote, "access-key").empty()) return {};
     std::vector<File> files{{kS3Key, value_in(s3->remote, "access-key") + "\n"},
@@ -215,7 +217,7 @@ std::string wanted_mark(const Facts& facts) {
     std::string text = to_text(sorted_keys(make_layer(facts)));
     if (facts.peers)
         text += value_in(facts.peers->own, "passwords") + value_in(facts.peers->own, "authority");
-    for (const File& file : s3_files(facts)) text += file.path + file.text;
+    for (const File& file : repository_files(facts)) text += file.path + file.text;
     text += related_authorities(facts) + received_authorities(facts) + Options(facts.config).text("postgres");
     if (wants_gateway(facts.config)) text += "gateway";
     for (const Viewer viewer : kViewers)
@@ -224,7 +226,8 @@ std::string wanted_mark(const Facts& facts) {
 }
 
 Delivery make_delivery(const Facts& facts, const JsonObject& configuration) {
-    Delivery delivery{.files = s3_files(facts), .layer = make_layer(facts), .mark = wanted_mark(facts)};
+    Delivery delivery{
+        .files = repository_files(facts), .layer = make_layer(facts), .mark = wanted_mark(facts)};
     // Written also if there are none, as those of a former relation may be there.
     delivery.files.push_back({kReceivedAuthorities, received_authorities(facts)});
     const Bag& passwords = facts.contents.find(members_secret(facts))->second;

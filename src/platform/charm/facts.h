@@ -122,10 +122,12 @@ struct Facts {
     std::string log_rules;              // … of monitoring/log_rules.json, for Loki
     std::string dashboards;             // … of monitoring/dashboards.json
     std::optional<Relation> peers;
-    std::vector<Relation> relations;           // without the one that is breaking
-    bool has_data = false;                     // something lies on this unit's volume
-    bool look_closely = false;                 // also at what seldom changes by itself
-    bool secret_changed = false;               // Juju says that a secret of somebody else has a new content
+    std::vector<Relation> relations;  // without the one that is breaking
+    bool has_data = false;            // something lies on this unit's volume
+    bool look_closely = false;        // also at what seldom changes by itself
+    bool secret_changed = false;      // Juju says that a secret of somebody else has a new content
+    std::map<std::string, std::string>
+        own_secrets;                           // ids by label; listed only when a relation may have ended
     std::map<std::string, Rootless> rootless;  // by the certificate of a related authority
     std::set<Viewer> due;                      // this unit's certificates that have to be renewed
     std::optional<std::string>

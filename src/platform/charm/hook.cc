@@ -18,6 +18,7 @@ Result<Changes> decide(World& world) {
 // After a failed delivery the cluster keeps its configuration, because the new one may name missing files.
 void do_without_delivery(const Error& why, Changes& changes) {
     changes.configuration.clear();
+    changes.removed_secrets.clear();
     if (changes.status.word != "blocked")
         changes.status = {"waiting", "cannot update the workload container: " + why.message};
     if (why.code == ErrorCode::timeout || why.code == ErrorCode::unavailable) changes.again = true;
@@ -37,12 +38,14 @@ Status run_hook(World& world) {
     if (!changes.configuration.empty())
         if (const auto done = world.configure(changes.configuration); !done) {
             world.note(done.error().message);
+            changes.removed_secrets.clear();
             // Somebody else was changing it, or the agent has not read the password yet that it was just
             // given.
             if (done.error().code == ErrorCode::conflict || changes.delivery) changes.again = true;
         }
     for (const NewSecret& secret : changes.secrets) PGHERD_CHECK(world.add_secret(secret));
     for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));
+    for (const std::string& id : changes.removed_secrets) PGHERD_CHECK(world.remove_secret(id));
     for (const Grant& grant : changes.grants) PGHERD_CHECK(world.grant(grant));
     for (const BagChange& change : changes.bags) PGHERD_CHECK(world.write(change));
     for (const std::string& text : changes.notes) world.note(text);

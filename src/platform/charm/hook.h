@@ -24,6 +24,7 @@ class World {
 
     virtual Status add_secret(const NewSecret& secret) = 0;
     virtual Status change_secret(const ChangedSecret& secret) = 0;
+    virtual Status remove_secret(const std::string& id) = 0;
     virtual Status grant(const Grant& grant) = 0;
     virtual Status write(const BagChange& change) = 0;
     virtual Status set_status(const UnitStatus& status, const std::string& version) = 0;

@@ -48,6 +48,9 @@ inline constexpr Option kOptions[] = {
     {"system-users", Type::secret, "", "", "-", false,
      "A secret with passwords for the users operator, replication, rewind, monitoring, backup and patroni. "
      "Its keys are the user names."},
+    {"backup-repository", Type::secret, "", "", "-", false,
+     "A secret that describes a backup repository on Azure, GCS, SFTP or S3. It takes precedence over the "
+     "s3-parameters relation."},
 
     {"connection_authentication_timeout", kNumber, "60", "1..600"},
     {"connection_statement_timeout", kNumber, "0", "0..2147483647"},

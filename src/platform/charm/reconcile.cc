@@ -10,6 +10,7 @@
 #include "platform/charm/delivery.h"
 #include "platform/charm/gateway.h"
 #include "platform/charm/offers.h"
+#include "platform/charm/own_repository.h"
 #include "platform/charm/status.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
@@ -93,6 +94,19 @@ void settle_services(const Facts& facts, Changes& changes) {
         tell(changes, *facts.peers, true, {{"services", wanted}});
 }
 
+// Juju keeps a secret until its owner removes it. It goes together with its user, by whose absence a resumed
+// relation is recognized. A unit that is removed sees all relations end.
+void remove_former_secrets(const Facts& facts, Changes& changes) {
+    if (facts.leaving) return;
+    for (const auto& [label, id] : facts.own_secrets) {
+        const auto is_for = [&](const Relation& relation) {
+            return label.starts_with(fmt::format("{}.{}.", relation.endpoint, relation.id));
+        };
+        if (label.starts_with("database.") && std::ranges::none_of(facts.relations, is_for))
+            changes.removed_secrets.push_back(id);
+    }
+}
+
 // A container that is new, or that lacks something, gets all it needs.
 void settle_container(const Facts& facts, JsonObject first, Changes& changes) {
     if (!facts.mark || value_in(facts.peers->own, "passwords").empty() || *facts.mark == wanted_mark(facts))
@@ -142,8 +156,9 @@ void settle_configuration(const Facts& facts, const Clients& clients, const Json
     auto wanted = facts.leader ? wanted_configuration(facts, clients.wishes, live) : live;
     if (!wanted) return;
     if (facts.leader) merge_patch(*wanted, settle_system_logins(facts, changes));
+    if (facts.leader) remove_former_secrets(facts, changes);
     // A unit that is removed loses the relation with the repository, but the application does not.
-    take_backups(facts.has_primary() && !facts.leaving ? first : live, *wanted);
+    take_backups(facts.has_primary() && !facts.leaving && own_repository(facts) ? first : live, *wanted);
     changes.configuration = merge_difference(live, *wanted);
 }
 
@@ -153,6 +168,11 @@ Changes reconcile(const Facts& facts) {
     Changes changes;
     Clients clients;
     std::string trouble;
+    if (const std::string address = repository_secret(facts);
+        !address.empty() && !facts.contents.contains(address)) {
+        changes.questions.insert({Question::About::foreign_secret, address});
+        return changes;
+    }
     const auto first = wanted_configuration(facts, {}, {});  // of a new cluster
     if (facts.peers) {
         if (facts.leader) {
@@ -170,6 +190,7 @@ Changes reconcile(const Facts& facts) {
     }
     request_certificates(facts, changes);
     if (trouble.empty()) trouble = refused_certificate(facts);
+    if (const auto own = own_repository(facts); trouble.empty() && !own) trouble = own.error().message;
     make_offers(facts, changes);
     changes.status = unit_status(facts, first ? "" : first.error().message, trouble);
     settle_watch(facts, changes);

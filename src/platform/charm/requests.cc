@@ -139,8 +139,9 @@ Result<std::vector<Request>> requests_in(const Relation& relation) {
 void tell_answers(const Relation& relation, const std::vector<Request>& requests, Changes& changes) {
     if (relation.endpoint != "database") return;
     if (speaks_version_1(relation)) return tell_listed_answers(relation, requests, changes);
-    // To write anything before the login would confuse the other side.
-    if (requests.empty() || !requests.front().is_served()) return;
+    // To write anything before the login would confuse the other side. One that is void is withdrawn.
+    const bool had_login = relation.own.contains("secret-user") || relation.own.contains("password");
+    if (requests.empty() || !(requests.front().is_served() || had_login)) return;
     Bag values = requests.front().answer;
     values["data"] = to_text(echo_of(requests.front()));
     tell(changes, relation, true, values);

@@ -8,12 +8,14 @@
 
 #include "cluster/api/operation_client.h"
 #include "cluster/api/upgrade_status.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/x509/certificate.h"
 #include "platform/charm/backup_table.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/options.h"
+#include "platform/charm/own_repository.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
 #include "platform/rollout/pause.h"
@@ -199,10 +201,14 @@ struct Repository {
 Result<Repository> look_at_backups(Call& call) {
     PGHERD_TRY(const charm::Facts facts, call.world.gather());
     const auto s3 = std::ranges::find(facts.relations, "s3-parameters", &charm::Relation::endpoint);
-    if (s3 == facts.relations.end())
+    const bool has_own = !charm::repository_secret(facts).empty();
+    if (s3 == facts.relations.end() && !has_own)
         return fail("Relation with s3-integrator charm missing, cannot create/restore backup.");
     PGHERD_TRY(const api::DutyReport duty, backup_duty(call));
-    return Repository{s3->remote, duty.backups.value_or(std::vector<api::Backup>())};
+    Care care = read_care(facts.cluster ? facts.cluster->configuration : JsonObject()).value_or(Care{});
+    const RepositoryWish& own = care.backup.repositories["own"];
+    return Repository{has_own ? charm::Bag{{"bucket", own.bucket}, {"path", own.path}} : s3->remote,
+                      duty.backups.value_or(std::vector<api::Backup>())};
 }
 
 Result<Results> list_backups(Call& call) {

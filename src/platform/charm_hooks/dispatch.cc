@@ -33,6 +33,13 @@ Status set_gateway_ports(HookTools& tools) {
 // need no call for the ports.
 Status run_event(HookWorld& world, HookTools& tools) {
     const std::string hook = world.variable("JUJU_HOOK_NAME");
+    // Nobody uses this revision any more.
+    if (const std::string revision = world.variable("JUJU_SECRET_REVISION"); hook == "secret-remove") {
+        if (!revision.empty())
+            PGHERD_CHECK(
+                tools.run({"secret-remove", world.variable("JUJU_SECRET_ID"), "--revision", revision}));
+        return {};
+    }
     if (hook == "start" || hook == "config-changed") PGHERD_CHECK(set_gateway_ports(tools));
     if (hook == "start")
         for (const char* port : {"5432/tcp", "8008/tcp"}) PGHERD_CHECK(tools.run({"open-port", port}));

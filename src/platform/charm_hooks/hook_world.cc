@@ -16,6 +16,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
+#include "lib/json/section.h"
 #include "lib/x509/certificate.h"
 #include "platform/charm/address.h"
 #include "platform/charm/delivery.h"
@@ -129,6 +130,9 @@ Result<charm::Facts> HookWorld::gather() {
     PGHERD_TRY(const std::vector<std::string> unreadable,
                read_relations(tools_, breaking ? variable("JUJU_RELATION_ID") : "", facts));
     for (const std::string& text : unreadable) note(text);
+    if (const std::string hook = variable("JUJU_HOOK_NAME");
+        facts.leader && (hook == "database-relation-broken" || hook == "upgrade-charm"))
+        PGHERD_CHECK(list_secrets(facts));
     facts.rootless = find_rootless(facts);
 
     for (const charm::Viewer viewer : charm::kViewers)
@@ -245,6 +249,19 @@ Status HookWorld::answer(const charm::Question& question, charm::Facts& facts) {
     return {};
 }
 
+Status HookWorld::list_secrets(charm::Facts& facts) {
+    PGHERD_TRY(const Json ids, tools_.ask({"secret-ids"}));
+    if (!ids.is_array()) return {};
+    for (const Json& entry : ids.get_array()) {
+        const std::string id = scalar_text(entry).value_or("");
+        const auto info = tools_.ask({"secret-info-get", id});
+        if (!info || !info->is_object()) continue;
+        for (const auto& [name, about] : info->get_object())
+            if (about.is_object()) facts.own_secrets[text_in(about.get_object(), "label")] = id;
+    }
+    return {};
+}
+
 // Only the owner's leader can ask who may read it.
 Status HookWorld::ask_secret(const std::string& label, charm::Facts& facts) {
     const auto info = tools_.ask({"secret-info-get", "--label", label});
@@ -294,6 +311,11 @@ Status HookWorld::change_secret(const charm::ChangedSecret& secret) {
     std::vector<std::string> command{"secret-set", secret.id};
     command.insert(command.end(), files.arguments().begin(), files.arguments().end());
     PGHERD_CHECK(tools_.run(std::move(command)));
+    return {};
+}
+
+Status HookWorld::remove_secret(const std::string& id) {
+    PGHERD_CHECK(tools_.run({"secret-remove", id}));
     return {};
 }
 

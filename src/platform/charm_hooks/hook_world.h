@@ -26,6 +26,7 @@ class HookWorld : public charm::World {
     Status configure(const JsonObject& patch) override;
     Status add_secret(const charm::NewSecret& secret) override;
     Status change_secret(const charm::ChangedSecret& secret) override;
+    Status remove_secret(const std::string& id) override;
     Status grant(const charm::Grant& grant) override;
     Status write(const charm::BagChange& change) override;
     Status set_status(const charm::UnitStatus& status, const std::string& version) override;
@@ -41,6 +42,7 @@ class HookWorld : public charm::World {
   private:
     Status count_units(charm::Facts& facts);
     Status estimate_units(charm::Facts& facts);
+    Status list_secrets(charm::Facts& facts);
     Status ask_secret(const std::string& label, charm::Facts& facts);
 
     const Environment& environment_;

@@ -1,5 +1,6 @@
 #include "platform/kubernetes/pod.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -249,6 +250,25 @@ JsonObject member_pod(const Shape& shape) {
     pod["volumes"] = volumes(shape);
     return finish_template({{"metadata", member_metadata(shape)}, {"spec", std::move(pod)}},
                            shape.pod_overlay, shape, kDatabaseComponent);
+}
+
+bool is_on_shared_volume(const JsonObject& pod, const std::string& path) {
+    if ((path + "/").contains("/../")) return false;
+    const JsonObject& spec = object_or_empty(pod, "spec");
+    std::string innermost;
+    std::string name;
+    for (const Json& mount :
+         list_in(entry_with(list_in(spec, "containers"), "name", kContainer), "volumeMounts")) {
+        if (!mount.is_object()) continue;
+        std::string place = text_in(mount.get_object(), "mountPath");
+        if (!place.ends_with('/')) place += '/';
+        if (!(path + "/").starts_with(place) || place.size() <= innermost.size()) continue;
+        innermost = std::move(place);
+        name = text_in(mount.get_object(), "name");
+    }
+    const JsonObject& volume = entry_with(list_in(spec, "volumes"), "name", name);
+    return std::ranges::any_of(std::array{"persistentVolumeClaim", "nfs", "csi"},
+                               [&](const char* kind) { return volume.contains(kind); });
 }
 
 JsonObject gateway_pod(const Shape& shape, std::chrono::seconds grace_period) {

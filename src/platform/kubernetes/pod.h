@@ -24,4 +24,7 @@ JsonObject gateway_pod(const Shape& shape, std::chrono::seconds grace_period);
 JsonObject job_pod(const Shape& shape, const std::string& account, const std::string& container,
                    const std::vector<std::string>& command);
 
+// Whether all members with this template see the same files at `path`.
+bool is_on_shared_volume(const JsonObject& pod, const std::string& path);
+
 }  // namespace pgherd::kubernetes

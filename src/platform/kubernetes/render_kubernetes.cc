@@ -141,16 +141,15 @@ Result<std::string> render_kubernetes(const ClusterDocument& document, const Kub
 
 std::vector<FileOutsideOfPods> files_outside_of_pods(const ClusterDocument& document) {
     std::vector<FileOutsideOfPods> found;
-    const auto look = [&](const RepositoryWish& repository) {
-        for (const std::string* file : {&repository.ca_file, &repository.key_file, &repository.secret_file,
-                                        &repository.passphrase_file})
-            if (!file->empty() && !file->starts_with(fmt::format("{}/", kubernetes::kBackupFiles)))
-                found.push_back(
-                    {*file, scope_of(document) + "-backup",
-                     fmt::format("{}/{}", kubernetes::kBackupFiles, file->substr(file->rfind('/') + 1))});
-    };
-    for (const auto& [name, repository] : document.care.backup.repositories) look(repository);
-    look(document.care.backup.origin.repository);
+    std::vector<std::string> files = document.care.backup.origin.repository.files();
+    for (const auto& [name, repository] : document.care.backup.repositories)
+        std::ranges::move(repository.files(), std::back_inserter(files));
+    files.insert(files.end(), {document.care.ldap.bind_password_file, document.care.ldap.ca_file});
+    for (const std::string& file : files)
+        if (!file.empty() && !file.starts_with(fmt::format("{}/", kubernetes::kBackupFiles)))
+            found.push_back(
+                {file, scope_of(document) + "-backup",
+                 fmt::format("{}/{}", kubernetes::kBackupFiles, file.substr(file.rfind('/') + 1))});
     return found;
 }
 

@@ -31,10 +31,19 @@ std::string gateway_host(std::string_view cluster, std::string_view name_space) 
     return fmt::format("{}.{}.svc", gateway_name(cluster), name_space);
 }
 
+std::string_view without_digest(std::string_view image) {
+    return image.substr(0, image.find('@'));
+}
+
 std::string image_for(std::string_view base, int postgres) {
     constexpr int kPostgresOfBase = 15;
     if (postgres == 0 || postgres == kPostgresOfBase) return std::string(base);
-    return fmt::format("{}-{}", base, postgres);
+    return fmt::format("{}-{}", without_digest(base), postgres);
+}
+
+std::string Images::of(int postgres) const {
+    const auto named = by_version.find(postgres);
+    return named == by_version.end() ? image_for(usual, postgres) : named->second;
 }
 
 }  // namespace pgherd::kubernetes

@@ -88,5 +88,14 @@ Status check_cluster_name(std::string_view name);
 // As `./dev image --postgres MAJOR` names it: `base`, with "-MAJOR" for another version than 15. Such an
 // image has the older versions too, so a cluster goes on running until somebody upgrades it.
 std::string image_for(std::string_view base, int postgres);
+std::string_view without_digest(std::string_view image);
+
+// The operator's images for clusters that name none.
+struct Images {
+    std::string usual = kUsualImage;
+    std::map<int, std::string> by_version = {};  // for other versions, image_for() derives a name
+
+    std::string of(int postgres) const;
+};
 
 }  // namespace pgherd::kubernetes

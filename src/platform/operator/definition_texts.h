@@ -109,6 +109,7 @@ cluster:
           image: {type: string}
           readyGateways: {type: integer, description: The number of gateway pods that are ready.}
           gatewayImage: {type: string}
+          warnings: {type: array, items: {type: string}, description: What the spec allows but is probably a mistake.}
           storageSize: {type: string, maxLength: 30, description: The size that the largest data volume claim requests.}
           walStorageSize: {type: string, maxLength: 30}
           upgradeOrder:

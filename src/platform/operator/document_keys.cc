@@ -28,9 +28,15 @@ constexpr auto kFileKeys = std::to_array<FileKey>({
     {"password_file", "passwordSecretRef",
      "Your own Secret with the password. Changing it rotates the password. If omitted, a password is "
      "generated."},
-    {"key_file", "accessKeySecretRef", "The access key ID."},
-    {"secret_file", "secretKeySecretRef", "The secret access key."},
-    {"ca_file", "caSecretRef", "The CA certificate that verifies the S3 server."},
+    {"key_file", "accessKeySecretRef", "The S3 access key ID."},
+    {"secret_file", "secretKeySecretRef",
+     "The S3 secret access key, the Azure account key or SAS, the GCS service account key, or the SFTP "
+     "private key."},
+    {"ca_file", "caSecretRef", "The CA certificates that verify the server."},
+    {"known_hosts_file", "knownHostsSecretRef", "The SFTP server's host keys, as in known_hosts."},
+    {"customer_key_file", "customerKeySecretRef",
+     "32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of them elsewhere."},
+    {"bind_password_file", "bindPasswordSecretRef", "The password for each rule with ldapbinddn."},
     {"passphrase_file", "passphraseSecretRef",
      "The passphrase that encrypts the backups. Keep a copy of it elsewhere."},
 });
@@ -105,9 +111,6 @@ JsonObject structural(const JsonObject& schema) {
         kubernetes::make_section(out, {"properties"})[resource_key(key)] =
             file ? reference_schema(*file) : structural(inner.get_object());
     }
-    // A repository must be a bucket, because each pod would have a directory of its own.
-    if (object_or_empty(schema, "properties").contains("bucket"))
-        out["required"] = JsonArray{"bucket", "endpoint", "accessKeySecretRef", "secretKeySecretRef"};
     return out;
 }
 
@@ -141,10 +144,12 @@ class Translation {
     // Names the key of a mistake as the resource spells it.
     std::string respell(const Error& mistake) const {
         if (mistake.key.empty()) return mistake.message;
-        const auto spelled = spellings_.find(mistake.key);
-        return fmt::format("spec.{}: {}",
-                           visible(spelled == spellings_.end() ? mistake.key : spelled->second),
-                           mistake.message);
+        return about(mistake.key, mistake.message);
+    }
+    std::string about(const std::string& key, std::string_view message) const {
+        const auto spelled = spellings_.find(key);
+        return fmt::format("spec.{}: {}", visible(spelled == spellings_.end() ? key : spelled->second),
+                           message);
     }
 
     DocumentInResource read;
@@ -179,6 +184,8 @@ Result<DocumentInResource> read_document_keys(const JsonObject& spec) {
         for (const Error& mistake : mistakes) lines.push_back(translation.respell(mistake));
         return invalid(lines.empty() ? document.error().message : join(lines, "\n"));
     }
+    for (const auto& [key, doubt] : document->doubts)
+        if (!key.empty()) translation.read.warnings.push_back(translation.about(key, doubt));
     translation.read.document = std::move(*document);
     return std::move(translation.read);
 }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cluster/spec/cluster_document.h"
 
@@ -24,6 +25,7 @@ struct DocumentInResource {
     std::map<std::string, SecretKey> passwords;  // by user
     std::map<std::string, SecretKey>
         backup_files;  // by the name that the document has for it in kBackupFiles
+    std::vector<std::string> warnings;
 };
 // Reads these keys of a resource's `spec`, with all the checks of a cluster spec. An error has a line for
 // each mistake, and spells keys as the resource does.

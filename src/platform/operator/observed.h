@@ -16,6 +16,7 @@
 #include "cluster/rolling/facts.h"
 #include "lib/base/time.h"
 #include "platform/kubernetes/object.h"
+#include "platform/kubernetes/shape.h"
 
 namespace pgherd::kube_operator {
 
@@ -63,7 +64,7 @@ struct Observed {
     std::map<std::string, std::string> authority;  // ca.crt and ca.key of NAME-passwords, as they should be
     GatewayCertificate gateway_certificate;
     std::string entropy;  // random, for new passwords
-    std::string usual_image;
+    kubernetes::Images images;
     WallTime now;
 
     const JsonObject& find(Kind kind, const std::string& object) const;  // empty if there is none

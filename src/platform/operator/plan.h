@@ -53,7 +53,8 @@ struct Plan {
     std::vector<Finding> pending;  // why the spec is not at work yet, or cannot be
     // Parts of the spec that are skipped until the user corrects them. They block no other change.
     std::vector<Finding> obstacles;
-    JsonObject upgrade_order;  // for the status, if it changes
+    std::vector<std::string> warnings = {};  // about what the spec allows, but is probably a mistake
+    JsonObject upgrade_order;                // for the status, if it changes
 
     void wait(std::string reason, std::string message) {
         pending.push_back({std::move(reason), std::move(message)});
@@ -65,6 +66,7 @@ struct Plan {
         std::ranges::move(more.changes, std::back_inserter(changes));
         std::ranges::move(more.pending, std::back_inserter(pending));
         std::ranges::move(more.obstacles, std::back_inserter(obstacles));
+        std::ranges::move(more.warnings, std::back_inserter(warnings));
     }
     // Moves the changes of `part` into this plan and marks them as not essential. Its findings stay there.
     void take_independent_changes(Plan& part) {

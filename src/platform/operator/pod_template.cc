@@ -32,15 +32,17 @@ JsonObject pod_template(const Observed& observed, const Resource& resource) {
     const std::string former_image = image_of(former);
     const int postgres = resource.document.postgres;
     const int running = observed.running_postgres();
-    const bool needs_image = resource.shape.image.empty() && running != 0 && postgres > running &&
-                             !former_image.ends_with(kubernetes::image_for("", postgres));
+    const bool needs_image =
+        resource.shape.image.empty() && running != 0 && postgres > running &&
+        former_image != observed.images.of(postgres) &&
+        !kubernetes::without_digest(former_image).ends_with(kubernetes::image_for("", postgres));
     const bool endangered = would_take_foreign_certificate(observed, former);
     if (kept && kubernetes::annotation_of(role, kPodKeys) == resource.pod_keys && !needs_image && !endangered)
         return *kept;
     kubernetes::Shape shape = resource.shape;
     if (shape.image.empty())
         shape.image = needs_image || former_image.empty() || observed.config.empty()
-                          ? kubernetes::image_for(observed.usual_image, std::max(postgres, running))
+                          ? observed.images.of(std::max(postgres, running))
                           : former_image;
     choose_certificate(observed, shape);
     // A cluster of plain manifests is taken over with the mounts that it has, so that no pod restarts.

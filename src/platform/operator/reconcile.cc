@@ -134,7 +134,11 @@ Result<Plan> plan_secrets(const Observed& observed, const GatewayState& gateway,
     // A new cluster may need them for its data.
     if (!plan.obstacles.empty() && observed.config.empty()) return invalid(plan.obstacles.front().message);
     if (!has_files) {
-        resource.document.care.backup = read_care(observed.config).value_or(Care{}).backup;
+        Care live = read_care(observed.config).value_or(Care{});
+        Care& care = resource.document.care;
+        care.backup = std::move(live.backup);
+        // The rules are applied in any case, as they may be stricter. One without its password admits nobody.
+        if (live.ldap != LdapWish{} && live.pg_hba == care.pg_hba) care.ldap = std::move(live.ldap);
         if (plan.obstacles.empty())
             plan.wait("Applying", fmt::format("The Secret {}-backup is being applied.", observed.name));
     }
@@ -184,7 +188,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     JsonObject config = apply_document(resource.document, observed.config);
     count_members(observed, replicas, config);
 
-    Plan plan;
+    Plan plan{.warnings = resource.warnings};
     plan_finalizer(observed, resource.deletes_data, plan);
     plan.append(std::move(passwords));
     plan.take_independent_changes(*secrets);

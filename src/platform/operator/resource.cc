@@ -103,6 +103,24 @@ Status check_overlays(kubernetes::Shape shape) {
     return {};
 }
 
+// Anywhere else each pod would have a directory of its own, which is lost with it.
+Status check_directories(const Resource& resource) {
+    const BackupWish& backup = resource.document.care.backup;
+    std::map<std::string, RepositoryWish> repositories;
+    for (const auto& [name, repository] : backup.repositories)
+        repositories["repositories." + name] = repository;
+    if (backup.origin.repository != RepositoryWish{})
+        repositories["origin.repository"] = backup.origin.repository;
+    for (const auto& [key, repository] : repositories)
+        if (repository.is_directory() &&
+            !kubernetes::is_on_shared_volume(kubernetes::member_pod(resource.shape), repository.path))
+            return invalid(
+                fmt::format("spec.backup.{}: {} is not on a volume that all members share; set `bucket`, or "
+                            "mount a ReadWriteMany claim there with spec.podTemplate",
+                            key, repository.path));
+    return {};
+}
+
 }  // namespace
 
 Result<Resource> read_resource(const JsonObject& object) {
@@ -127,6 +145,7 @@ Result<Resource> read_resource(const JsonObject& object) {
             "key");
     PGHERD_CHECK(follow_memory(resource));
     PGHERD_CHECK(check_overlays(resource.shape));
+    PGHERD_CHECK(check_directories(resource));
     PGHERD_CHECK(read_gateway(spec, resource));
     resource.pod_keys = hash_of_pod_keys(spec, resource.shape);
     return resource;

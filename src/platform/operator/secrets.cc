@@ -219,7 +219,7 @@ bool plan_backup_files(const Observed& observed, const std::map<std::string, Sec
         if (auto value = referred_value(observed, source))
             values[file] = std::move(*value);
         else
-            add_obstacle(value.error(), "spec.backup", plan);
+            add_obstacle(value.error(), "spec.backup or spec.ldap", plan);
     }
     if (const Status own = check_owner(observed, secret, is_meant); own)
         plan_values(secret, new_secret(observed, name), values, plan);

@@ -111,6 +111,7 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         {"members", pods.size()},
         {"readyMembers", std::ranges::count_if(pods, [](const JsonObject* pod) { return is_ready(*pod); })},
         {"selector", fmt::format("{}={}", kubernetes::kScopeLabel, observed.name)}};
+    if (!plan.warnings.empty()) status["warnings"] = JsonArray(plan.warnings.begin(), plan.warnings.end());
     if (const std::string leader = observed.leader(); !leader.empty()) status["primary"] = leader;
     if (const PrimaryNews news = primary_news(observed); !news.announced.empty())
         status["announced"] = news.announced;

@@ -44,6 +44,19 @@ asio::awaitable<void> apply_until_done(World& world, Subject subject, Log& log,
     }
 }
 
+Result<kubernetes::Images> read_images(const std::string& usual, const std::vector<std::string>& by_version) {
+    kubernetes::Images images{.usual = usual};
+    for (const std::string& entry : by_version) {
+        const std::vector<std::string> parts = split(entry, '=');
+        const std::uint64_t major =
+            parts.size() == 2 && !parts[1].empty() ? parse_uint(parts[0]).value_or(0) : 0;
+        if (major == 0 || major > 99)
+            return invalid(fmt::format("--image-for: expected MAJOR=IMAGE, got \"{}\"", entry));
+        images.by_version[static_cast<int>(major)] = parts[1];
+    }
+    return images;
+}
+
 int give_up(std::string_view what, const Error& error) {
     fmt::print(stderr, "{}: {}\n", what, error.message);
     return 1;
@@ -55,6 +68,7 @@ int operator_main(const std::vector<std::string>& args) {
     KubernetesConfig config;
     std::string name_space;
     std::string image = kubernetes::kUsualImage;
+    std::vector<std::string> by_version;
     ArgumentParser parser("pgherd operator",
                           "Manages the PostgresCluster and PostgresBackup resources of a Kubernetes cluster.",
                           kOperatorFooter);
@@ -63,9 +77,13 @@ int operator_main(const std::vector<std::string>& args) {
         .option("--image", "IMAGE", image,
                 "image for new clusters that specify none; -MAJOR is appended for versions other than 15")
         .otherwise = image;
+    parser.option("--image-for", "MAJOR=IMAGE", by_version,
+                  "image for this version of PostgreSQL; may be repeated");
     parser.option("--kubeconfig", "FILE", config.kubeconfig, "kubeconfig file for the Kubernetes API")
         .otherwise = "the pod's service account, or kubectl's kubeconfig";
     if (const auto code = parser.read(args)) return *code;
+    const Result<kubernetes::Images> images = read_images(image, by_version);
+    if (!images) return give_up("pgherd operator", images.error());
     auto access = kube::find_access(config, current_environment());
     if (!access) return give_up("pgherd operator", access.error());
     EventLoop loop;
@@ -74,7 +92,7 @@ int operator_main(const std::vector<std::string>& args) {
     kube::Api api(loop, std::move(*access), config);
     log.info("started",
              name_space.empty() ? "managing all namespaces" : "managing the namespace " + name_space);
-    const Scheduler scheduler(loop, api, log, name_space, image);
+    const Scheduler scheduler(loop, api, log, name_space, *images);
     run_to_the_end(loop);
     return 0;
 }

@@ -83,7 +83,7 @@ Observed begin_observing(const Subject& subject, const std::string& cluster) {
             .name = cluster,
             .restarts = subject.restarts,
             .admitted = subject.admitted,
-            .usual_image = subject.usual_image,
+            .images = subject.images,
             .now = wall_now()};
 }
 

@@ -15,7 +15,7 @@ namespace pgherd::kube_operator {
 struct Subject {
     std::string name_space;
     std::string name;
-    std::string usual_image = {};
+    kubernetes::Images images = {};
     std::set<std::string> restarts = {};            // as in Observed
     std::map<ObjectId, std::string> admitted = {};  // as in Observed
     WallTime renewal = WallTime::max();             // of the gateway's certificate, which needs a pass

@@ -30,12 +30,12 @@ constexpr Duration kBetweenPasses = 1h;  // of a settled cluster, whose CA may b
 }  // namespace
 
 Scheduler::Scheduler(EventLoop& loop, kube::Api& api, Log& log, std::string name_space,
-                     std::string usual_image)
+                     kubernetes::Images images)
     : loop_(loop),
       api_(api),
       log_(log),
       name_space_(std::move(name_space)),
-      usual_image_(std::move(usual_image)),
+      images_(std::move(images)),
       plain_(loop, {.max_kept = 0}) {
     const std::string managed = fmt::format("{}%3D{}", kManagedBy, kManager);
     for (const Kind kind : {Kind::service_account, Kind::role, Kind::role_binding, Kind::config_map,
@@ -69,7 +69,7 @@ void Scheduler::watch_resources(Kind kind) {
         const Key key{kind, object.name_space, object.name};
         Unit& unit = units_[key];
         if (!unit.world) {
-            unit.subject = {key.name_space, key.name, usual_image_};
+            unit.subject = {key.name_space, key.name, images_};
             std::function<void()> changed;
             if (kind == Kind::cluster) changed = [this, key] { wake(key); };
             unit.world = std::make_unique<World>(loop_, api_, std::move(changed));

@@ -21,7 +21,7 @@ namespace pgherd::kube_operator {
 class Scheduler {
   public:
     // `name_space`: empty = all.
-    Scheduler(EventLoop& loop, kube::Api& api, Log& log, std::string name_space, std::string usual_image);
+    Scheduler(EventLoop& loop, kube::Api& api, Log& log, std::string name_space, kubernetes::Images images);
     ~Scheduler();
     Scheduler(const Scheduler&) = delete;
     Scheduler& operator=(const Scheduler&) = delete;
@@ -61,7 +61,7 @@ class Scheduler {
     kube::Api& api_;
     Log& log_;
     const std::string name_space_;
-    const std::string usual_image_;
+    const kubernetes::Images images_;
     HttpClient plain_;
     std::vector<std::shared_ptr<kube::Stream>> streams_;
     std::map<Kind, std::string> troubles_;  // of the watches, as they were logged

@@ -15,7 +15,6 @@ struct Need {
 };
 constexpr std::array kNeeds{Need{18, "2.55"}, Need{17, "2.53.1"}, Need{16, "2.46"}};
 constexpr std::string_view kOldest = "2.45";
-constexpr std::string_view kFirstWithoutTls = "2.58";
 constexpr std::string_view kFirstToRefuseInvalidPages = "2.60";
 
 // "2.56dev" counts as 2.56.0.
@@ -25,6 +24,28 @@ std::array<std::uint64_t, 3> numbers_of(std::string_view version) {
     for (std::size_t at = 0; at < std::min(parts.size(), numbers.size()); ++at)
         numbers.at(at) = parse_uint(parts[at]).value_or(0);
     return numbers;
+}
+
+struct Feature {
+    bool used;
+    std::string_view since;
+    std::string name;
+};
+
+std::vector<Feature> features_of(const RepositoryWish& repository) {
+    const RepositoryType kind = repository.kind();
+    const bool is_plain = !repository.is_directory() && to_lower(repository.endpoint).starts_with("http://");
+    return {
+        {is_plain, "2.58",
+         fmt::format("{} server without TLS ({})", kind == RepositoryType::s3 ? "an S3" : "a",
+                     repository.endpoint)},
+        {kind == RepositoryType::sftp, "2.48", "SFTP"},
+        {!repository.customer_key_file.empty(), "2.52", "SSE-C"},
+        {kind == RepositoryType::azure && repository.credentials == RepositoryLogin::instance, "2.58",
+         "Azure's managed identities"},
+        {repository.credentials == RepositoryLogin::pod_identity, "2.58", "EKS Pod Identity"},
+        {!repository.sts_endpoint.empty(), "2.59", "an STS endpoint of your own"},
+    };
 }
 
 }  // namespace
@@ -51,9 +72,8 @@ Status check_pgbackrest(std::string_view printed, int major, const BackupWish& w
     std::vector<RepositoryWish> repositories{wish.origin.repository};
     for (const auto& [name, repository] : wish.repositories) repositories.push_back(repository);
     for (const RepositoryWish& repository : repositories)
-        if (!repository.bucket.empty() && to_lower(repository.endpoint).starts_with("http://"))
-            PGHERD_CHECK(
-                needs(kFirstWithoutTls, fmt::format("an S3 server without TLS ({})", repository.endpoint)));
+        for (const Feature& feature : features_of(repository))
+            if (feature.used) PGHERD_CHECK(needs(feature.since, feature.name));
     return {};
 }
 

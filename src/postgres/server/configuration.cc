@@ -4,11 +4,13 @@
 
 #include <sys/stat.h>
 
+#include "cluster/spec/client_rules.h"
 #include "lib/base/files.h"
 #include "lib/json/json.h"
 #include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/limits.h"
+#include "postgres/server/ldap_files.h"
 #include "postgres/server/local_postgres.h"
 #include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
@@ -145,6 +147,8 @@ Status Configuration::write_files() {
                                 to_text(settings_.dynamic().document)));
     // A failover must not wait for a busy disk. The file is rewritten before each start.
     PGHERD_CHECK(write_file(host_.identity(), conf, postgresql_conf(input), 0600, Sync::later));
+    PGHERD_TRY(input.ldap_option_file, write_ldap_files(host_.identity(), host_.data_dir(),
+                                                        ldap_files(settings_.dynamic().document)));
     return write_access_files(input);
 }
 
@@ -178,7 +182,7 @@ Status Configuration::write_access_files(const RenderInput& input) {
     const std::string ident = host_.config_dir() + "/pg_ident.conf";
     if (restored_) PGHERD_CHECK(put_aside(hba));
     const bool ours = restored_ || !users_decide_who_logs_in();
-    access_left_out_ = !ours && !input.settings.access.empty();
+    access_left_out_ = !ours && !(input.settings.access.empty() && input.settings.rules.empty());
     if (ours) PGHERD_CHECK(write_file(host_.identity(), hba, hba_conf(input)));
     if (!belongs_to_users("ident_file", "/pg_ident.conf", input.settings.ident))
         return write_file(host_.identity(), ident, ident_conf(input));

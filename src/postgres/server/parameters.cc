@@ -69,6 +69,7 @@ std::string kept_text(const UserSettings& settings) {
     return to_text(JsonObject{{"parameters", boost::json::value_from(settings.parameters)},
                               {"pg_hba", boost::json::value_from(settings.hba)},
                               {"access", boost::json::value_from(settings.access)},
+                              {"rules", boost::json::value_from(settings.rules)},
                               {"pg_ident", boost::json::value_from(settings.ident)}});
 }
 
@@ -86,6 +87,7 @@ Result<UserSettings> read_kept(std::string_view text) {
         !read("pg_ident", settings.ident))
         return fail(ErrorCode::invalid, "the saved settings have an invalid format");
     static_cast<void>(read("access", settings.access));  // version 0.1 kept none
+    static_cast<void>(read("rules", settings.rules));    // nor did 0.2
     return settings;
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/access.h"
+#include "cluster/spec/client_rules.h"
 #include "cluster/spec/default_hba.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -142,6 +143,7 @@ UserSettings user_settings(const PostgresConfig& local, const DynamicConfig& dyn
                         .hba = local.pg_hba.empty() ? dynamic.pg_hba : local.pg_hba,
                         .access = access_lines(dynamic.document, agents_users(local)),
                         .ident = local.pg_ident.empty() ? dynamic.pg_ident : local.pg_ident};
+    for (const ClientRule& rule : client_rules(dynamic.document)) result.rules.push_back(rule.text());
     Parameters& parameters = result.parameters;
     for (const auto& [name, value] : present_names(local.parameters))
         if (!controlled(name) && (name != kSharedFileParameter || !parameters.contains(name)))
@@ -290,6 +292,29 @@ bool is_written_here(std::string_view text) {
 
 namespace {
 
+// No rule of the spec may lock out the agents, the poolers or the gateways. A rule whose bind password is
+// missing admits nobody.
+std::vector<std::string> spec_lines(const RenderInput& input) {
+    if (input.settings.rules.empty()) return {};
+    std::vector<std::string> own{fmt::format("+{}", kPoolerRole)};
+    for (const std::string& user : agents_users(input.agent.postgres))
+        if (!user.empty()) own.push_back(quote_identifier(user));
+    std::vector<std::string> lines{fmt::format("host all {} all scram-sha-256", join(own, ","))};
+    for (const std::string& line : input.settings.rules) {
+        Result<ClientRule> rule = parse_client_rule(line);
+        if (!rule || !rule->needs_bind_password()) {
+            lines.push_back(line);
+        } else if (!input.ldap_option_file.empty()) {
+            lines.push_back(fmt::format("{} @{}", line, quote_identifier(input.ldap_option_file)));
+        } else {
+            rule->method = "reject";
+            rule->options.clear();
+            lines.push_back(rule->text());
+        }
+    }
+    return lines;
+}
+
 std::vector<std::string> hba_lines(const RenderInput& input) {
     const PostgresConfig& postgres = input.agent.postgres;
     const UserSettings& settings = input.settings;
@@ -311,7 +336,8 @@ std::vector<std::string> hba_lines(const RenderInput& input) {
     add(default_hba({.superuser = superuser,
                      .replication_user = quote_identifier(postgres.replication.username),
                      .superuser_by_peer = as_user,
-                     .access = settings.access}));
+                     .access = settings.access,
+                     .rules = spec_lines(input)}));
     return lines;
 }
 

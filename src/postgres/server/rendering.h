@@ -31,6 +31,7 @@ struct UserSettings {
     std::vector<std::string> hba;     // lines of pg_hba.conf; none = pgherd's own
     std::vector<std::string> access;  // further ones, for users who may log in from some places only
     std::vector<std::string> ident;
+    std::vector<std::string> rules = {};  // the cluster spec's; they apply only with pgherd's own lines
     bool operator==(const UserSettings&) const = default;
 };
 
@@ -60,7 +61,8 @@ struct RenderInput {
     std::int64_t wal_volume = 0;                  // bytes of the volume that has pg_wal; 0 = unknown
     // The physical slots of the standbys for which consumers of logical slots wait.
     std::vector<std::string> awaited_slots = {};
-    bool paused = false;  // the agent starts nothing
+    bool paused = false;                // the agent starts nothing
+    std::string ldap_option_file = {};  // see ldap_files.h
 };
 
 // The command line that the configuration asks for.

@@ -34,7 +34,8 @@ std::vector<std::string> Settings::Setback::differences() const {
             names.push_back(name);
     for (const auto& [name, value] : instead.parameters)
         if (!wanted.parameters.contains(name)) names.push_back(name);
-    if (wanted.hba != instead.hba || wanted.access != instead.access) names.emplace_back("pg_hba");
+    if (wanted.hba != instead.hba || wanted.access != instead.access || wanted.rules != instead.rules)
+        names.emplace_back("pg_hba");
     if (wanted.ident != instead.ident) names.emplace_back("pg_ident");
     return names;
 }
@@ -69,7 +70,8 @@ std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) 
     result.merge(overruled_parameters(checked_));
     if (access_left_out)
         result["pg_hba"] =
-            "the users' `from` and tls.required need entries in it, but the file is not managed by pgherd";
+            "the spec's `pg_hba`, `from` and tls.required need entries in it, but the file is not managed by "
+            "pgherd";
     if (setback())
         for (const auto& name : setback_->differences()) result[name] = setback_->why;
     return result;

@@ -7,7 +7,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "lib/base/characters.h"
 #include "lib/base/files.h"
+#include "lib/base/hash.h"
 #include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "postgres/backups/diagnosis.h"
@@ -39,14 +41,65 @@ Result<std::string> first_line(const std::string& path, std::string_view what,
     return std::string(trim(file.*part));
 }
 
+constexpr std::size_t kCustomerKeySize = 32;
+
+std::optional<std::size_t> base64_size(const std::string& text) {
+    const auto bytes = base64_decode(text);
+    return bytes && text.size() % 4 == 0 ? std::optional(bytes->size()) : std::nullopt;
+}
+
 Result<BackupSpec::Secrets> secrets_of(const RepositoryWish& repository) {
     BackupSpec::Secrets secrets;
     PGHERD_TRY(secrets.passphrase,
                first_line(repository.passphrase_file, "passphrase file", &SecretFile::exact_line));
-    if (repository.bucket.empty()) return secrets;
-    PGHERD_TRY(secrets.key, first_line(repository.key_file, "key file"));
-    PGHERD_TRY(secrets.secret, first_line(repository.secret_file, "secret file"));
+    const RepositoryType kind = repository.kind();
+    if (kind == RepositoryType::s3 || kind == RepositoryType::azure) {
+        PGHERD_TRY(secrets.key, first_line(repository.key_file, "key file"));
+        PGHERD_TRY(secrets.secret, first_line(repository.secret_file, "secret file"));
+        PGHERD_TRY(secrets.customer_key, first_line(repository.customer_key_file, "customer key file"));
+    } else if (kind != RepositoryType::directory) {
+        // pgBackRest reads these itself.
+        for (const std::string& file : repository.files()) PGHERD_CHECK(read_file(file));
+    }
+    // With a malformed one, pgBackRest would fail for the other repositories too, and might quote it.
+    if (kind == RepositoryType::azure && repository.credentials == RepositoryLogin::key &&
+        !base64_size(secrets.secret))
+        return invalid(
+            fmt::format("{} does not contain an account key in base64; for a SAS, set `credentials: sas`",
+                        repository.secret_file));
+    if (repository.credentials == RepositoryLogin::sas)
+        secrets.secret.erase(0, secrets.secret.find('?') + 1);  // of a URL
+    if (repository.credentials == RepositoryLogin::sas && !secrets.secret.contains("sig="))
+        return invalid(
+            fmt::format("{} does not contain a SAS token, such as sv=…&sig=…", repository.secret_file));
+    if (!repository.customer_key_file.empty() && base64_size(secrets.customer_key) != kCustomerKeySize)
+        return invalid(
+            fmt::format("{} does not contain 32 bytes in base64; `openssl rand -base64 32` prints such a key",
+                        repository.customer_key_file));
     return secrets;
+}
+
+// pgBackRest can neither read nor write a repository with these, and goes on with the others.
+BackupSpec::Secrets unknown_secrets(const RepositoryWish& repository) {
+    const std::string key = base64_encode(std::string(kCustomerKeySize, '?'));
+    return {.key = "unknown",
+            .secret = repository.credentials == RepositoryLogin::sas ? "sig=unknown" : key,
+            .passphrase = "unknown",
+            .customer_key = key};
+}
+
+// libssh2 takes a carriage return for a part of the key, so it gets clean copies.
+Result<BackupWish> with_clean_host_keys(BackupWish wish, const postgres::Identity& identity,
+                                        const std::string& directory) {
+    for (auto& [name, repository] : wish.repositories) {
+        if (repository.known_hosts_file.empty()) continue;
+        std::string text = decode_text(read_file(repository.known_hosts_file).value_or(""));
+        std::erase(text, '\r');
+        repository.known_hosts_file =
+            fmt::format("{}/known_hosts-{:x}", directory, hash_of(repository.known_hosts_file));
+        PGHERD_CHECK(postgres::write_file(identity, repository.known_hosts_file, text));
+    }
+    return wish;
 }
 
 Error told(Error error) {
@@ -94,20 +147,19 @@ Status PgBackRest::configure(const BackupWish& wish, std::vector<std::string> ho
                        .key = tools_.settings.backup_tls.key_file,
                        .authorities = tools_.settings.backup_tls.ca_file,
                        .clients = std::move(hosts)};
-    // pgBackRest can neither read nor write a repository with these, and goes on with the others.
-    const BackupSpec::Secrets unknown{.key = "unknown", .secret = "unknown", .passphrase = "unknown"};
     std::vector<Error> errors;
     for (const auto& [name, repository] : wish.repositories) {
         const auto secrets = secrets_of(repository);
         if (!secrets)
             errors.push_back(with_context(secrets.error(), fmt::format("cannot use repository {}", name)));
-        spec.secrets[name] = secrets.value_or(unknown);
+        spec.secrets[name] = secrets.value_or(unknown_secrets(repository));
     }
     if (!errors.empty() && errors.size() == wish.repositories.size()) return std::unexpected(errors.front());
-    PGHERD_TRY(const std::string text, render_pgbackrest_conf(wish, spec));
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
     for (const char* folder : {"", "/spool", "/lock", "/log"})
         PGHERD_CHECK(postgres::make_directory(identity, spec.directory + folder));
+    PGHERD_TRY(const BackupWish usable, with_clean_host_keys(wish, identity, spec.directory));
+    PGHERD_TRY(const std::string text, render_pgbackrest_conf(usable, spec));
     return postgres::write_file(identity, configuration_, text);
 }
 
@@ -117,17 +169,8 @@ Status PgBackRest::check_secrets(const RepositoryWish& repository) {
 }
 
 bool PgBackRest::is_configured_for(const BackupWish& wish) const {
-    const auto places = [](const std::string& configuration) {
-        std::vector<std::string> lines = split(configuration, '\n');
-        std::erase_if(lines, [](const std::string& line) {
-            const std::string_view key = std::string_view(line).substr(0, line.find('='));
-            return !key.starts_with("repo") ||
-                   !(key.ends_with("-path") || key.ends_with("-bucket") || key.ends_with("-endpoint"));
-        });
-        return lines;
-    };
     const auto wanted = render_pgbackrest_conf(wish, {});
-    return wanted && places(read_file(configuration_).value_or("")) == places(*wanted);
+    return wanted && place_options(read_file(configuration_).value_or("")) == place_options(*wanted);
 }
 
 std::string PgBackRest::session_settings(const AgentConfig& agent) {

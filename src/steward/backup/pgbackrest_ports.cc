@@ -90,7 +90,7 @@ Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
 Async<void> PgBackRestPorts::look(Look look) {
     const BackupWish& wish = look.now->care.backup;
     has_own_directory_only_ = std::ranges::all_of(wish.repositories, [&](const auto& entry) {
-        return entry.second.bucket.empty() && entry.second.path == tools_.settings.backup_directory;
+        return entry.second.is_directory() && entry.second.path == tools_.settings.backup_directory;
     });
     if (look.checks_version) PGHERD_CO_CHECK(co_await pgbackrest_.check_version(tools_.data_major(), wish));
     PGHERD_CO_CHECK(co_await watch_.look(look));

@@ -26,9 +26,7 @@ std::string single_configuration(const Tools& tools, int number) {
 
 bool are_same_places(const std::map<std::string, RepositoryWish>& some,
                      const std::map<std::string, RepositoryWish>& others) {
-    const auto place = [](const auto& entry) {
-        return std::tie(entry.second.endpoint, entry.second.bucket, entry.second.path);
-    };
+    const auto place = [](const auto& entry) { return entry.second.place(); };
     return std::ranges::equal(some, others, {}, place, place);
 }
 
@@ -181,7 +179,7 @@ void Repositories::judge(care::Repository& repository) {
             repository.trouble = fmt::format(
                 "the backups of this cluster are no longer there. {}To start the repository anew, run "
                 "`pgherd ctl backup --claim {}`",
-                wish.bucket.empty()
+                wish.is_directory()
                     ? fmt::format("If {} is on a volume that is not mounted, mount it. ", wish.path)
                     : "",
                 repository.name);
@@ -243,7 +241,7 @@ Async<void> Repositories::follow_upgrade(std::string claim) {
 // pgBackRest says what is wrong with a directory that cannot be made.
 Async<void> Repositories::create_stanza(const care::Repository& repository) const {
     PGHERD_CO_TRY(const auto identity, postgres::find_identity(tools_.settings.agent.postgres.run_as));
-    if (const RepositoryWish& wish = wish_of(repository); wish.bucket.empty())
+    if (const RepositoryWish& wish = wish_of(repository); wish.is_directory())
         static_cast<void>(postgres::make_directory(identity, wish.path, 0750));
     PGHERD_CO_TRY(const PgBackRest pgbackrest, single(repository.number));
     auto created = co_await pgbackrest.run({"stanza-create"}, 5min);

@@ -50,7 +50,7 @@ std::vector<Survey> Survey::of_all(const PgBackRest& pgbackrest,
     surveys.reserve(repositories.size());
     for (const auto& [name, wish] : repositories)
         surveys.emplace_back(pgbackrest, Place{static_cast<int>(surveys.size()) + 1, name,
-                                               !wish.bucket.empty(), repositories.size() == 1});
+                                               !wish.is_directory(), repositories.size() == 1});
     return surveys;
 }
 
@@ -66,10 +66,10 @@ Async<std::string> Survey::ask(std::vector<std::string> arguments) const {
 
 Survey::Extent Survey::extent_for(Depth depth, const care::Repository* known) const {
     if (depth == Depth::archive) return {depth};
-    if (depth == Depth::thorough) depth = place_.is_bucket ? Depth::usual : Depth::whole;
+    if (depth == Depth::thorough) depth = place_.is_remote ? Depth::usual : Depth::whole;
     const Instant now = boottime_now();
     return {.depth = depth,
-            .everything = depth == Depth::whole || !known || (!place_.is_bucket && now >= next_whole_),
+            .everything = depth == Depth::whole || !known || (!place_.is_remote && now >= next_whole_),
             .old_folders = now >= next_round_,
             .old_backup = now >= next_backup_};
 }

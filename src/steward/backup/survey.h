@@ -31,7 +31,7 @@ class Survey {
     struct Place {
         int number = 1;
         std::string name;
-        bool is_bucket = false;
+        bool is_remote = false;
         bool is_alone = true;  // pgBackRest's configuration has no other repository
     };
 
@@ -44,7 +44,7 @@ class Survey {
     // `known` is the result of the last call. A repository that cannot be read gets its `trouble`.
     asio::awaitable<care::Repository> read(Depth depth, const care::Repository* known);
     // Whether an idle cluster can do with the result of the last call.
-    bool is_recent() const { return place_.is_bucket && boottime_now() < next_round_; }
+    bool is_recent() const { return place_.is_remote && boottime_now() < next_round_; }
     bool hangs() const { return hung_at_.has_value(); }
     // Why the manifest of this backup cannot be read back; empty = it can.
     Async<std::string> flaw_of(std::string label) const;

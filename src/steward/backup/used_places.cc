@@ -2,20 +2,10 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 #include "lib/base/files.h"
 #include "postgres/host/identity.h"
 
 namespace pgherd::steward {
-namespace {
-
-std::string place_text(const RepositoryWish& repository) {
-    if (repository.bucket.empty()) return repository.path;
-    return fmt::format("{}/{}{}", repository.endpoint, repository.bucket, repository.path);
-}
-
-}  // namespace
 
 void fields(Codec& codec, UsedPlaces::Note& note) {
     codec.always("system_id", note.system_id);
@@ -34,14 +24,14 @@ void UsedPlaces::write(const Note& note) const {
 bool UsedPlaces::contains(std::uint64_t system_id, const RepositoryWish& repository) const {
     const Note note = read();
     return note.system_id == std::to_string(system_id) &&
-           std::ranges::count(note.places, place_text(repository)) > 0;
+           std::ranges::count(note.places, repository.place()) > 0;
 }
 
 void UsedPlaces::add(std::uint64_t system_id, const RepositoryWish& repository) const {
     if (contains(system_id, repository)) return;
     Note note = read();
     if (note.system_id != std::to_string(system_id)) note = {.system_id = std::to_string(system_id)};
-    note.places.push_back(place_text(repository));
+    note.places.push_back(repository.place());
     write(note);
 }
 
@@ -49,7 +39,7 @@ void UsedPlaces::keep_only(const std::map<std::string, RepositoryWish>& reposito
     Note note = read();
     const auto is_gone = [&](const std::string& place) {
         return std::ranges::none_of(repositories,
-                                    [&](const auto& entry) { return place_text(entry.second) == place; });
+                                    [&](const auto& entry) { return entry.second.place() == place; });
     };
     if (std::erase_if(note.places, is_gone) > 0) write(note);
 }

@@ -103,8 +103,11 @@ void AccountsDuty::find_who_can_work(const care::AccountWishes& wishes, const ca
     const auto unfinished = [&](const std::string& database) { return unfinished_.contains(database); };
     users_.clear();
     if (unfinished(std::string(care::kHomeDatabase))) return;
+    std::set<std::string> waiting = refused_;
+    for (const auto& [name, database] : wishes.databases)
+        if (unfinished(name)) waiting.insert(database.owner);
     for (const auto& [name, user] : wishes.users)
-        if (!user.absent && !refused_.contains(name) && std::ranges::none_of(user.reads, unfinished) &&
+        if (!user.absent && !waiting.contains(name) && std::ranges::none_of(user.reads, unfinished) &&
             std::ranges::none_of(user.writes, unfinished))
             users_.push_back(name);
     for (const std::string& name : users_) {
@@ -184,11 +187,12 @@ Async<void> AccountsDuty::settle_inside(const std::string& database, const care:
     PGHERD_CO_TRY(const auto session, co_await open_session(tools_, database));
     PGHERD_CO_TRY(care::InsideSeen seen,
                   co_await read_inside(*session, database, next, after(kStatementTime)));
-    // New extensions come with comments and relations, so a second pass follows.
+    // New extensions and `init_sql` come with comments and relations, so a second pass follows.
     const std::size_t problems_before = problems_.size();
     PGHERD_CO_CHECK(co_await carry_out(*session, database, care::plan_inside(database, next.wish, seen)));
     const auto existed = [&](const std::string& extension) { return seen.extensions.contains(extension); };
-    if (problems_.size() > problems_before || std::ranges::all_of(next.wish.extensions, existed))
+    if (problems_.size() > problems_before ||
+        (!seen.awaits_init_sql && std::ranges::all_of(next.wish.extensions, existed)))
         co_return Status{};
     PGHERD_CO_TRY(seen, co_await read_inside(*session, database, next, after(kStatementTime)));
     co_return co_await carry_out(*session, database, care::plan_inside(database, next.wish, seen));
@@ -215,7 +219,7 @@ Async<void> AccountsDuty::carry_out(sql::Connection& session, const std::string&
         if (last || &statement == &plan.statements.front())
             PGHERD_CO_CHECK(co_await session.query(
                 last ? "RESET synchronous_commit" : "SET synchronous_commit = off", after(kStatementTime)));
-        if (statement.database == database) {
+        if (statement.database == database && !statement.of_user) {
             PGHERD_CO_CHECK(co_await run(session, statement));
             continue;
         }

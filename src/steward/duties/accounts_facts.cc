@@ -20,9 +20,10 @@ Async<void> read_databases(sql::Connection& session, care::ServerSeen& seen, Ins
             R"(SELECT oid, datname, pg_get_userbyid(datdba) AS owner, NOT datallowconn AND datacl IS NULL AS unfinished,
  has_database_privilege('public', oid, 'CONNECT') AS open_to_all,
  concat(oid, ' ', datdba, ARRAY(SELECT grantee FROM aclexplode(datacl) WHERE privilege_type = 'CREATE' OR grantee = 0 ORDER BY 1)) AS identity,
+ pg_encoding_to_char(encoding) AS encoding, datcollate, coalesce(columns ->> 'datlocale', columns ->> 'daticulocale') AS icu_locale,
  CASE WHEN current_setting('track_counts')::boolean THEN
   pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) END AS writes
- FROM pg_database)",
+ FROM pg_database d, to_json(d) AS columns)",
             deadline));
     for (std::size_t row = 0; row < databases.rows.size(); ++row)
         seen.databases[databases.at(row, "datname")] = {.owner = databases.at(row, "owner"),
@@ -31,7 +32,10 @@ Async<void> read_databases(sql::Connection& session, care::ServerSeen& seen, Ins
                                                         .open_to_all = is_true(databases, row, "open_to_all"),
                                                         .identity = databases.at(row, "identity"),
                                                         .writes = databases.at(row, "writes"),
-                                                        .oid = databases.at(row, "oid")};
+                                                        .oid = databases.at(row, "oid"),
+                                                        .encoding = databases.at(row, "encoding"),
+                                                        .locale = databases.at(row, "datcollate"),
+                                                        .icu_locale = databases.at(row, "icu_locale")};
     PGHERD_CO_TRY(
         const Table guests,
         co_await session.query("SELECT datname, rolname FROM pg_database, aclexplode(datacl) acl JOIN "
@@ -43,17 +47,32 @@ Async<void> read_databases(sql::Connection& session, care::ServerSeen& seen, Ins
     co_return Status{};
 }
 
+Async<void> read_encodings(sql::Connection& session, const care::AccountWishes& wishes,
+                           care::ServerSeen& seen, Instant deadline) {
+    for (const auto& [name, database] : wishes.databases) {
+        if (database.encoding.empty() || seen.encodings.contains(database.encoding)) continue;
+        PGHERD_CO_TRY(
+            const Table known,
+            co_await session.query(
+                "SELECT coalesce(nullif(pg_encoding_to_char(pg_char_to_encoding($1::name)), ''), $1) AS name",
+                {database.encoding}, deadline));
+        seen.encodings[database.encoding] = known.at(0, "name");
+    }
+    co_return Status{};
+}
+
 // Since PostgreSQL 16 whoever creates a role is its member, but has none of its rights.
-Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, bool memberships_have_options,
-                       Instant deadline) {
+Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, Instant deadline) {
     PGHERD_CO_TRY(
         const Table roles,
         co_await session.query(
-            "SELECT rolname, rolcanlogin, rolsuper, rolconnlimit, rolpassword FROM pg_authid", deadline));
+            "SELECT rolname, rolcanlogin, rolsuper, rolinherit, rolconnlimit, rolpassword FROM pg_authid",
+            deadline));
     for (std::size_t row = 0; row < roles.rows.size(); ++row) {
         care::RoleSeen& role = seen.roles[roles.at(row, "rolname")];
         role.login = is_true(roles, row, "rolcanlogin");
         role.superuser = is_true(roles, row, "rolsuper");
+        role.inherit = is_true(roles, row, "rolinherit");
         role.connections = static_cast<int>(parse_int(roles.at(row, "rolconnlimit")).value_or(-1));
         role.password = roles.at(row, "rolpassword");
     }
@@ -63,7 +82,7 @@ Async<void> read_roles(sql::Connection& session, care::ServerSeen& seen, bool me
             fmt::format("SELECT pg_get_userbyid(roleid) AS role, pg_get_userbyid(member) AS member, "
                         "pg_get_userbyid(grantor) = {} AS given, {} AS gives_rights FROM pg_auth_members",
                         quote_literal(care::kGiver),
-                        memberships_have_options ? "inherit_option AND set_option" : "true"),
+                        seen.memberships_have_options ? "inherit_option AND set_option" : "true"),
             deadline));
     for (std::size_t row = 0; row < members.rows.size(); ++row) {
         care::RoleSeen& member = seen.roles[members.at(row, "member")];
@@ -142,8 +161,10 @@ Async<care::ServerSeen> read_server(sql::Connection& session, const care::Accoun
             "SELECT current_user AS name, current_setting('server_version_num')::int >= 160000 AS options",
             deadline));
     seen.superuser = self.at(0, "name");
+    seen.memberships_have_options = is_true(self, 0, "options");
     PGHERD_CO_CHECK(co_await read_databases(session, seen, deadline));
-    PGHERD_CO_CHECK(co_await read_roles(session, seen, is_true(self, 0, "options"), deadline));
+    PGHERD_CO_CHECK(co_await read_encodings(session, wishes, seen, deadline));
+    PGHERD_CO_CHECK(co_await read_roles(session, seen, deadline));
     PGHERD_CO_CHECK(co_await read_traces(session, care::leaving(wishes), seen, deadline));
     co_return seen;
 }
@@ -160,11 +181,14 @@ Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string&
             "'CREATE')) AND NOT has_database_privilege('public', current_database(), 'CONNECT') AS open, "
             "EXISTS (SELECT FROM pg_proc WHERE oid = to_regprocedure('pgherd.login(text)') AND prosecdef AND "
             "prosrc LIKE '%pg_authid%' "
-            "AND has_function_privilege('public', oid, 'EXECUTE')) AS hashes_are_open",
-            deadline));
+            "AND has_function_privilege('public', oid, 'EXECUTE')) AS hashes_are_open, "
+            "EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database ON oid = setdatabase WHERE datname = "
+            "current_database() AND setrole = 0 AND $1 || '=pending' = ANY (setconfig)) AS awaits_init_sql",
+            {std::string(care::kInitSqlPending)}, deadline));
     seen.version = static_cast<int>(parse_int(schema.at(0, "version")).value_or(0));
     seen.public_is_open = is_true(schema, 0, "open");
     seen.hashes_are_open = is_true(schema, 0, "hashes_are_open");
+    seen.awaits_init_sql = is_true(schema, 0, "awaits_init_sql");
     const care::Groups groups = care::groups_of(database);
     PGHERD_CO_TRY(seen.gaps.schemas, co_await read_gaps(session, care::schemas_query(groups), deadline));
     PGHERD_CO_TRY(seen.gaps.creators,

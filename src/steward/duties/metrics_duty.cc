@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/spec/metric_queries.h"
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/hash.h"
@@ -48,6 +49,16 @@ Status keep_file(const AgentConfig& agent, const std::string& path, const std::s
     fs::create_directory(fs::path(path).parent_path(), ignored);
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(agent.postgres.run_as));
     return postgres::write_file(identity, path, text);
+}
+
+// Other queries restart the exporter.
+Status pass_queries(const Settings& settings, const MetricQueries& queries, ExporterSpec& spec) {
+    if (queries.empty()) return {};
+    const std::string text = metric_queries_file(queries);
+    spec.queries = settings.directory + "/exporter-queries.json";
+    spec.environment["PGHERD_EXPORTER_QUERIES"] = fmt::format("{:x}", hash_of(text));
+    return read_file(spec.queries).value_or("") == text ? Status()
+                                                        : keep_file(settings.agent, spec.queries, text);
 }
 
 // The exporters log in by the name of PostgreSQL's own user of the system.
@@ -98,6 +109,11 @@ Async<Report> MetricsDuty::attend(News& news) {
     PGHERD_CO_CHECK(pooler);
     if (!now->care.monitoring.enabled) co_return Report{.text = "off"};
     Report report{.text = *postgres + *pooler, .again = role_complete_ ? kProbeEvery : kLookAtTrouble};
+    if (!postgres_.warning.empty() && !now->care.monitoring.queries.empty()) {
+        report.text += ", but " + postgres_.warning;
+        report.warning = true;
+        report.hint = "Correct `monitoring.queries`, or grant pg_monitor what the query reads.";
+    }
     if (role_.counts)
         report.text += fmt::format(", cannot set up role {}: {}", postgres::kMonitorRole, role_.why);
     for (const Tries* tries : {&role_, &postgres_.probes, &pooler_.probes}) {
@@ -164,8 +180,9 @@ Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
     (*address)["dbname"] = "postgres";
     const std::string helper = find_exporter();
     const Instant began = boottime_now();
-    Status works = co_await ensure(
-        postgres_, postgres_exporter_service(describe(postgres_, listen, *address, helper), helper));
+    ExporterSpec spec = describe(postgres_, listen, *address, helper);
+    PGHERD_CO_CHECK(pass_queries(tools_.settings, now.care.monitoring.queries, spec));
+    Status works = co_await ensure(postgres_, postgres_exporter_service(spec, helper));
     if (works && !role_found_) {
         works = co_await find_monitor_role(tools_);
         role_found_ = works.has_value();
@@ -249,8 +266,10 @@ Async<void> MetricsDuty::probe(Exporter& exporter, Endpoint listen) {
     HttpHeaders headers;
     if (!web_config_.empty()) headers.emplace_back("Authorization", "Bearer " + probe_token_);
     auto answer = co_await ask(client_, "GET", url, std::move(headers), "", after(kProbePatience));
-    if (answer && answer->headers[probe::kIdHeader] == id_of(exporter))
+    if (answer && answer->headers[probe::kIdHeader] == id_of(exporter)) {
+        exporter.warning = answer->status == 200 ? answer->body : "";
         co_return answer->status == 200 ? Status() : fail(answer->body);
+    }
     const std::string what =
         answer ? fmt::format("the port is in use by another program, which returned HTTP status {}",
                              answer->status)

@@ -39,6 +39,7 @@ class MetricsDuty : public Duty {
         std::optional<supervise::Service> service = {};  // what the supervisor was told last
         std::optional<Instant> ensured = {};
         Tries probes = {};
+        std::string warning = {};  // from its last probe
     };
 
     Status choose_protocol(const MonitoringWish& wish);

@@ -206,7 +206,8 @@ const Collector& tables_collector() {
 }
 
 void add_figures(Exposition& out, const Collector& collector, std::span<const Rows> parts) {
-    const std::vector<std::string> names = split(collector.labels, ' ');
+    std::vector<std::string> names = split(collector.labels, ' ');
+    std::erase(names, "");
     const std::vector<std::string> gauges = split(collector.gauges, ' ');
     std::vector<std::pair<std::span<const std::optional<std::string>>, Exposition::Labels>> rows;
     for (const Rows& part : parts)

@@ -79,7 +79,7 @@ class Exporter {
             say(scrape.trouble);
             for (Reply& done : std::exchange(probes_, {}))
                 done({scrape.trouble.empty() ? 200 : 503,
-                      scrape.trouble,
+                      scrape.trouble.empty() ? scrape.warning : scrape.trouble,
                       "text/plain",
                       {{probe::kIdHeader, id_}}});
             if (depth == Depth::probe) continue;
@@ -114,6 +114,7 @@ struct ExporterOptions {
     ConnectionParameters server;
     bool of_postgres = false;
     std::string postgres_exporter;
+    MetricQueries queries;
 };
 
 Result<ConnectionParameters> read_connection(const std::string& text, bool of_postgres) {
@@ -136,9 +137,16 @@ Result<WebConfig> read_web_config(const std::string& path) {
     return parse_web_config(text, path);
 }
 
+Result<MetricQueries> read_queries(const std::string& path) {
+    if (path.empty()) return MetricQueries{};
+    PGHERD_TRY(const std::string text, read_file(path));
+    return read_metric_queries_file(text);
+}
+
 std::unique_ptr<Source> make_source(EventLoop& loop, const ExporterOptions& options, Log& log) {
     if (!options.of_postgres) return std::make_unique<PoolerSource>(options.server);
-    return std::make_unique<PostgresSource>(loop, options.server, options.postgres_exporter, log);
+    return std::make_unique<PostgresSource>(loop, options.server, options.postgres_exporter, options.queries,
+                                            log);
 }
 
 int serve(const ExporterOptions& options, const WebConfig& web) {
@@ -182,6 +190,7 @@ int exporter_main(const std::vector<std::string>& args) {
     std::string connection = current_environment()[kConnectionVariable];
     std::string listen;
     std::string postgres;
+    std::string queries;
     ExporterOptions options;
     ArgumentParser parser("pgherd exporter",
                           "Serves PgBouncer's or PostgreSQL's statistics to Prometheus, at /metrics.",
@@ -195,6 +204,8 @@ int exporter_main(const std::vector<std::string>& args) {
                   "serve PostgreSQL's statistics instead, using this libpq connection string");
     parser.option("--postgres-exporter", "FILE", options.postgres_exporter,
                   "with --postgres: run this postgres_exporter for the server's settings");
+    parser.option("--queries", "FILE", queries,
+                  "with --postgres: run the pgherd.monitoring.queries of this JSON configuration");
     parser.option("--web.listen-address", "ADDRESS", listen, "address to listen on").otherwise =
         fmt::format(":{}, or :{} with --postgres", kPoolerPort, kPostgresPort);
     parser.option("--web.config.file", "FILE", options.web_config,
@@ -210,6 +221,9 @@ int exporter_main(const std::vector<std::string>& args) {
                                   options.of_postgres ? kPostgresPort : kPoolerPort);
     if (!address) return complain(with_context(address.error(), "--web.listen-address"), 2);
     options.listen = std::move(*address);
+    auto own = read_queries(queries);
+    if (!own) return complain(with_context(own.error(), "--queries"), 2);
+    options.queries = std::move(*own);
     const auto web = read_web_config(options.web_config);
     if (!web) return complain(web.error(), 2);
     return serve(options, *web);

@@ -33,8 +33,12 @@ std::string in_schema(std::string_view sql, const std::string& schema) {
 }  // namespace
 
 PostgresSource::PostgresSource(EventLoop& loop, sql::ConnectionParameters parameters,
-                               const std::string& program, Log& log)
-    : server_(server_label(parameters)), log_(log), session_(parameters), rounds_(loop, session_, log) {
+                               const std::string& program, MetricQueries queries, Log& log)
+    : server_(server_label(parameters)),
+      log_(log),
+      session_(parameters),
+      rounds_(loop, session_, log),
+      queries_(std::move(queries), session_, log) {
     if (!program.empty()) settings_.emplace(loop, program, std::move(parameters), log);
 }
 
@@ -47,6 +51,7 @@ asio::awaitable<Scrape> PostgresSource::scrape(Depth depth) {
     if (up) {
         const Result<std::string> settings = co_await read_settings();
         Status collected = co_await collect(depth, out);
+        if (depth == Depth::figures) co_await queries_.collect(out);
         if (collected && depth == Depth::figures) collected = co_await rounds_.plan();
         if (!collected) scrape.trouble = collected.error().message;
         if (!settings) scrape.trouble = settings.error().message;
@@ -55,6 +60,7 @@ asio::awaitable<Scrape> PostgresSource::scrape(Depth depth) {
         scrape.trouble = "pg_up is 0: " + up.error().message;
     }
     rounds_.resume();
+    scrape.warning = queries_.failure();
     if (depth == Depth::probe) co_return scrape;
     if (up) {
         co_await rounds_.wait(began + kWaitForTables);
@@ -120,7 +126,7 @@ void PostgresSource::add_own_figures(Exposition& out, bool up, bool troubled, Du
     out.sample(int(troubled));
     out.unlisted_family("pg_exporter_scrapes_total", "counter", "Total number of scrapes.");
     out.sample(++scrapes_);
-    // Existing alerts use this metric. It is always 0, because the queries are compiled in.
+    // Existing alerts use this metric. It is always 0: the exporter does not start with an invalid query.
     out.unlisted_family("pg_exporter_user_queries_load_error", "gauge",
                         "1 if the additional queries could not be loaded.");
     out.sample(0, {{"filename", "built-in"}, {"hashsum", ""}});

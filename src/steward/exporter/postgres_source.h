@@ -11,6 +11,7 @@
 #include "steward/exporter/setbacks.h"
 #include "steward/exporter/source.h"
 #include "steward/exporter/table_rounds.h"
+#include "steward/exporter/user_queries.h"
 
 namespace pgherd::exporter {
 
@@ -18,7 +19,7 @@ class PostgresSource : public Source {
   public:
     // `program`: postgres_exporter. Without it the settings are left out.
     PostgresSource(EventLoop& loop, sql::ConnectionParameters parameters, const std::string& program,
-                   Log& log);
+                   MetricQueries queries, Log& log);
     asio::awaitable<Scrape> scrape(Depth depth) override;
 
   private:
@@ -37,6 +38,7 @@ class PostgresSource : public Source {
     Log& log_;
     MonitorSession session_;
     TableRounds rounds_;
+    UserQueries queries_;
     std::optional<PostgresExporter> settings_;
     std::map<std::string_view, Run> runs_;  // by the collector's name
     int major_ = 0;                         // of the server on which they have run

@@ -11,8 +11,9 @@ namespace pgherd::exporter {
 enum class Depth : std::uint8_t { probe, figures };
 
 struct Scrape {
-    std::string text;     // in Prometheus' text format; a probe needs none
-    std::string trouble;  // why figures are missing that should be there
+    std::string text;          // in Prometheus' text format; a probe needs none
+    std::string trouble;       // why figures are missing that should be there
+    std::string warning = {};  // what is missing by a user's fault
 };
 
 class Source {

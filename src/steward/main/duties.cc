@@ -6,6 +6,7 @@
 #include "steward/backup/verify_duty.h"
 #include "steward/checks/check_duties.h"
 #include "steward/core/order_file.h"
+#include "steward/duties/access_duty.h"
 #include "steward/duties/accounts_duty.h"
 #include "steward/duties/certificates_duty.h"
 #include "steward/duties/collations_duty.h"
@@ -26,6 +27,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
         make_pooler_duty(tools, pooler_files));  // the first, as clients may be waiting for a new steward
     duties.push_back(std::make_unique<CertificatesDuty>(tools));
     duties.push_back(std::make_unique<AccountsDuty>(tools));
+    duties.push_back(std::make_unique<AccessDuty>(tools));
     duties.push_back(make_pooler_login_duty(tools));
     duties.push_back(make_standby_pooler_duty(tools, pooler_files));
     duties.push_back(make_gateway_duty(tools));

@@ -27,6 +27,22 @@ bool holds_a_right(const std::string& role) {
 // member of this one.
 constexpr const char* kCreated = "pgherd_created";
 
+std::string locale_options(const DatabaseWish& wish) {
+    std::string options;
+    if (!wish.encoding.empty()) options += " ENCODING " + quote_literal(wish.encoding);
+    if (!wish.locale.empty()) options += " LOCALE " + quote_literal(wish.locale);
+    if (!wish.icu_locale.empty())
+        options += " LOCALE_PROVIDER icu ICU_LOCALE " + quote_literal(wish.icu_locale);
+    return options.empty() ? "" : " TEMPLATE template0" + options;
+}
+
+// en_US.UTF-8 is en_US.utf8, and ICU's de_DE is de-DE.
+std::string plain_locale(std::string_view name) {
+    std::string plain = to_lower(name);
+    std::erase_if(plain, [](char c) { return c == '-' || c == '_'; });
+    return plain == "posix" ? "c" : plain;
+}
+
 class ServerPlanner {
   public:
     ServerPlanner(const AccountWishes& wishes, const ServerSeen& seen) : wishes_(wishes), seen_(seen) {}
@@ -111,7 +127,16 @@ class ServerPlanner {
     void settle_user(const std::string& name, const UserWish& wish) {
         const RoleSeen* seen = role(name);
         std::string options;
-        if (!seen || !seen->login) options += " LOGIN";
+        if (!seen || seen->login != wish.login) options += wish.login ? " LOGIN" : " NOLOGIN";
+        const bool inherit = wish.inherit.value_or(!seen || seen->inherit);
+        std::string regrants;
+        if (inherit != (!seen || seen->inherit)) {
+            options += inherit ? " INHERIT" : " NOINHERIT";
+            if (seen && seen_.memberships_have_options)
+                for (const std::string& group : seen->given)
+                    regrants += fmt::format("; GRANT {} TO {} WITH INHERIT {} GRANTED BY {}", id(group),
+                                            id(name), inherit, id(kGiver));
+        }
         if (wish.connections != (seen ? seen->connections : -1))
             options += fmt::format(" CONNECTION LIMIT {}", wish.connections);
         const bool new_password = !wish.password.empty() && (!seen || seen->password != wish.password);
@@ -122,7 +147,8 @@ class ServerPlanner {
         }
         if (options.empty()) return;
         add(fmt::format("{} user \"{}\"", seen ? "change" : "create", name),
-            fmt::format("{} ROLE {}{}", seen ? "ALTER" : "CREATE", id(name), options), new_password);
+            fmt::format("{} ROLE {}{}{}", seen ? "ALTER" : "CREATE", id(name), options, regrants),
+            new_password);
     }
 
     // A role that nobody logs in with, and that has no rights by itself.
@@ -140,17 +166,22 @@ class ServerPlanner {
     }
 
     void settle_database(const std::string& name) {
-        const auto wish = wishes_.databases.find(name);
+        const DatabaseWish wish =
+            wishes_.databases.contains(name) ? wishes_.databases.at(name) : DatabaseWish{};
         const auto seen = seen_.databases.find(name);
-        const std::string owner = wish == wishes_.databases.end() ? "" : known_owner(name, wish->second);
+        const std::string owner = known_owner(name, wish);
         const bool fresh = seen == seen_.databases.end();
         if (fresh) {
             add(fmt::format("create database \"{}\"", name),
-                fmt::format("CREATE DATABASE {}{} ALLOW_CONNECTIONS false", id(name),
-                            owner.empty() ? "" : " OWNER " + id(owner)));
-        } else if (!owner.empty() && seen->second.owner != owner) {
-            give_database(name, owner);
+                fmt::format("CREATE DATABASE {}{}{} ALLOW_CONNECTIONS false", id(name),
+                            owner.empty() ? "" : " OWNER " + id(owner), locale_options(wish)));
+        } else {
+            if (!owner.empty() && seen->second.owner != owner) give_database(name, owner);
+            compare_locale(name, wish, seen->second);
         }
+        const std::string mark = wish.init_sql.empty() ? ""
+                                                       : fmt::format("; ALTER DATABASE {} SET {} = 'pending'",
+                                                                     id(name), kInitSqlPending);
         const std::string readers = groups_of(name).reads;
         const std::string invite =
             fmt::format("GRANT CONNECT, TEMPORARY ON DATABASE {} TO {}", id(name), id(readers));
@@ -160,10 +191,24 @@ class ServerPlanner {
             add(fmt::format("allow connections to database \"{}\"", name),
                 fmt::format(
                     "REVOKE ALL ON DATABASE {0} FROM PUBLIC; {1}; ALTER DATABASE {0} ALLOW_CONNECTIONS "
-                    "true",
-                    id(name), invite));
+                    "true{2}",
+                    id(name), invite, mark));
         else if (!seen->second.guests.contains(readers))
             add(fmt::format("grant its users access to database \"{}\"", name), invite);
+    }
+
+    void compare_locale(const std::string& name, const DatabaseWish& wish, const DatabaseSeen& seen) {
+        const auto compare = [&](std::string_view key, const std::string& wished, const std::string& actual) {
+            if (!wished.empty() && plain_locale(wished) != plain_locale(actual))
+                plan_.problems.push_back(
+                    fmt::format("the {} of database \"{}\" is \"{}\" and cannot be changed to \"{}\"; "
+                                "correct the spec, or dump the data into a new database",
+                                key, name, actual, wished));
+        };
+        const auto known = seen_.encodings.find(wish.encoding);
+        compare("encoding", known == seen_.encodings.end() ? wish.encoding : known->second, seen.encoding);
+        compare("locale", wish.locale, seen.locale);
+        compare("ICU locale", wish.icu_locale, seen.icu_locale);
     }
 
     void give_database(const std::string& name, const std::string& owner) {
@@ -365,6 +410,15 @@ AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, c
                 "install its package on all members (on Debian: apt-cache search postgresql-{2} {1})",
                 database, extension, seen.version));
         }
+    }
+    // EXECUTE refuses COMMIT and ROLLBACK, so the mark goes only if all of the SQL has taken effect.
+    if (seen.awaits_init_sql) {
+        std::string block;
+        for (const std::string& sql : wish.init_sql) block += fmt::format("EXECUTE {}; ", quote_literal(sql));
+        add("run init_sql",
+            fmt::format("ALTER DATABASE {} RESET {}; SET search_path = public; DO {}", id(database),
+                        kInitSqlPending, quote_literal(fmt::format("BEGIN {}END", block))));
+        plan.statements.back().of_user = true;
     }
     return plan;
 }

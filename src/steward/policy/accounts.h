@@ -20,6 +20,8 @@ namespace pgherd::care {
 
 // In whose name pgherd gives memberships. Nobody can log in with it.
 inline constexpr std::string_view kGiver = "pgherd_steward";
+// A setting of a new database, which the transaction with its `init_sql` removes.
+inline constexpr std::string_view kInitSqlPending = "pgherd.init_sql";
 // Always there, and where everything runs that belongs to no database.
 inline constexpr std::string_view kHomeDatabase = "postgres";
 
@@ -43,11 +45,15 @@ struct DatabaseSeen {
     // Changes when a row of it is written, of its catalog too. Empty if the server does not count them.
     std::string writes = {};
     std::string oid = {};
+    std::string encoding = {};
+    std::string locale = {};
+    std::string icu_locale = {};  // empty unless ICU provides its default collation
 };
 
 struct RoleSeen {
     bool login = false;
     bool superuser = false;
+    bool inherit = true;
     int connections = -1;
     std::string password;             // as it is stored
     std::set<std::string> member_of;  // without memberships that give no rights, unless pgherd has given them
@@ -60,14 +66,17 @@ struct ServerSeen {
     std::set<std::string> agents_users;  // with which the agents log in; no document changes them
     std::map<std::string, DatabaseSeen> databases;
     std::map<std::string, RoleSeen> roles;
+    bool memberships_have_options = false;              // since PostgreSQL 16
+    std::map<std::string, std::string> encodings = {};  // PostgreSQL's names for those that the wishes have
 };
 
 struct Statement {
     std::string what;  // "create the user \"shop\""
     std::string database;
-    std::string sql;      // several commands are one transaction
-    bool secret = false;  // has a verifier in it, which belongs into no log
-    bool needed = true;   // the users of the database cannot work without it
+    std::string sql;       // several commands are one transaction
+    bool secret = false;   // has a verifier in it, which belongs into no log
+    bool needed = true;    // the users of the database cannot work without it
+    bool of_user = false;  // it may change its session, and so gets one of its own
 };
 
 struct AccountPlan {
@@ -95,6 +104,7 @@ struct InsideSeen {
     bool public_is_open = false;
     // A dump of release 0.1 was restored without privileges, so that all may call its function pgherd.login.
     bool hashes_are_open = false;
+    bool awaits_init_sql = false;
     Gaps gaps;
 };
 AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, const InsideSeen& seen);

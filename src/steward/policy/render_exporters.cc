@@ -35,6 +35,7 @@ supervise::Service exporter(const ExporterSpec& spec, std::string summary,
 
 supervise::Service postgres_exporter_service(const ExporterSpec& spec, const std::string& postgres_exporter) {
     std::vector<std::string> options{"--postgres=" + spec.connection};
+    if (!spec.queries.empty()) options.push_back("--queries=" + spec.queries);
     if (!postgres_exporter.empty()) options.push_back("--postgres-exporter=" + postgres_exporter);
     return exporter(spec, "PostgreSQL's metrics for Prometheus", options);
 }

@@ -23,6 +23,7 @@ struct ExporterSpec {
     std::string web_config;  // file with exporter_web_config(); empty = HTTP for everybody
     std::string run_as;      // empty = as the supervisor
     std::map<std::string, std::string> environment;  // when this changes, the exporter is restarted
+    std::string queries = {};                        // file with metric_queries_file(); empty = none
 };
 
 // `postgres_exporter`: the program that adds the server's settings; empty = it is not installed.

@@ -1,8 +1,11 @@
 #include "steward/policy/render_pgbackrest.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
+
+#include "lib/base/text.h"
 
 namespace pgherd {
 namespace {
@@ -16,6 +19,9 @@ class Conf {
     template <class Value>
     void set(std::string_view key, const Value& value) {
         add_line(key, fmt::format("{}={}", key, value));
+    }
+    void set_if_given(std::string_view key, const std::string& value) {
+        if (!value.empty()) set(key, value);
     }
     Result<std::string> take() {
         if (broken_.empty()) return std::move(text_);
@@ -33,23 +39,86 @@ class Conf {
     std::string broken_;
 };
 
-void put_bucket(Conf& conf, const std::string& repo, const RepositoryWish& wish,
-                const BackupSpec::Secrets& secrets) {
+void put_s3(Conf& conf, const std::string& repo, const RepositoryWish& wish,
+            const BackupSpec::Secrets& secrets) {
     conf.set(repo + "type", "s3");
     conf.set(repo + "s3-bucket", wish.bucket);
     conf.set(repo + "s3-endpoint", wish.endpoint);
     conf.set(repo + "s3-region", wish.region);
     conf.set(repo + "s3-uri-style", wish.host_style ? "host" : "path");
-    conf.set(repo + "s3-key", secrets.key);
-    conf.set(repo + "s3-key-secret", secrets.secret);
-    if (!wish.ca_file.empty()) conf.set(repo + "storage-ca-file", wish.ca_file);
+    if (wish.credentials == RepositoryLogin::key) {
+        conf.set(repo + "s3-key", secrets.key);
+        conf.set(repo + "s3-key-secret", secrets.secret);
+    }
+    if (wish.credentials == RepositoryLogin::instance) conf.set(repo + "s3-key-type", "auto");
+    if (wish.credentials == RepositoryLogin::web_identity) conf.set(repo + "s3-key-type", "web-id");
+    if (wish.credentials == RepositoryLogin::pod_identity) conf.set(repo + "s3-key-type", "pod-id");
+    conf.set_if_given(repo + "s3-sts-host", wish.sts_endpoint);
+    conf.set_if_given(repo + "s3-kms-key-id", wish.kms_key);
+    if (!wish.customer_key_file.empty()) conf.set(repo + "s3-sse-customer-key", secrets.customer_key);
+    conf.set_if_given(repo + "storage-ca-file", wish.ca_file);
+}
+
+// Azure's clouds have the account in the host name, as in https://ACCOUNT.blob.core.windows.net/, and
+// pgBackRest puts it there itself. Emulators have it in the path.
+void put_azure_endpoint(Conf& conf, const std::string& repo, const RepositoryWish& wish) {
+    if (const std::size_t cloud = wish.endpoint.find("blob.core."); cloud != std::string::npos) {
+        conf.set(repo + "azure-endpoint",
+                 wish.endpoint.substr(cloud, wish.endpoint.find('/', cloud) - cloud));
+    } else if (!wish.endpoint.empty()) {
+        conf.set(repo + "storage-host", wish.endpoint);
+        conf.set(repo + "azure-uri-style", wish.host_style ? "host" : "path");
+    }
+}
+
+void put_azure(Conf& conf, const std::string& repo, const RepositoryWish& wish,
+               const BackupSpec::Secrets& secrets) {
+    conf.set(repo + "type", "azure");
+    conf.set(repo + "azure-account", wish.account);
+    conf.set(repo + "azure-container", wish.bucket);
+    put_azure_endpoint(conf, repo, wish);
+    if (wish.credentials == RepositoryLogin::instance) {
+        conf.set(repo + "azure-key-type", "auto");
+    } else {
+        conf.set(repo + "azure-key-type", wish.credentials == RepositoryLogin::sas ? "sas" : "shared");
+        conf.set(repo + "azure-key", secrets.secret);
+    }
+    conf.set_if_given(repo + "storage-ca-file", wish.ca_file);
+}
+
+void put_gcs(Conf& conf, const std::string& repo, const RepositoryWish& wish) {
+    conf.set(repo + "type", "gcs");
+    conf.set(repo + "gcs-bucket", wish.bucket);
+    conf.set_if_given(repo + "gcs-endpoint", wish.endpoint);
+    conf.set(repo + "gcs-key-type", wish.credentials == RepositoryLogin::instance ? "auto" : "service");
+    conf.set_if_given(repo + "gcs-key", wish.secret_file);
+    conf.set_if_given(repo + "storage-ca-file", wish.ca_file);
+}
+
+void put_sftp(Conf& conf, const std::string& repo, const RepositoryWish& wish) {
+    const Endpoint server = sftp_server(wish).value_or(Endpoint{});
+    conf.set(repo + "type", "sftp");
+    conf.set(repo + "sftp-host", server.host);
+    conf.set(repo + "sftp-host-port", server.port);
+    conf.set(repo + "sftp-host-user", wish.account);
+    conf.set(repo + "sftp-private-key-file", wish.secret_file);
+    conf.set(repo + "sftp-known-host", wish.known_hosts_file);
+    conf.set(repo + "sftp-host-key-check-type", "strict");
+    conf.set(repo + "sftp-host-key-hash-type", "sha256");
 }
 
 void put_repository(Conf& conf, int number, const RepositoryWish& wish, const BackupSpec::Secrets& secrets,
                     Duration keep) {
     const std::string repo = fmt::format("repo{}-", number);
     conf.set(repo + "path", wish.path);
-    if (!wish.bucket.empty()) put_bucket(conf, repo, wish, secrets);
+    switch (wish.kind()) {
+        case RepositoryType::s3: put_s3(conf, repo, wish, secrets); break;
+        case RepositoryType::azure: put_azure(conf, repo, wish, secrets); break;
+        case RepositoryType::gcs: put_gcs(conf, repo, wish); break;
+        case RepositoryType::sftp: put_sftp(conf, repo, wish); break;
+        case RepositoryType::automatic:
+        case RepositoryType::directory: break;
+    }
     if (!secrets.passphrase.empty()) {
         conf.set(repo + "cipher-type", "aes-256-cbc");
         conf.set(repo + "cipher-pass", secrets.passphrase);
@@ -82,6 +151,19 @@ int processes(const BackupWish& wish, const BackupSpec& member, int for_the_core
 std::int64_t queue_limit(std::int64_t configured, std::int64_t wal_volume) {
     const bool is_default = configured == BackupWish{}.queue;
     return is_default && wal_volume > 0 ? std::min(configured, wal_volume / 4) : configured;
+}
+
+std::vector<std::string> place_options(std::string_view configuration) {
+    constexpr auto kEnds =
+        std::to_array<std::string_view>({"-path", "-bucket", "-endpoint", "-account", "-container",
+                                         "-storage-host", "-sftp-host", "-host-port", "-host-user"});
+    std::vector<std::string> lines = split(configuration, '\n');
+    std::erase_if(lines, [&](const std::string& line) {
+        const std::string_view key = std::string_view(line).substr(0, line.find('='));
+        return !key.starts_with("repo") ||
+               std::ranges::none_of(kEnds, [&](auto end) { return key.ends_with(end); });
+    });
+    return lines;
 }
 
 Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member) {

@@ -19,6 +19,7 @@ struct BackupSpec {
         std::string key;
         std::string secret;
         std::string passphrase;
+        std::string customer_key = {};
     };
     std::string stanza;     // how the cluster is called in the repositories
     std::string directory;  // for the files that pgBackRest needs itself
@@ -45,5 +46,7 @@ struct BackupSpec {
 std::int64_t queue_limit(std::int64_t configured, std::int64_t wal_volume);
 // pgbackrest.conf. It holds secrets. A value that does not fit into one line is an error.
 Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupSpec& member);
+// The lines of such a file that say where the repositories are.
+std::vector<std::string> place_options(std::string_view configuration);
 
 }  // namespace pgherd

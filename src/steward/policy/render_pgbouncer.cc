@@ -178,7 +178,8 @@ std::map<std::string, std::string> pgbouncer_console(const std::string& director
 }
 
 // With the method md5 PgBouncer uses SCRAM for every user whose hash is of that kind.
-std::string render_pgbouncer_hba(const Restrictions& users) {
+std::string render_pgbouncer_hba(const Restrictions& users, const std::vector<ClientRule>& rules,
+                                 const std::vector<std::string>& own_users) {
     std::string text = "local all all md5\n";
     const auto add = [&](std::string_view user, std::string_view network, std::string_view method) {
         text += fmt::format("host all {} {} {}\n", user, network, method);
@@ -188,6 +189,18 @@ std::string render_pgbouncer_hba(const Restrictions& users) {
         for (const std::string& network : networks)
             add(quote_identifier(user), without_host_bits(network), "md5");
         for (const char* network : kEverywhere) add(quote_identifier(user), network, "reject");
+    }
+    for (const std::string& user : own_users)
+        if (!rules.empty() && !user.empty())
+            for (const char* network : kEverywhere) add(quote_identifier(user), network, "md5");
+    for (ClientRule rule : rules_for_pgbouncer(rules)) {
+        const std::vector<std::string> networks =
+            rule.address == "all" ? std::vector<std::string>(kEverywhere.begin(), kEverywhere.end())
+                                  : std::vector{without_host_bits(rule.address)};
+        for (const std::string& network : networks) {
+            rule.address = network;
+            text += rule.text() + '\n';
+        }
     }
     for (const char* network : kEverywhere) add("all", network, "md5");
     return text;

@@ -9,6 +9,7 @@
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/care.h"
+#include "cluster/spec/client_rules.h"
 #include "lib/base/endpoint.h"
 #include "lib/base/tls_files.h"
 #include "steward/policy/pgbouncer_versions.h"
@@ -19,8 +20,6 @@ namespace pgherd {
 
 // Where Debian's package puts it, which is not on the PATH of ordinary users.
 inline constexpr const char* kPgbouncer = "/usr/sbin/pgbouncer";
-// May look up passwords for PgBouncer, and do nothing else. The logins of the poolers are its members.
-inline constexpr const char* kPoolerRole = "pgherd_pooler";
 // Another name for the database `postgres`, and so a second pool for looking up passwords.
 inline constexpr const char* kSpareLookup = "pgherd_spare_lookup";
 // Cleans a server connection between two transactions. By the comment, pg_stat_activity shows which sessions
@@ -58,7 +57,9 @@ std::string pgbouncer_setting(std::string_view ini, std::string_view name);
 // libpq's parameters for its admin console, which admits PgBouncer's own system user without a password.
 std::map<std::string, std::string> pgbouncer_console(const std::string& directory, std::uint16_t port);
 // `users` have only networks as places.
-std::string render_pgbouncer_hba(const Restrictions& users);
+// `rules`: the cluster spec's, which do not apply to `own_users`.
+std::string render_pgbouncer_hba(const Restrictions& users, const std::vector<ClientRule>& rules = {},
+                                 const std::vector<std::string>& own_users = {});
 // Names that the file cannot hold are left out.
 std::string render_pgbouncer_users(const std::vector<PoolerLogin>& logins);
 // Reads what render_pgbouncer_users() has written.

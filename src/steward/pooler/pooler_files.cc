@@ -92,7 +92,7 @@ Async<void> PoolerFiles::update(SituationPtr now, bool refused) {
     passwords_.follow(leader ? session_on(*now, *leader, "passwords for") : sql::ConnectionParameters(),
                       !version().looks_up_centrally);
     certificate_files_.watch(certificates(*now));
-    const std::string rules = hba_.text(now->config.document);
+    const std::string rules = hba_.text(now->config.document, logins_);
     // An earlier steward's file stays until this one knows the addresses of its host names.
     if (!hba_.awaits_first_addresses() || !postgres::exists(hba_file()))
         PGHERD_CO_CHECK(write_if_changed(hba_file(), rules));
@@ -119,9 +119,10 @@ std::vector<std::string> PoolerFiles::troubles() const {
                         version().number));
     for (const char* own : {"auth_type", "auth_hba_file"})
         if (hba_.restricts_somebody() && program_.accepted().contains(own))
-            troubles.push_back(fmt::format(
-                "with pooler.settings.{}, the users' `from` restrictions are not enforced through the pooler",
-                own));
+            troubles.push_back(
+                fmt::format("with pooler.settings.{}, `pg_hba` and the users' `from` restrictions are not "
+                            "enforced through the pooler",
+                            own));
     for (const char* own : {"auth_query", "auth_user"})
         if (!version().looks_up_centrally && program_.accepted().contains(own))
             troubles.push_back(fmt::format(

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "lib/eventloop/resolve.h"
-#include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
 namespace {
@@ -13,11 +12,13 @@ constexpr Duration kNamesLast = std::chrono::minutes(1);
 
 }  // namespace
 
-std::string PoolerHba::text(const JsonObject& config) {
+std::string PoolerHba::text(const JsonObject& config, const std::vector<PoolerLogin>& logins) {
     const PostgresConfig& server = tools_.settings.agent.postgres;
-    Restrictions users = restrictions(
-        config, {server.superuser.username, server.replication.username, server.rewind.username});
-    restricts_somebody_ = !users.empty();
+    std::vector own_users{server.superuser.username, server.replication.username, server.rewind.username};
+    const std::vector<ClientRule> rules = client_rules(config);
+    Restrictions users = restrictions(config, own_users);
+    for (const PoolerLogin& login : logins) own_users.push_back(login.role);
+    restricts_somebody_ = !users.empty() || !rules.empty();
     Addresses names;
     bool has_new_name = false;
     for (auto& [user, places] : users) {
@@ -38,7 +39,7 @@ std::string PoolerHba::text(const JsonObject& config) {
         resolving_ = true;
         tasks_.spawn(resolve_names(std::move(names)));
     }
-    return render_pgbouncer_hba(users);
+    return render_pgbouncer_hba(users, rules, own_users);
 }
 
 // A name keeps its addresses while the name server does not answer.

@@ -1,4 +1,5 @@
-// The rules by which PgBouncer enforces the users' `from`. PostgreSQL sees only the pooler's address.
+// The rules by which PgBouncer enforces the users' `from` and the spec's `pg_hba`. PostgreSQL sees only the
+// pooler's address.
 //
 // PgBouncer knows no host names, so they are resolved here. A name without an address lets nobody in.
 #pragma once
@@ -11,6 +12,7 @@
 #include "cluster/spec/access.h"
 #include "lib/eventloop/async.h"
 #include "steward/core/tools.h"
+#include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
 
@@ -23,8 +25,8 @@ class PoolerHba {
     PoolerHba(const PoolerHba&) = delete;
     PoolerHba& operator=(const PoolerHba&) = delete;
 
-    // Waits for no name server. `config`: the cluster's whole record.
-    std::string text(const JsonObject& config);
+    // Waits for no name server. `config`: the cluster's whole record. `logins`: the pooler's own.
+    std::string text(const JsonObject& config, const std::vector<PoolerLogin>& logins);
     bool awaits_first_addresses() const { return resolving_ && addresses_.empty(); }
     bool restricts_somebody() const { return restricts_somebody_; }
 

@@ -108,6 +108,14 @@ spec:
                 - true
                 - quorum
                 description: "Whether a commit waits for a standby to confirm it: off, on (one designated standby) or quorum (whichever replies first). Default: quorum."
+              synchronousStandbys:
+                type: integer
+                description: "The number of standbys that confirm each commit; 0 keeps the cluster's setting, which is 1 at first. Default: 0."
+                minimum: 0
+                maximum: 8
+              synchronousStrict:
+                type: boolean
+                description: If true, commits wait while no standby can confirm them. If omitted, the cluster keeps its setting, which is false at first.
               parameters:
                 type: object
                 description: PostgreSQL configuration parameters, as in postgresql.conf.
@@ -126,6 +134,20 @@ spec:
                     extensions:
                       type: array
                       description: Extensions to create in it, such as pg_trgm.
+                      items:
+                        type: string
+                    encoding:
+                      type: string
+                      description: The encoding of a new database. If omitted, it is the cluster's, usually UTF8.
+                    locale:
+                      type: string
+                      description: The locale of a new database, such as C or en_US.UTF-8. If omitted, it is the cluster's, usually C.UTF-8.
+                    icuLocale:
+                      type: string
+                      description: An ICU locale for the default collation of a new database, such as de-DE. Requires PostgreSQL 15 or later.
+                    initSql:
+                      type: array
+                      description: SQL that the superuser runs once, in one transaction, after the database and its extensions are created.
                       items:
                         type: string
                     absent:
@@ -174,7 +196,7 @@ spec:
                         type: string
                     rights:
                       type: array
-                      description: "Role attributes of the user: superuser, createdb, createrole, replication."
+                      description: "Role attributes of the user: superuser, createdb, createrole, replication, bypassrls."
                       items:
                         type: string
                         enum:
@@ -182,6 +204,12 @@ spec:
                         - createdb
                         - createrole
                         - replication
+                    login:
+                      type: boolean
+                      description: "If false, the role cannot log in, and serves as a group. Default: true."
+                    inherit:
+                      type: boolean
+                      description: Whether the user has the privileges of its roles without SET ROLE. If omitted, the attribute is not changed.
                     from:
                       type: array
                       description: Networks, addresses or host names from which the user can connect, such as 10.0.0.0/8. If omitted, all are allowed.
@@ -199,6 +227,45 @@ spec:
                     absent:
                       type: boolean
                       description: "If true, the user is dropped. Objects that it owns are kept. Default: false."
+              pgHba:
+                type: array
+                description: Rules for pg_hba.conf. They follow those for pgherd's own accounts and for from, and precede the rule that admits everybody with a password.
+                items:
+                  type: string
+              ldap:
+                type: object
+                description: Files for the rules with the method ldap.
+                properties:
+                  bindPasswordSecretRef:
+                    type: object
+                    description: The password for each rule with ldapbinddn.
+                    required:
+                    - name
+                    - key
+                    properties:
+                      name:
+                        type: string
+                        pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                        maxLength: 140
+                      key:
+                        type: string
+                        pattern: "^[-._a-zA-Z0-9]+$"
+                        maxLength: 100
+                  caSecretRef:
+                    type: object
+                    description: The CA certificates that verify the server.
+                    required:
+                    - name
+                    - key
+                    properties:
+                      name:
+                        type: string
+                        pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                        maxLength: 140
+                      key:
+                        type: string
+                        pattern: "^[-._a-zA-Z0-9]+$"
+                        maxLength: 100
               gateway:
                 type: object
                 description: The gateway, which moves whole sessions when the primary changes. It runs as a Deployment. If this key is omitted, a new cluster gets a gateway, and an existing cluster stays as it is.
@@ -405,6 +472,35 @@ spec:
                     type: string
                     description: The bcrypt hash, from htpasswd -nB, of a password that the exporters require for the user prometheus.
                     pattern: "^\\$2"
+                  queries:
+                    type: object
+                    description: Your own queries, by name. They run at each scrape.
+                    additionalProperties:
+                      type: object
+                      nullable: true
+                      properties:
+                        sql:
+                          type: string
+                          description: One read-only query. Each numeric column becomes the metric pg_query_NAME_COLUMN.
+                        database:
+                          type: string
+                          description: "The database in which it runs, as the role pgherd_monitor. Default: postgres."
+                        labels:
+                          type: array
+                          description: Columns that are labels instead of metrics.
+                          items:
+                            type: string
+                        counters:
+                          type: array
+                          description: Columns that are counters. The other metrics are gauges.
+                          items:
+                            type: string
+                        help:
+                          type: string
+                          description: The help text of its metrics.
+                        primaryOnly:
+                          type: boolean
+                          description: "If true, the query does not run on standbys. Default: false."
               disk:
                 type: object
                 description: Protection against a full disk.
@@ -424,39 +520,46 @@ spec:
                       type: object
                       nullable: true
                       properties:
+                        type:
+                          x-kubernetes-preserve-unknown-fields: true
+                          enum:
+                          - auto
+                          - directory
+                          - s3
+                          - azure
+                          - gcs
+                          - sftp
+                          description: "directory, s3, azure, gcs or sftp; auto means s3 if there is a bucket, and otherwise directory. Default: auto."
                         path:
                           type: string
                           description: "A directory, or the path within the bucket. Default: /pgherd."
                         bucket:
                           type: string
-                          description: The S3 bucket. If omitted, path is a directory.
+                          description: The bucket, or the Azure container.
                         endpoint:
                           type: string
-                          description: The S3 endpoint, such as s3.eu-central-1.amazonaws.com.
+                          description: The server, such as s3.eu-central-1.amazonaws.com or http://minio:9000. Optional for Azure and GCS.
                         region:
                           type: string
-                          description: "The bucket's region. Default: us-east-1."
+                          description: "The S3 bucket's region. Default: us-east-1."
                         hostStyle:
                           type: boolean
                           description: "The bucket is addressed as BUCKET.ENDPOINT instead of ENDPOINT/BUCKET. Default: false."
-                        caSecretRef:
-                          type: object
-                          description: The CA certificate that verifies the S3 server.
-                          required:
-                          - name
+                        account:
+                          type: string
+                          description: The Azure storage account, or the SFTP user.
+                        credentials:
+                          x-kubernetes-preserve-unknown-fields: true
+                          enum:
                           - key
-                          properties:
-                            name:
-                              type: string
-                              pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
-                              maxLength: 140
-                            key:
-                              type: string
-                              pattern: "^[-._a-zA-Z0-9]+$"
-                              maxLength: 100
+                          - sas
+                          - instance
+                          - web_identity
+                          - pod_identity
+                          description: "key, sas (Azure), instance (the machine's cloud identity), web_identity or pod_identity (both for EKS). Default: key."
                         accessKeySecretRef:
                           type: object
-                          description: The access key ID.
+                          description: The S3 access key ID.
                           required:
                           - name
                           - key
@@ -471,7 +574,58 @@ spec:
                               maxLength: 100
                         secretKeySecretRef:
                           type: object
-                          description: The secret access key.
+                          description: The S3 secret access key, the Azure account key or SAS, the GCS service account key, or the SFTP private key.
+                          required:
+                          - name
+                          - key
+                          properties:
+                            name:
+                              type: string
+                              pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                              maxLength: 140
+                            key:
+                              type: string
+                              pattern: "^[-._a-zA-Z0-9]+$"
+                              maxLength: 100
+                        stsEndpoint:
+                          type: string
+                          description: The STS server for web_identity, if not sts.amazonaws.com.
+                        caSecretRef:
+                          type: object
+                          description: The CA certificates that verify the server.
+                          required:
+                          - name
+                          - key
+                          properties:
+                            name:
+                              type: string
+                              pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                              maxLength: 140
+                            key:
+                              type: string
+                              pattern: "^[-._a-zA-Z0-9]+$"
+                              maxLength: 100
+                        knownHostsSecretRef:
+                          type: object
+                          description: The SFTP server's host keys, as in known_hosts.
+                          required:
+                          - name
+                          - key
+                          properties:
+                            name:
+                              type: string
+                              pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                              maxLength: 140
+                            key:
+                              type: string
+                              pattern: "^[-._a-zA-Z0-9]+$"
+                              maxLength: 100
+                        kmsKey:
+                          type: string
+                          description: The ID of a KMS key with which S3 encrypts the objects (SSE-KMS).
+                        customerKeySecretRef:
+                          type: object
+                          description: "32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of them elsewhere."
                           required:
                           - name
                           - key
@@ -499,11 +653,6 @@ spec:
                               type: string
                               pattern: "^[-._a-zA-Z0-9]+$"
                               maxLength: 100
-                      required:
-                      - bucket
-                      - endpoint
-                      - accessKeySecretRef
-                      - secretKeySecretRef
                   keep:
                     x-kubernetes-int-or-string: true
                     description: "The retention period for point-in-time recovery. Older backups are removed. Default: 14d."
@@ -557,39 +706,46 @@ spec:
                         type: object
                         description: The repository that holds the backups. If omitted, all repositories of this cluster are used.
                         properties:
+                          type:
+                            x-kubernetes-preserve-unknown-fields: true
+                            enum:
+                            - auto
+                            - directory
+                            - s3
+                            - azure
+                            - gcs
+                            - sftp
+                            description: "directory, s3, azure, gcs or sftp; auto means s3 if there is a bucket, and otherwise directory. Default: auto."
                           path:
                             type: string
                             description: "A directory, or the path within the bucket. Default: /pgherd."
                           bucket:
                             type: string
-                            description: The S3 bucket. If omitted, path is a directory.
+                            description: The bucket, or the Azure container.
                           endpoint:
                             type: string
-                            description: The S3 endpoint, such as s3.eu-central-1.amazonaws.com.
+                            description: The server, such as s3.eu-central-1.amazonaws.com or http://minio:9000. Optional for Azure and GCS.
                           region:
                             type: string
-                            description: "The bucket's region. Default: us-east-1."
+                            description: "The S3 bucket's region. Default: us-east-1."
                           hostStyle:
                             type: boolean
                             description: "The bucket is addressed as BUCKET.ENDPOINT instead of ENDPOINT/BUCKET. Default: false."
-                          caSecretRef:
-                            type: object
-                            description: The CA certificate that verifies the S3 server.
-                            required:
-                            - name
+                          account:
+                            type: string
+                            description: The Azure storage account, or the SFTP user.
+                          credentials:
+                            x-kubernetes-preserve-unknown-fields: true
+                            enum:
                             - key
-                            properties:
-                              name:
-                                type: string
-                                pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
-                                maxLength: 140
-                              key:
-                                type: string
-                                pattern: "^[-._a-zA-Z0-9]+$"
-                                maxLength: 100
+                            - sas
+                            - instance
+                            - web_identity
+                            - pod_identity
+                            description: "key, sas (Azure), instance (the machine's cloud identity), web_identity or pod_identity (both for EKS). Default: key."
                           accessKeySecretRef:
                             type: object
-                            description: The access key ID.
+                            description: The S3 access key ID.
                             required:
                             - name
                             - key
@@ -604,7 +760,58 @@ spec:
                                 maxLength: 100
                           secretKeySecretRef:
                             type: object
-                            description: The secret access key.
+                            description: The S3 secret access key, the Azure account key or SAS, the GCS service account key, or the SFTP private key.
+                            required:
+                            - name
+                            - key
+                            properties:
+                              name:
+                                type: string
+                                pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                                maxLength: 140
+                              key:
+                                type: string
+                                pattern: "^[-._a-zA-Z0-9]+$"
+                                maxLength: 100
+                          stsEndpoint:
+                            type: string
+                            description: The STS server for web_identity, if not sts.amazonaws.com.
+                          caSecretRef:
+                            type: object
+                            description: The CA certificates that verify the server.
+                            required:
+                            - name
+                            - key
+                            properties:
+                              name:
+                                type: string
+                                pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                                maxLength: 140
+                              key:
+                                type: string
+                                pattern: "^[-._a-zA-Z0-9]+$"
+                                maxLength: 100
+                          knownHostsSecretRef:
+                            type: object
+                            description: The SFTP server's host keys, as in known_hosts.
+                            required:
+                            - name
+                            - key
+                            properties:
+                              name:
+                                type: string
+                                pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                                maxLength: 140
+                              key:
+                                type: string
+                                pattern: "^[-._a-zA-Z0-9]+$"
+                                maxLength: 100
+                          kmsKey:
+                            type: string
+                            description: The ID of a KMS key with which S3 encrypts the objects (SSE-KMS).
+                          customerKeySecretRef:
+                            type: object
+                            description: "32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of them elsewhere."
                             required:
                             - name
                             - key
@@ -632,11 +839,6 @@ spec:
                                 type: string
                                 pattern: "^[-._a-zA-Z0-9]+$"
                                 maxLength: 100
-                        required:
-                        - bucket
-                        - endpoint
-                        - accessKeySecretRef
-                        - secretKeySecretRef
               image:
                 type: string
                 description: The members' image. If omitted, a new cluster and a major upgrade use the operator's image for that version, and the cluster then keeps it.
@@ -1000,6 +1202,11 @@ spec:
                 description: The number of gateway pods that are ready.
               gatewayImage:
                 type: string
+              warnings:
+                type: array
+                items:
+                  type: string
+                description: What the spec allows but is probably a mistake.
               storageSize:
                 type: string
                 maxLength: 30

@@ -37,6 +37,10 @@ spec:
           args:
             - --image
             - {{ .Values.memberImage | default .Values.image | quote }}
+            {{- range $major, $image := .Values.memberImages }}
+            - --image-for
+            - {{ printf "%v=%s" $major $image | quote }}
+            {{- end }}
             {{- with .Values.watchNamespace }}
             - --namespace
             - {{ quote . }}

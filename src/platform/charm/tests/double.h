@@ -203,6 +203,8 @@ class Double {
                 if (!facts.leader) facts.relations.back().own.clear();
             }
             facts.look_closely = closely_;
+            for (const auto& [label, secret] : around_.secrets)
+                if (closely_) facts.own_secrets[label] = secret.id;
             const Unit& unit = around_.units.at(unit_);
             facts.secret_changed = unit.secret_changed;
             facts.mark = unit.mark;
@@ -300,6 +302,13 @@ class Double {
             buffered_.push_back([this, changed] {
                 for (auto& [label, secret] : around_.secrets)
                     if (secret.id == changed.id) secret.content = changed.content;
+            });
+            return {};
+        }
+        Status remove_secret(const std::string& id) override {
+            step();
+            buffered_.emplace_back([this, id] {
+                std::erase_if(around_.secrets, [&](const auto& secret) { return secret.second.id == id; });
             });
             return {};
         }

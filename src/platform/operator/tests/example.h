@@ -65,7 +65,7 @@ struct Example : Observed {
                    .authority = {{"ca.crt", "CA"}, {"ca.key", "KEY"}},
                    .gateway_certificate = {.pem = "CERTIFICATE", .key = "ITS KEY"},
                    .entropy = "first",
-                   .usual_image = "pgherd:1"} {
+                   .images = {.usual = "pgherd:1"}} {
         resource = kubernetes::new_object(Kind::cluster, name);
         merge_patch(resource,
                     {{"metadata", JsonObject{{"uid", "u1"}}}, {"spec", JsonObject{{"members", 3}}}});

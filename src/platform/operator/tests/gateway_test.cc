@@ -43,7 +43,7 @@ Example cluster_of_earlier_release() {
     cluster.config = yaml("ttl: 8");
     roll_out(cluster, "{}", false);
     cluster.change("gateway: null");
-    cluster.usual_image = "pgherd:2";
+    cluster.images.usual = "pgherd:2";
     return cluster;
 }
 
@@ -98,7 +98,7 @@ TEST(Gateway, GetsNoSecretThatItDoesNotNeed) {
 TEST(Gateway, KeepsItsPodsThroughChangesOfTheMembers) {
     Example cluster = Example::running();
     const JsonObject before = gateway_pod_of(cluster);
-    cluster.usual_image = "pgherd:2";
+    cluster.images.usual = "pgherd:2";
     cluster.put_secret("shop-passwords", "replication-password", "rotated");
     cluster.gateway_certificate.pem = "RENEWED";
     for (const char* spec :

@@ -68,7 +68,7 @@ TEST(Reconcile, ChangesNoPodForANewVersionOfTheOperator) {
     make_section(former, {"spec"})["terminationGracePeriodSeconds"] = 7;
     make_section(cluster.object(Kind::role, "shop"), {"metadata", "annotations"})["pgherd.dev/pod-template"] =
         to_text(former);
-    cluster.usual_image = "pgherd:2";
+    cluster.images.usual = "pgherd:2";
     cluster.change("{members: 4, parameters: {work_mem: 8MB}, storage: {size: 9Gi}}");
     cluster.settle();
     EXPECT_EQ(cluster.pod_template(), former);

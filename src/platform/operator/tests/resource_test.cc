@@ -50,6 +50,28 @@ TEST(Resource, NamesAMistakeAsTheResourceSpellsIt) {
     EXPECT_TRUE(read.error().message.contains("spec.backup.full: ")) << read.error().message;
 }
 
+TEST(Resource, TakesADirectoryForBackupsOnlyOnASharedVolume) {
+    const auto accepts = [](std::string_view path, std::string_view volume) {
+        return resource_with(
+                   fmt::format(R"({{backup: {{repositories: {{near: {{path: {}}}}}}}, podTemplate: {{spec: {{
+            volumes: [{{name: v, {}}}], containers: [{{name: postgresql, volumeMounts: [{{name: v, mountPath: /backups}}]}}]}}}}}})",
+                               path, volume))
+            .has_value();
+    };
+    EXPECT_TRUE(accepts("/backups/shop", "persistentVolumeClaim: {claimName: c}"));
+    EXPECT_FALSE(accepts("/backups/shop", "emptyDir: {}"));
+    for (const char* path : {"/backups2", "/backups/../tmp", "/var/lib/postgresql/backups"})
+        EXPECT_FALSE(accepts(path, "persistentVolumeClaim: {claimName: c}")) << path;
+}
+
+TEST(Images, OfAnotherVersionHaveNoDigestUnlessTheyAreNamed) {
+    const kubernetes::Images images{.usual = "r:5000/pgherd:1@sha256:a",
+                                    .by_version = {{17, "r/seventeen@sha256:b"}}};
+    EXPECT_EQ(images.of(0), images.usual);
+    EXPECT_EQ(images.of(17), "r/seventeen@sha256:b");
+    EXPECT_EQ(images.of(18), "r:5000/pgherd:1-18");
+}
+
 TEST(Resource, RefusesAUserThatKubectlHasDropped) {
     Example cluster("users: {kept: {}}");
     make_section(cluster.resource, {"metadata", "annotations"})[kLastApplied] =

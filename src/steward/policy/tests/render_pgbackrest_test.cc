@@ -33,6 +33,52 @@ TEST(PgBackRestConf, RunsAsManyProcessesAsTheMemberCanAfford) {
     EXPECT_TRUE(restores_with({}, spec, 4));
 }
 
+std::string conf_with(const RepositoryWish& repository) {
+    return render_pgbackrest_conf({.repositories = {{"s3", repository}}}, member()).value();
+}
+
+// These call a fixed address of their cloud, so no test runs them.
+TEST(PgBackRestConf, HasNoKeysForTheIdentityOfAMachine) {
+    for (const auto& [type, line] : {std::pair{RepositoryType::s3, "repo1-s3-key-type=auto"},
+                                     {RepositoryType::azure, "repo1-azure-key-type=auto"},
+                                     {RepositoryType::gcs, "repo1-gcs-key-type=auto"}}) {
+        const std::string text =
+            conf_with({.bucket = "b", .type = type, .credentials = RepositoryLogin::instance});
+        EXPECT_TRUE(has_line(text, line)) << text;
+        EXPECT_FALSE(text.contains("-key=") || text.contains("-key-secret=")) << text;
+    }
+}
+
+TEST(PgBackRestConf, TakesAzuresEndpointAsThePortalShowsIt) {
+    EXPECT_TRUE(has_line(
+        conf_with({.endpoint = "https://shop.blob.core.usgovcloudapi.net/", .type = RepositoryType::azure}),
+        "repo1-azure-endpoint=blob.core.usgovcloudapi.net"));
+}
+
+// Otherwise WAL would be archived to a repository whose owner has not been checked.
+TEST(PgBackRestConf, ShowsEveryChangeOfThePlace) {
+    using enum RepositoryType;
+    const std::vector<RepositoryWish> places{{},
+                                             {.bucket = "a"},
+                                             {.bucket = "a", .type = gcs},
+                                             {.bucket = "b", .type = gcs},
+                                             {.bucket = "a", .endpoint = "e", .type = gcs},
+                                             {.bucket = "a", .type = azure},
+                                             {.bucket = "b", .type = azure},
+                                             {.bucket = "a", .type = azure, .account = "x"},
+                                             {.bucket = "a", .endpoint = "e", .type = azure},
+                                             {.endpoint = "a", .type = sftp},
+                                             {.endpoint = "b", .type = sftp},
+                                             {.endpoint = "a:23", .type = sftp},
+                                             {.endpoint = "a", .type = sftp, .account = "x"}};
+    for (const RepositoryWish& one : places)
+        for (const RepositoryWish& other : places) {
+            EXPECT_EQ(one.place() == other.place(), &one == &other) << one.place();
+            EXPECT_EQ(place_options(conf_with(one)) == place_options(conf_with(other)), &one == &other)
+                << one.place();
+        }
+}
+
 TEST(PgBackRestConf, FitsOnlyTheDefaultQueueToTheVolume) {
     BackupSpec spec = member();
     spec.wal_volume = std::int64_t{2} << 30;

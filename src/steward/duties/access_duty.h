@@ -1,0 +1,32 @@
+// Looks after the cluster spec's `pg_hba` rules: has the agent apply a changed LDAP bind password, and
+// reports what keeps the rules from working.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lib/eventloop/watched_files.h"
+#include "steward/core/duty.h"
+#include "steward/core/tools.h"
+
+namespace pgherd::steward {
+
+class AccessDuty : public Duty {
+  public:
+    explicit AccessDuty(const Tools& tools);
+
+    std::string_view name() const override { return "access"; }
+    Async<Report> attend(News& news) override;
+
+  private:
+    Async<void> follow_password(std::string file);
+    Async<void> find_rejected_rule();
+
+    const Tools& tools_;
+    News* news_ = nullptr;
+    std::vector<std::string> rules_;  // at the last look
+    std::string applied_;             // the stamp of the password file that the agent has been told of
+    WatchedFiles files_;
+};
+
+}  // namespace pgherd::steward
