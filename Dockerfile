@@ -1,9 +1,10 @@
-# The workload image. It compiles pgherd, so it needs nothing but Docker or Buildah; ./dev image builds the same without them.
+# The workload image. It compiles pgherd, so it needs nothing but Docker or Buildah; docs/install/images.md has all arguments.
 #   docker build -t pgherd:dev .
-#   docker build --build-arg POSTGRES=17 -t pgherd:dev-17 .
-# OLDEST is what --from is to ./dev image. For 14, 16 and 18, copy the program micromamba for Linux into build/ first.
-# JOBS is the number of compilers at a time.
-FROM debian:trixie-slim AS compiler
+#   docker build --build-arg BASE=postgis/postgis:18-3.6 --build-arg OLDEST=17 -t pgherd:postgis .
+ARG BASE
+
+# What is compiled on Debian 12 also runs on later releases.
+FROM debian:bookworm-slim AS compiler
 WORKDIR /source
 COPY tools/install tools/apt-packages.txt tools/
 RUN tools/install build libraries
@@ -24,26 +25,42 @@ RUN set -eu; \
 FROM system AS workshop
 RUN cp /var/lib/dpkg/status /status && mkdir -p /usr/share/man/man1 && apt-get update && \
     apt-get install -y --no-install-recommends binutils clang-19 lld-19 make python3
-ARG POSTGRES=15
+ARG POSTGRES
 ARG OLDEST
 COPY deploy/image/*.py build/micromamb[a] /usr/local/bin/
-RUN /usr/local/bin/servers.py --postgres "$POSTGRES" ${OLDEST:+--from "$OLDEST"} /status /servers
+RUN /usr/local/bin/servers.py ${POSTGRES:+--postgres "$POSTGRES"} ${OLDEST:+--from "$OLDEST"} /status /servers
 
-FROM system
-ARG POSTGRES=15
+FROM system AS postgres
+ARG POSTGRES
 COPY --from=workshop /servers /
-COPY --from=compiler /pgherd /usr/bin/pgherd
-RUN for name in patronictl pebble prometheus-pgbouncer-exporter; do ln -s pgherd "/usr/bin/$name"; done
+ENV PATH=/usr/lib/postgresql/${POSTGRES:-17}/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    PG_MAJOR=${POSTGRES:-17}
+LABEL dev.pgherd.postgres=${POSTGRES:-17}
 
-ENV PATH=/usr/lib/postgresql/$POSTGRES/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-    LANG=C.UTF-8 \
-    PG_MAJOR=$POSTGRES \
+FROM ${BASE:-scratch} AS base
+
+# Only the base's files are taken. Its VOLUME would hide the data directory behind a volume that is lost with the container.
+FROM scratch AS postgres-on-base
+COPY --from=base / /
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    PG_MAJOR=newest
+ARG OLDEST
+COPY deploy/image/packages deploy/image/before deploy/image/after deploy/image/adapt /recipe/
+RUN /recipe/adapt "$OLDEST" && rm -r /recipe
+
+FROM postgres${BASE:+-on-base}
+COPY --from=compiler /pgherd /usr/bin/pgherd
+COPY deploy/image/check-upgrades /usr/share/pgherd/
+RUN for name in patronictl pebble prometheus-pgbouncer-exporter; do ln -sf pgherd "/usr/bin/$name"; done
+USER 999:999
+RUN pgherd --version && /usr/share/pgherd/check-upgrades
+
+ENV LANG=C.UTF-8 \
     PGHOST=/run/postgresql \
     PEBBLE=/run/pgherd \
     PATRONICTL_CONFIG_FILE=/run/pgherd/agent.d
-LABEL org.opencontainers.image.title=pgherd org.opencontainers.image.licenses=Apache-2.0 dev.pgherd.postgres=$POSTGRES \
-    org.opencontainers.image.description="PostgreSQL $POSTGRES with PgBouncer, pgBackRest and Prometheus exporters, run by pgherd"
-USER 999:999
+LABEL org.opencontainers.image.title=pgherd org.opencontainers.image.licenses=Apache-2.0 \
+    org.opencontainers.image.description="PostgreSQL with PgBouncer, pgBackRest and Prometheus exporters, run by pgherd"
 WORKDIR /var/lib/postgresql
 VOLUME /var/lib/postgresql
 EXPOSE 5432 6432 6433 7432 7433 8008 9127 9187

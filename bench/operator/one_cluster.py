@@ -81,7 +81,7 @@ def main() -> None:
     kube = Cluster(os.path.join(paths.ROOT, "build", "kube-bench-operator"))
     try:
         kube.start(nodes=3)
-        kube.load(os.path.join(paths.ROOT, "build", "image", "pgherd-15.tar"))
+        kube.load(os.path.join(paths.ROOT, "build", "image", "pgherd.tar"))
         operated.install(kube)
         for run in range(options.runs):
             with tempfile.TemporaryDirectory() as folder:

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import typing
 from collections.abc import Sequence
 
 import bill
@@ -29,11 +30,28 @@ def sources(release: str, options: str = "") -> list[str]:
     return [f"deb {options}{_MIRROR}/{place} main" for place in places]
 
 
+class Source(typing.NamedTuple):
+    """A further repository with packages for Debian 13, such as PostgreSQL's own."""
+    place: str  # URL SUITE COMPONENT...
+    key: pathlib.Path
+
+    def line(self) -> str:
+        return f"deb [signed-by={self.key}] {self.place}"
+
+
 class Archive:
     """One release. Its lists of packages are fetched when they are first needed."""
 
-    def __init__(self, release: str, architecture: str, work: pathlib.Path) -> None:
-        self.release, self.architecture, self._work = release, architecture, work
+    def __init__(self, release: str, architecture: str, work: pathlib.Path, further: Source | None = None) -> None:
+        self.release, self.architecture, self._work, self._further = release, architecture, work, further
+
+    def further_has(self, package: str) -> bool:
+        if not self._further:
+            return False
+        return self._further.place.split()[0].rstrip("/") in run(["apt-cache", "madison", package], APT_CONFIG=self._settings(False))
+
+    def has(self, package: str) -> bool:
+        return f"{package} |" in run(["apt-cache", "madison", package], APT_CONFIG=self._settings(False))
 
     def install(self, packages: Sequence[str], root: pathlib.Path, status: pathlib.Path) -> list[bill.Component]:
         """Unpacks packages, and what they need besides those that dpkg's file `status` has."""
@@ -62,15 +80,18 @@ class Archive:
             return bill.debian(package, named.group(1), "source", "Debian", self.release)
 
     def _apt(self, *words: str, cwd: str | None = None) -> None:
+        run(["apt-get", "-qq", *words], cwd=cwd, APT_CONFIG=self._settings(words[0] == "source"))
+
+    def _settings(self, of_sources: bool) -> str:
         # Lists take seconds to unpack, and most images need only one kind of them.
-        of_sources = words[0] == "source"
         folder = self._work / f"apt-{self.release}{'-sources' if of_sources else ''}"
         settings = str(folder / "apt.conf")
         if not folder.exists():
+            further = [self._further.line()] if self._further else []
             self._prepare(folder, [f"deb-src [signed-by={_KEYS} target=Sources] {_MIRROR}/debian {self.release} main"] if of_sources
-                          else sources(self.release, f"[signed-by={_KEYS} target=Packages] "))
+                          else further + sources(self.release, f"[signed-by={_KEYS} target=Packages] "))
             run(["apt-get", "-qq", "--error-on=any", "update"], APT_CONFIG=settings)
-        run(["apt-get", "-qq", *words], cwd=cwd, APT_CONFIG=settings)
+        return settings
 
     def _prepare(self, folder: pathlib.Path, lines: Sequence[str]) -> None:
         for name in ("etc/apt/apt.conf.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial", "var/cache/apt"):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each major version of PostgreSQL with pgaudit and pgvector, as files to lay over the image's system.
+"""Each major version of PostgreSQL with pgaudit and pgvector, and pgBackRest, as files to lay over the image's system.
 
 All have Debian's layout: /usr/lib/postgresql/MAJOR and /usr/share/postgresql/MAJOR. None needs another's files.
 The Dockerfile runs this as a program."""
@@ -15,7 +15,7 @@ from collections.abc import Sequence
 import bill
 import conda_forge
 import extensions
-from archive import FORMER, SYSTEM, TESTING, Archive
+from archive import FORMER, SYSTEM, TESTING, Archive, Source
 
 OURS = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
 
@@ -36,26 +36,47 @@ RECIPES = {
     17: Recipe(SYSTEM, packages=((SYSTEM, "postgresql-17-pgaudit"), (SYSTEM, "postgresql-17-pgvector"))),
     18: Recipe(conda=("postgresql=18", "pgvector"), packages=((TESTING, "postgresql-18-pgaudit"),)),
 }
-DEFAULT = 15
+DEFAULT = 17
+FIRST_DEFAULT = 15  # of earlier releases, whose volumes an image opens
 
 
-def majors(newest: int, oldest: int | None) -> range:
+def majors(newest: int | None, oldest: int | None) -> Sequence[int]:
     """The versions in an image. It has older ones too, because a major upgrade runs the programs of both versions."""
-    return range(oldest or min(DEFAULT, newest), newest + 1)
+    if not newest and not oldest:
+        return FIRST_DEFAULT, DEFAULT
+    newest = newest or DEFAULT
+    return range(oldest or min(FIRST_DEFAULT, newest), newest + 1)
 
 
 class Workshop:
     """Makes the files of servers and extensions. It fetches nothing twice, and keeps what it has fetched in `work`."""
 
-    def __init__(self, architecture: str, status: pathlib.Path, work: pathlib.Path) -> None:
+    def __init__(self, architecture: str, status: pathlib.Path, work: pathlib.Path, further: Source | None = None) -> None:
         """`status`: dpkg's file of the system."""
         self._architecture, self._status, self._work = architecture, status, work
-        self._archives = {release: Archive(release, architecture, work) for release in (FORMER, SYSTEM, TESTING)}
+        self._archives = {release: Archive(release, architecture, work, further if release == SYSTEM else None)
+                          for release in (FORMER, SYSTEM, TESTING)}
         self._kits: dict[int, extensions.Kit] = {}
         self._sources: dict[str, bill.Component] = {}
 
+    def _recipe(self, major: int) -> Recipe:
+        system = self._archives[SYSTEM]
+        if not system.further_has(f"postgresql-{major}"):
+            return RECIPES[major]
+        names = [f"postgresql-{major}-{extension}" for extension in ("pgaudit", "pgvector")]
+        for name in names:
+            if not system.has(name):
+                print(f"warning: the apt source has no {name}, so the image lacks it", file=sys.stderr)
+        return Recipe(SYSTEM, packages=tuple((SYSTEM, name) for name in names if system.has(name)))
+
+    def pgbackrest(self, root: pathlib.Path) -> list[bill.Component]:
+        """Debian 13's cannot use S3 without TLS, or the identities of pods."""
+        if self._archives[SYSTEM].further_has("pgbackrest"):
+            return self._archives[SYSTEM].install(["pgbackrest"], root, self._status)
+        return self._archives[TESTING].unpack(["pgbackrest", "libxml2-16"], root)
+
     def server(self, major: int, root: pathlib.Path) -> list[bill.Component]:
-        recipe = RECIPES[major]
+        recipe = self._recipe(major)
         if recipe.release:
             found = self._archives[recipe.release].install([f"postgresql-{major}"], root, self._status)
         else:
@@ -93,7 +114,7 @@ class Workshop:
 
     def _kit(self, major: int) -> extensions.Kit:
         if major not in self._kits:
-            if release := RECIPES[major].release:
+            if release := self._recipe(major).release:
                 root = self._work / f"kit-{major}"
                 self._archives[release].unpack([f"postgresql-server-dev-{major}", f"postgresql-client-{major}", "libpq-dev", "libssl-dev",
                                                 "krb5-multidev", "libkrb5-dev", "comerr-dev", "libicu-dev"], root)
@@ -117,13 +138,14 @@ class Workshop:
 
 def main(words: Sequence[str]) -> None:
     parser = argparse.ArgumentParser(description="Put the versions of PostgreSQL that an image has into a folder.")
-    parser.add_argument("--postgres", type=int, choices=RECIPES, default=DEFAULT, help="the newest version")
+    parser.add_argument("--postgres", type=int, choices=RECIPES, help="the newest version")
     parser.add_argument("--from", dest="oldest", type=int, choices=RECIPES, help="the oldest version")
     parser.add_argument("status", type=pathlib.Path, help="dpkg's status file of the system that they are to run on")
     parser.add_argument("root", type=pathlib.Path, help="the folder")
     options = parser.parse_args(words)
     with tempfile.TemporaryDirectory(prefix="pgherd-image-") as work:
         workshop = Workshop(OURS, options.status.resolve(), pathlib.Path(work))
+        workshop.pgbackrest(options.root)
         for major in majors(options.postgres, options.oldest):
             workshop.server(major, options.root)
 

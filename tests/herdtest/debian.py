@@ -39,6 +39,12 @@ def unpack(folder, packages):
         _unpack(folder, packages)
 
 
+def download(folder, release, packages):
+    """Puts the files of packages of any release into the folder."""
+    with _apt_for(release) as options:
+        _run("apt-get", "-qq", *_AS_ROOT, *options, "download", *packages, cwd=folder)
+
+
 def unpack_other(folder, release, programs):
     """Unpacks packages of another release with their libraries. `programs` maps each package to a pattern for its programs' paths.
 

@@ -4,22 +4,41 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
 
   journeys    ops, and Debian 12's PostgreSQL, PgBouncer, pgBackRest, exporter and etcd unless they are installed
   s3          the S3 server
+  servers     Azurite, OpenSSH, OpenLDAP and a registry for images
   kube        Kubernetes, Helm, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi        Patroni, the libraries of the charm's partners, and the drivers for Python
   newest      the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that upgrades begin with
   postgres    every major version of PostgreSQL, and the newest of the other programs
-  images      the workload image for each of them, and two more; pgherd must be built
+  images      the workload image for each of them, and some more; pgherd must be built
   drivers     the drivers for Java, Go and Node.js
   frameworks  Django, Rails, Spring, PHP, lib/pq, node-postgres and a job queue
 
-Without a group it fetches the first five. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
+Without a group it fetches the first six. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
 trouble is that micromamba is missing, and else with 1."""
 import functools
 import os
 import subprocess
 import sys
 
-from . import charm_libraries, conda, drivers, frameworks, helm, minors, ops, paths, patroni, programs, s3, workload_images
+from . import (
+    azurite,
+    charm_libraries,
+    conda,
+    drivers,
+    frameworks,
+    helm,
+    ldap,
+    minors,
+    ops,
+    other_images,
+    paths,
+    patroni,
+    programs,
+    registry,
+    s3,
+    sftp,
+    workload_images,
+)
 
 SKIPPED = 77
 
@@ -35,6 +54,7 @@ def _kube():
 GROUPS = {
     "journeys": [ops.environment, functools.partial(programs.postgres_bin, "oldest"), functools.partial(programs.helpers, "oldest")],
     "s3": [s3.program],
+    "servers": [azurite.program, sftp.root, ldap.root, registry.program],
     "kube": [_kube, helm.program],
     "pypi": [patroni.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
@@ -43,7 +63,7 @@ GROUPS = {
                functools.partial(programs.postgres_bin, programs.UPGRADABLE)],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]
                 + [functools.partial(programs.helpers, "newest")],
-    "images": workload_images.BUILDS,
+    "images": [*workload_images.BUILDS, *other_images.BUILDS],
 }
 
 
@@ -52,7 +72,7 @@ def main(groups):
         print(__doc__, file=sys.stderr)
         return 1
     status = 0
-    for group in groups or ["journeys", "s3", "kube", "pypi", "newest"]:
+    for group in groups or ["journeys", "s3", "servers", "kube", "pypi", "newest"]:
         for fetch in GROUPS[group]:
             try:
                 fetch()

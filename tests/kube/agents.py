@@ -58,8 +58,9 @@ def _patroni_image(path):
         _add_python(tar)
         tar.add(packages, "opt/patroni", filter=lambda info: None if "/pip" in info.name or "/setuptools" in info.name else info)
     with open(path, "wb") as out, tempfile.TemporaryDirectory() as work:
-        usual = argparse.Namespace(postgres=POSTGRES, oldest=None, architecture=build.OURS, package=[], extension=[], fresh=False)
+        usual = argparse.Namespace(postgres=POSTGRES, oldest=None, architecture=build.OURS, package=[], extension=[], fresh=False,
+                                   source=None)
         layers = build.base_layers(usual, work)
         config = {"config": {**build.image_config(POSTGRES, patroni.VERSION, 0, build.OURS, layers)["config"], "Entrypoint": None}}
-        build.write_image(out, "docker.io/library/pgherd-patroni:dev", config, [*layers, build.Layer.of_bytes(layer.getvalue())])
+        build.write_image(out, ["docker.io/library/pgherd-patroni:dev"], config, [*layers, build.Layer.of_bytes(layer.getvalue())])
     return path

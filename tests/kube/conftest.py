@@ -13,7 +13,7 @@ import agents  # noqa: E402
 from testbed.cluster import Cluster  # noqa: E402
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-IMAGE = os.environ.get("KUBE_IMAGE", os.path.join(ROOT, "build", "image", "pgherd-15.tar"))
+IMAGE = os.environ.get("KUBE_IMAGE", os.path.join(ROOT, "build", "image", "pgherd.tar"))
 
 
 @pytest.fixture(scope="session")

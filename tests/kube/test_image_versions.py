@@ -169,7 +169,7 @@ def test_a_volume_of_the_image_of_debian_12_goes_on_working(single):
         create table words (plain text primary key, icu text collate "de-x-icu" unique, long text compression lz4);
         insert into words select md5(n::text), 'ä' || md5(n::text), repeat('x', 9000) from generate_series(1, 1000) n""")
     single.sql("alter database postgres set timezone = 'US/Eastern'")
-    for kind in ("15", "18"):
+    for kind in ("usual", "17"):
         single.stop()
         assert single.start(kind).wait_ready().major() == "15"
         assert single.sql("select sum(length(long)) from words") == "9000000"

@@ -41,7 +41,7 @@ def test_the_example_becomes_ready_and_its_users_log_in(pg):
                             "uri", "username"]
     assert query_as(pg, shop, "create table kept as select generate_series(1, 1000) as n") == "SELECT 1000"
     assert query_as(pg, pg.login("reporting"), "select count(*), current_setting('work_mem') from kept") == "1000|16MB"
-    table = ["NAME", "MEMBERS", "READY", "PRIMARY", "POSTGRES", "STATUS", "AGE", "shop", "3", "3", pg.wait_leader(), "15", "Ready"]
+    table = ["NAME", "MEMBERS", "READY", "PRIMARY", "POSTGRES", "STATUS", "AGE", "shop", "3", "3", pg.wait_leader(), "17", "Ready"]
     wait_for("the columns", lambda: pg.kubectl("get", "pgc").split()[:-1] == table, hint=lambda: pg.kubectl("get", "pgc"))
     pg.ctl("status")
 

@@ -25,7 +25,7 @@ SLOW_FILES = ("real/test_faults.py", "real/test_backup_history.py", "real/test_r
 # Groups of tools/apt-packages.txt.
 COMPILERS = ("build", "libraries")
 CLUSTERS = (*COMPILERS, "run", "test", "package")
-EVERYTHING = (*CLUSTERS, "image", "monitoring")
+EVERYTHING = (*CLUSTERS, "image", "registry", "monitoring")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,7 +49,7 @@ def _fetch(group: str, *needs: Job) -> Job:
 BUILD = _build("build", "release", "pgherd", "dispatch", "pgherd_installed")
 PACKAGE = Job("build", "package", ("deploy/debian/build",), DOWNLOADS, needs=[BUILD])
 CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), DOWNLOADS, needs=[BUILD])
-FOR_JOURNEYS, PYPI, S3, NEWEST, FRAMEWORKS = map(_fetch, ("journeys", "pypi", "s3", "newest", "frameworks"))
+FOR_JOURNEYS, PYPI, S3, SERVERS, NEWEST, FRAMEWORKS = map(_fetch, ("journeys", "pypi", "s3", "servers", "newest", "frameworks"))
 IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), DOWNLOADS)
 KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
 IMAGE = Job("build", "image", ("deploy/image/build",), DOWNLOADS, needs=[BUILD, IMAGE_BASE])
@@ -78,7 +78,7 @@ def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: J
 
 def _any_test(job: Job) -> Job:
     """With all that a test may use if it is not a journey. Without micromamba it runs as far as it can."""
-    job = dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, NEWEST])
+    job = dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, SERVERS, NEWEST])
     if any("frameworks.running" in pathlib.Path(word).read_text() for word in job.command if word.endswith(".py")):
         return dataclasses.replace(job, weight=job.weight + FRAMEWORKS_WEIGHT, after=[*job.after, FRAMEWORKS])
     return job
@@ -113,7 +113,8 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 def _kube() -> list[Job]:
     """The files of a job share a Kubernetes. The store is tested against an API server without nodes."""
     named = {"survival": ("test_survival.py",), "operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py"),
-             "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py")}
+             "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py"),
+             "production": ("test_production.py",)}
     groups = {name: [pathlib.Path("tests/kube", file) for file in files] for name, files in named.items()}
     groups["the other files"] = sorted(set(_test_files("kube")).difference(*groups.values()))
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
@@ -125,8 +126,10 @@ def _kube() -> list[Job]:
 def _soaks() -> list[Job]:
     files = [path for path in (*REAL, FAULTS) if "mark.long" in path.read_text() or "soaks." in path.read_text()]
     release = Job("fetch", "release", ("python3", "tests/releases/old_release.py"), COMPUTING, environment=PROGRAM)
-    of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py", "test_operator_long.py")]
-    of_kube = [pathlib.Path("tests/kube", name) for name in ("test_survival.py", "test_operator_api.py", "test_gateway_frameworks.py")]
+    of_images = [pathlib.Path("tests/kube", name) for name in ("test_image_versions.py", "test_upgraded_pods.py", "test_operator_long.py",
+                                                               "test_other_images.py")]
+    of_kube = [pathlib.Path("tests/kube", name) for name in ("test_survival.py", "test_operator_api.py", "test_gateway_frameworks.py",
+                                                             "test_operator_upgrade.py")]
     return [*_each_file("soak", of_images, KUBERNETES, _fetch("images", BUILD, IMAGE), PGHERD_LONG="1"),
             *_each_file("soak", [*of_kube, *files], KUBERNETES, _fetch("postgres"), _fetch("drivers"), _fetch("frameworks"), release,
                         PGHERD_LONG="1")]

@@ -98,7 +98,7 @@ def parse(words):
         "--nodes", type=int, default=3, choices=range(MOST_NODES + 1), metavar="N", help="how many (default %(default)s; 0: only the API)")
     command("down", down, "end the cluster and remove all it made")
     command("load", load, "put an image on the nodes").add_argument(
-        "file", nargs="?", default=os.path.join(IMAGES, "pgherd-15.tar"), help="a tar file (default build/image/pgherd-15.tar)")
+        "file", nargs="?", default=os.path.join(IMAGES, "pgherd.tar"), help="a tar file (default build/image/pgherd.tar)")
     faults = command("node", node, "harm a node, or heal it")
     faults.add_argument("number", type=int)
     faults.add_argument("what", choices=["off", "on", "cut", "cut-in", "cut-out", "heal", "restart-kubelet"])

@@ -10,6 +10,7 @@ import os
 from herdtest.namespaces import call_inside, sh
 
 CONTROL_PLANE = "10.77.0.1"
+REGISTRY_PORT = 5000  # Nodes pull from there without TLS, if a test runs a registry.
 PODS = "10.78.0.0/16"
 SERVICES = "10.79.0.0/16"
 API_SERVICE = "10.79.0.1"

@@ -1,0 +1,28 @@
+"""Makes sure that an image can do the upgrades for which it has older versions of PostgreSQL, by running them."""
+import pathlib
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+
+from commands import run
+
+_SCRIPT = pathlib.Path(__file__).with_name("check-upgrades")
+# The outer namespace may mount. In the inner one the user is not root, whom PostgreSQL refuses.
+_INSIDE = """mkdir -p "$1/dev" && mount --rbind /dev "$1/dev" &&
+exec unshare --user --map-user=999 --map-group=999 --root="$1" env -i PATH=/usr/bin:/bin sh -c "$2"
+"""
+
+
+def check(layers: Sequence[str], newest: int) -> None:
+    """`layers`: tar files, the lowest first."""
+    with tempfile.TemporaryDirectory(prefix="pgherd-upgrade-") as root:
+        for layer in layers:
+            run(["tar", "--extract", "--no-same-owner", "--keep-directory-symlink", "--file", layer, "--directory", root])
+        done = subprocess.run(["unshare", "--user", "--map-root-user", "--mount", "--ipc", "sh", "-c", _INSIDE, "sh", root,
+                               _SCRIPT.read_text()], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    if done.returncode and not done.stdout:
+        sys.exit(f"cannot try the image's upgrades, which needs user namespaces:\n{done.stderr}")
+    if done.returncode:
+        sys.exit(f"{done.stdout}No image was built. Take all versions from one repository with --apt-source, "
+                 f"or leave out the older ones with --from {newest}.")
