@@ -8,8 +8,9 @@ from collections.abc import Sequence
 from commands import run
 
 _SCRIPT = pathlib.Path(__file__).with_name("check-upgrades")
-# The outer namespace may mount. In the inner one the user is not root, whom PostgreSQL refuses.
-_INSIDE = """mkdir -p "$1/dev" && mount --rbind /dev "$1/dev" &&
+# The outer namespace may mount. In the inner one the user is not root, whom PostgreSQL refuses. conda-forge's programs find their
+# libraries by way of /proc.
+_INSIDE = """mkdir -p "$1/dev" "$1/proc" && mount --rbind /dev "$1/dev" && mount --rbind /proc "$1/proc" &&
 exec unshare --user --map-user=999 --map-group=999 --root="$1" env -i PATH=/usr/bin:/bin sh -c "$2"
 """
 

@@ -24,7 +24,7 @@ def pg(kube, namespace, tmp_path_factory):
 
 
 def test_a_cluster_that_could_never_start_is_mended_by_its_spec(pg):
-    pg.create(image="pgherd:misspelt", imagePullPolicy="Never", users={"app": {}}, databases={"app": {"owner": "app"}})
+    pg.create(postgres=15, image="pgherd:misspelt", imagePullPolicy="Never", users={"app": {}}, databases={"app": {"owner": "app"}})
     assert "pgherd:misspelt" in pg.wait_reason("ErrImageNeverPull")
     pg.change(image=None)
     assert query_as(pg, pg.login("app"), "create table kept as select generate_series(1, 1000) as n") == "SELECT 1000"
