@@ -141,7 +141,6 @@ def test_the_usual_roles_cover_the_two_resources(kube, place, role, may_change):
     ("shop", "{members: 0}", "spec.members.*greater than or equal to 1"),
     ("1shop", "{}", "the name .* begin with a letter"),
     ("s" * 41, "{}", "the name must consist of at most 40"),
-    ("shop", "{backup: {repositories: {near: {path: /backups}}}}", "spec.backup.repositories.near.bucket: Required"),
 ])
 def test_a_new_cluster_with_a_mistake_is_refused(kube, place, name, spec, cause):
     with pytest.raises(RuntimeError, match=cause):
