@@ -351,14 +351,14 @@ def test_a_backup_brings_back_what_was_there(charm):
 
 def test_a_secret_describes_a_repository_and_a_mistake_in_it_stops_no_backup(charm):
     def use(content):
-        charm.juju.change(config={**charm.juju.state["config"], "backup-repository": charm.juju.put_secret("repository", content)})
+        charm.juju.change(config={**options, "backup-repository": charm.juju.put_secret("repository", content)})
         charm.hook("pgherd/0", "config-changed")
 
     def backs_up_to(path):
         charm.until("a backup", lambda: charm.juju.action("pgherd/0", "create-backup")[1] is None)
         return f"Backups base path: {path}/backup/" in charm.juju.action("pgherd/0", "list-backups")[0]["backups"]
 
-    server = charm.juju.data("s3-parameters:6", "s3-integrator")
+    options, server = charm.juju.state["config"], charm.juju.data("s3-parameters:6", "s3-integrator")
     content = {"bucket": "backups", "endpoint": server["endpoint"], "path": "/own", "key-file": "backup", "host-style": "false",
                "secret-file": "the-right-secret", "ca-file": json.loads(server["tls-ca-chain"])[0], "keep": "30d"}
     use(content)
@@ -366,7 +366,9 @@ def test_a_secret_describes_a_repository_and_a_mistake_in_it_stops_no_backup(cha
     use({**content, "buckt": "other"})
     assert charm.juju.status("pgherd/0")[0] == "blocked" and 'did you mean "bucket"' in charm.juju.status("pgherd/0")[1]
     assert backs_up_to("/own")
-    use(content)
+    charm.juju.change(config=options)
+    charm.hook("pgherd/0", "config-changed")
+    assert backs_up_to("/pg")
 
 
 def test_the_check_before_a_refresh_fails_while_a_backup_is_made(charm):
