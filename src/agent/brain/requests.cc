@@ -227,8 +227,9 @@ void Requests::claim_timeline(Answer answer) {
                   });
 }
 
-// During these operations the member is listed as running, so a user cannot know of them. A request waits for
-// their end. A promotion changes the role, which a request may depend on, until that is published.
+// Whether the current operation makes the agent refuse a request. A request waits for a reload, a checkpoint
+// or a change of the upstream server, because the member is listed as running during those. It also waits
+// for a promotion once the new role is published, which the request's conditions are compared with.
 bool Requests::is_busy() const {
     using enum ha::Operation;
     const auto& running = instance_.running();

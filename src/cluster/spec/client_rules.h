@@ -28,7 +28,7 @@ struct ClientRule {
     bool needs_certificate() const {
         return method == "cert" || options.contains("clientcert") || options.contains("clientname");
     }
-    // Whether whoever knows the password of a role gets in.
+    // Whether a role's password is enough to log in under this rule.
     bool admits_with_password() const;
     // Whether it names groups, patterns or hosts, which PgBouncer cannot evaluate.
     bool is_beyond_pgbouncer() const;
@@ -44,7 +44,7 @@ LdapWish ldap_files(const JsonObject& config);
 // The rules as PgBouncer can apply them. Where it cannot tell whether one matches, it admits fewer clients
 // than PostgreSQL would. Their methods are md5 and reject, and their addresses are networks or `all`.
 std::vector<ClientRule> rules_for_pgbouncer(const std::vector<ClientRule>& rules);
-// The positions of the rules because of which it rejects clients that they do not name.
+// The positions of the rules that make PgBouncer reject more clients than PostgreSQL would.
 std::vector<std::size_t> rules_widened_for_pgbouncer(const std::vector<ClientRule>& rules);
 
 // `top`: the section that has the key `pg_hba`.

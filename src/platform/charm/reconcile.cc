@@ -94,8 +94,9 @@ void settle_services(const Facts& facts, Changes& changes) {
         tell(changes, *facts.peers, true, {{"services", wanted}});
 }
 
-// Juju keeps a secret until its owner removes it. It goes together with its user, by whose absence a resumed
-// relation is recognized. A unit that is removed sees all relations end.
+// Juju keeps a secret until its owner removes it. A relation's secrets are removed in the same hook as its
+// user, because the charm recognizes a resumed relation by the missing user. A unit that is leaving sees all
+// relations end, so it removes nothing.
 void remove_former_secrets(const Facts& facts, Changes& changes) {
     if (facts.leaving) return;
     for (const auto& [label, id] : facts.own_secrets) {

@@ -139,7 +139,8 @@ Result<std::vector<Request>> requests_in(const Relation& relation) {
 void tell_answers(const Relation& relation, const std::vector<Request>& requests, Changes& changes) {
     if (relation.endpoint != "database") return;
     if (speaks_version_1(relation)) return tell_listed_answers(relation, requests, changes);
-    // To write anything before the login would confuse the other side. One that is void is withdrawn.
+    // To write anything before the login would confuse the other side. The exception is an answer that
+    // withdraws a login whose secret has been removed.
     const bool had_login = relation.own.contains("secret-user") || relation.own.contains("password");
     if (requests.empty() || !(requests.front().is_served() || had_login)) return;
     Bag values = requests.front().answer;
