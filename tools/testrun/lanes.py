@@ -16,6 +16,7 @@ TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
 WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
+OPERATOR_WEIGHT = 1.5  # five members, the gateway and a writer; beside a second Kubernetes, a promotion starves for many seconds
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/package/unpacked/usr/bin/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
@@ -112,13 +113,14 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 
 def _kube() -> list[Job]:
     """The files of a job share a Kubernetes. The store is tested against an API server without nodes."""
-    named = {"survival": ("test_survival.py",), "operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py"),
+    named = {"operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py"), "survival": ("test_survival.py",),
              "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py"),
              "production": ("test_production.py",)}
     groups = {name: [pathlib.Path("tests/kube", file) for file in files] for name, files in named.items()}
     groups["the other files"] = sorted(set(_test_files("kube")).difference(*groups.values()))
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
-    return [*(_any_test(_pytest("kube", name, files, KUBERNETES)) for name, files in groups.items()),
+    operator, *others = (_any_test(_pytest("kube", name, files, KUBERNETES)) for name, files in groups.items())
+    return [dataclasses.replace(operator, weight=OPERATOR_WEIGHT), *others,
             _with_results(Job("kube", "store", store, TESTS, WEIGHTS["kube"],
                               needs=[_build("kube", "release", "pgherd_kube_tests"), PACKAGE, KUBERNETES, PYPI]))]
 
@@ -152,9 +154,9 @@ REAL = [path for path in _test_files("real", "charm", "releases", "supervisor", 
 # Jobs begin in this order, as far as they can. Heavy ones come first, since lighter ones would keep taking the room that they need.
 LANES: Mapping[str, Lane] = {
     "static": Lane([Job("static", name, ("tools/check", name), CHECKS) for name in ("format", "python", "rules", "paths", "image")]),
+    "kube": Lane(_kube(), EVERYTHING),
     # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
     "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
-    "kube": Lane(_kube(), EVERYTHING),
     "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     "journeys": Lane(_journeys("journeys", REAL, CHARM, FOR_JOURNEYS), CLUSTERS),
     "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
