@@ -68,6 +68,12 @@ def test_the_values_reach_the_pod():
     assert container["command"] + container["args"] == ["pgherd", "operator", "--image", "members:2", "--namespace", "123"]
 
 
+def test_another_image_replaces_that_of_a_release_for_all_its_versions():
+    rendered = objects(image="mirror/pgherd:1", memberImageVersions=[15, 17], memberImages={"15": "own:15"})
+    (container,) = next(one for one in rendered if one["kind"] == "Deployment")["spec"]["template"]["spec"]["containers"]
+    assert container["args"] == ["--image", "mirror/pgherd:1", "--image-for", "15=own:15", "--image-for", "17=mirror/pgherd:1"]
+
+
 def test_a_release_for_one_namespace_can_do_without_anything_cluster_wide():
     rendered = objects(watchNamespace="shop", crds=False, readNodes=False)
     assert {one["kind"]: one["metadata"]["namespace"] for one in rendered} == {

@@ -8,7 +8,9 @@ imagePullSecrets: []
 
 # The image of new clusters that specify none. Default: the operator's.
 memberImage: ""
-# The images by major version, such as {"18": REGISTRY/pgherd:1-18}. For others but 15, -MAJOR is appended to the tag of the one above.
+# The major versions that it is used for, besides 15. For any other, -MAJOR is appended to its tag.
+memberImageVersions: []
+# The images for single major versions, such as {"18": REGISTRY/pgherd:1-18}. They take precedence.
 memberImages: {}
 
 # The one namespace to manage, which must exist. The operator then gets a Role there instead of a ClusterRole. Default: all.

@@ -36,8 +36,13 @@ spec:
           command: [pgherd, operator]
           args:
             - --image
-            - {{ .Values.memberImage | default .Values.image | quote }}
-            {{- range $major, $image := .Values.memberImages }}
+            {{- $usual := .Values.memberImage | default .Values.image }}
+            {{- $images := dict }}
+            {{- range .Values.memberImageVersions }}
+            {{- $_ := set $images (toString .) $usual }}
+            {{- end }}
+            - {{ quote $usual }}
+            {{- range $major, $image := mergeOverwrite $images .Values.memberImages }}
             - --image-for
             - {{ printf "%v=%s" $major $image | quote }}
             {{- end }}
