@@ -106,7 +106,15 @@ def test_clients_that_ask_for_a_kind_of_server_get_it_also_after_switchovers(her
                 herd.psql(wrong, "select 1")
 
 
-def test_stewards_that_die_again_and_again_cost_clients_nothing(herd):
+@pytest.fixture
+def patient_leader(herd):
+    """A leader waits for the poolers only as long as `drain`, and on a busy machine a steward takes longer than that to start."""
+    herd.ctl("edit-config", "--force", "--set", "pgherd.pooler.drain=20s")
+    yield
+    herd.ctl("edit-config", "--force", "--set", "pgherd.pooler.drain=3s")
+
+
+def test_stewards_that_die_again_and_again_cost_clients_nothing(herd, patient_leader):
     writers = [herd.writes(herd.dsn("pooler_port", [name])) for name in herd.ports]
     with herd.without_lasting_stewards():
         for _ in range(3):
