@@ -62,7 +62,7 @@ def test_an_application_may_choose_its_name_and_password(charm):
     charm.until("the user to be gone", lambda: "password authentication failed" in charm.psql(login["uris"], "select 1").stderr)
 
 
-def test_secrets_go_with_their_relation_and_a_suspended_one_gets_new_ones(charm):
+def test_secrets_go_with_their_relation_and_one_that_returns_without_them_gets_new_ones(charm):
     def labels():
         return [secret["label"] for secret in charm.juju.state["secrets"].values() if secret["label"].startswith("database.31.")]
 

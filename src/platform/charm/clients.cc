@@ -196,7 +196,7 @@ class Server {
         settle_plain_fields(request);
     }
 
-    // The secrets of a relation are removed while it is suspended, so it is served anew.
+    // A relation that was suspended under an earlier release may have lost its secrets, so it is served anew.
     void forget_removed_login(Request& request) const {
         const auto seen = facts_.secrets.find(request.label("user"));
         if (seen == facts_.secrets.end() || seen->second) return;

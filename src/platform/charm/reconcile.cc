@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/text.h"
 #include "lib/json/difference.h"
 #include "platform/charm/clients.h"
 #include "platform/charm/configuration.h"
@@ -94,16 +95,31 @@ void settle_services(const Facts& facts, Changes& changes) {
         tell(changes, *facts.peers, true, {{"services", wanted}});
 }
 
-// Juju keeps a secret until its owner removes it. A relation's secrets are removed in the same hook as its
-// user, because the charm recognizes a resumed relation by the missing user. A unit that is leaving sees all
+// The ids of all relations that consumers of an offer have ever had.
+std::vector<std::string> remember_consumers(const Facts& facts, Changes& changes) {
+    const std::string known = value_in(facts.peers->own, "consumers");
+    std::vector<std::string> ids = split(known, ',');
+    std::erase(ids, "");
+    for (const Relation& relation : facts.relations)
+        if (const std::string id = fmt::to_string(relation.id);
+            relation.endpoint == "database" && relation.is_consumer() && std::ranges::count(ids, id) == 0)
+            ids.push_back(id);
+    if (join(ids, ",") != known) tell(changes, *facts.peers, true, {{"consumers", join(ids, ",")}});
+    return ids;
+}
+
+// Juju keeps a secret until its owner removes it. Those of an offer's consumer stay: its relation may only be
+// suspended, which looks the same, and it comes back with its password. A unit that is leaving sees all
 // relations end, so it removes nothing.
 void remove_former_secrets(const Facts& facts, Changes& changes) {
     if (facts.leaving) return;
+    std::vector<std::string> kept = remember_consumers(facts, changes);
+    for (const Relation& relation : facts.relations) kept.push_back(fmt::to_string(relation.id));
     for (const auto& [label, id] : facts.own_secrets) {
-        const auto is_for = [&](const Relation& relation) {
-            return label.starts_with(fmt::format("{}.{}.", relation.endpoint, relation.id));
+        const auto is_for = [&](const std::string& relation) {
+            return label.starts_with(fmt::format("database.{}.", relation));
         };
-        if (label.starts_with("database.") && std::ranges::none_of(facts.relations, is_for))
+        if (label.starts_with("database.") && std::ranges::none_of(kept, is_for))
             changes.removed_secrets.push_back(id);
     }
 }
