@@ -121,7 +121,7 @@ def _kube() -> list[Job]:
     groups["the other files"] = sorted(set(_test_files("kube")).difference(*groups.values()))
     store = ("tools/isolated", "tests/kube/with-programs", *_ctest("release", "kube"))
     operator, *others = (_any_test(_pytest("kube", name, files, KUBERNETES)) for name, files in groups.items())
-    return [dataclasses.replace(operator, weight=OPERATOR_WEIGHT), *others,
+    return [dataclasses.replace(operator, weight=OPERATOR_WEIGHT), *sorted(others, key=lambda job: -job.weight),
             _with_results(Job("kube", "store", store, TESTS, WEIGHTS["kube"],
                               needs=[_build("kube", "release", "pgherd_kube_tests"), PACKAGE, KUBERNETES, PYPI]))]
 
