@@ -16,7 +16,7 @@ TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
 WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
-OPERATOR_WEIGHT = 1.5  # five members, the gateway and a writer; beside a second Kubernetes, a promotion starves for many seconds
+OPERATOR_WEIGHT = 1.5  # five members, the gateway and a writer; this leaves two cores no room for a second Kubernetes
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/package/unpacked/usr/bin/pgherd"), "PYTHONPATH": os.path.abspath("tests")}

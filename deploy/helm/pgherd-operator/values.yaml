@@ -8,9 +8,9 @@ imagePullSecrets: []
 
 # The image of new clusters that specify none. Default: the operator's.
 memberImage: ""
-# The major versions that it is used for, besides 15. For any other, -MAJOR is appended to its tag.
+# The major versions besides 15 for which memberImage is used as it is. For any other, -MAJOR is appended to its tag.
 memberImageVersions: []
-# The images for single major versions, such as {"18": REGISTRY/pgherd:1-18}. They take precedence.
+# The images for single major versions, such as {"18": REGISTRY/pgherd:1-18}. They take precedence over memberImage.
 memberImages: {}
 
 # The one namespace to manage, which must exist. The operator then gets a Role there instead of a ClusterRole. Default: all.

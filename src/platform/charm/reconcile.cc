@@ -95,7 +95,7 @@ void settle_services(const Facts& facts, Changes& changes) {
         tell(changes, *facts.peers, true, {{"services", wanted}});
 }
 
-// The ids of all relations that consumers of an offer have ever had.
+// Records the relations of an offer's consumers in the peer data, and returns all ids ever recorded.
 std::vector<std::string> remember_consumers(const Facts& facts, Changes& changes) {
     const std::string known = value_in(facts.peers->own, "consumers");
     std::vector<std::string> ids = split(known, ',');
@@ -108,9 +108,9 @@ std::vector<std::string> remember_consumers(const Facts& facts, Changes& changes
     return ids;
 }
 
-// Juju keeps a secret until its owner removes it. Those of an offer's consumer stay: its relation may only be
-// suspended, which looks the same, and it comes back with its password. A unit that is leaving sees all
-// relations end, so it removes nothing.
+// Juju keeps a secret until its owner removes it. The secrets of an offer's consumers are kept, because a
+// suspended relation cannot be told from a removed one and needs its password when it resumes. A unit that is
+// leaving sees all relations end, so it removes nothing.
 void remove_former_secrets(const Facts& facts, Changes& changes) {
     if (facts.leaving) return;
     std::vector<std::string> kept = remember_consumers(facts, changes);
