@@ -64,6 +64,7 @@ struct StoreConfig {
     std::string password;
     bool compact = true;  // etcd: the leader may discard old history when the database fills up
     KubernetesConfig kubernetes;
+    std::string hosts_file = {};  // etcd: lists the endpoints, and may change while the store is open
 };
 
 struct RestApiConfig {

@@ -48,6 +48,7 @@ struct DynamicConfig {
     int synchronous_node_count = 1;
     bool failsafe_mode = false;
     Duration member_slots_ttl = std::chrono::minutes(30);
+    std::vector<std::string> removed_members = {};
     bool pause = false;
     bool use_pg_rewind = true;  // pgherd's default; Patroni's is false
     bool use_slots = true;

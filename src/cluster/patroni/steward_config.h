@@ -30,6 +30,7 @@ struct StewardConfig {
     Endpoint backup_server;
     TlsFiles backup_tls;
     int postgres = 0;
+    std::string machines_report;
 };
 
 // `config.pgbouncer` keeps its value unless the file sets it. An error names the file and the key.
