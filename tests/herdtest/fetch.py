@@ -12,6 +12,7 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   images      the workload image for each of them, and some more; pgherd must be built
   drivers     the drivers for Java, Go and Node.js
   frameworks  Django, Rails, Spring, PHP, lib/pq, node-postgres and a job queue
+  machines    the root file system of the machines that boot systemd
 
 Without a group it fetches the first six. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
 trouble is that micromamba is missing, and else with 1."""
@@ -22,6 +23,7 @@ import sys
 
 from . import (
     azurite,
+    booted_root,
     charm_libraries,
     conda,
     drivers,
@@ -59,6 +61,7 @@ GROUPS = {
     "pypi": [patroni.environment, charm_libraries.environment, drivers.python],
     "drivers": list(drivers.OTHERS.values()),
     "frameworks": list(frameworks.COMMANDS.values()),
+    "machines": [booted_root.root],
     "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE)],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]

@@ -63,20 +63,20 @@ class Host:
 
 
 class Net:
-    def __init__(self, names, ipv6=False):
+    def __init__(self, names, ipv6=False, subnet=None):
         """With `ipv6`, the hosts have no IPv4 address but that of loopback."""
         self.ipv6 = ipv6
         self.prefix = f"p{os.getpid() % 100000}x{next(_serial)}"
-        self.subnet = f"10.{90 + os.getpid() % 100}.{next(_serial) % 200}"
+        self.subnet = subnet or f"10.{90 + os.getpid() % 100}.{next(_serial) % 200}"
         self.switch = f"{self.prefix}sw"
         self.hosts = {}
         sh("ip", "netns", "add", self.switch)
         sh("ip", "-n", self.switch, "link", "add", "br0", "type", "bridge")
         sh("ip", "-n", self.switch, "link", "set", "br0", "up")
         for number, name in enumerate(names):
-            self._add(Host(self, name, number))
+            self.add(Host(self, name, number))
 
-    def _add(self, host):
+    def add(self, host):
         self.hosts[host.name] = host
         sh("ip", "netns", "add", host.namespace)
         sh("ip", "-n", host.namespace, "link", "add", "eth0", "type", "veth", "peer", "name", host.port, "netns", self.switch)
@@ -85,6 +85,11 @@ class Net:
         sh("ip", "-n", host.namespace, "addr", "add", *address, "dev", "eth0")
         sh("ip", "-n", host.namespace, "link", "set", "eth0", "up")
         sh("ip", "-n", host.namespace, "link", "set", "lo", "up")
+
+    def remove(self, host):
+        sh("ip", "-n", self.switch, "link", "del", host.port)
+        sh("ip", "netns", "del", host.namespace)
+        del self.hosts[host.name]
 
     def __getitem__(self, name):
         return self.hosts[name]

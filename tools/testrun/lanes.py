@@ -5,6 +5,7 @@ side by side with each other, but never beside a compiler, the simulator or a do
 import dataclasses
 import os
 import pathlib
+import re
 from collections.abc import Mapping, Sequence
 
 from .jobs import Job, Pool
@@ -16,6 +17,7 @@ TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
 WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
+MACHINES_WEIGHT = 1.0  # for a file that boots machines with systemd
 OPERATOR_WEIGHT = 1.5  # five members, the gateway and a writer; this leaves two cores no room for a second Kubernetes
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
@@ -51,6 +53,7 @@ BUILD = _build("build", "release", "pgherd", "dispatch", "pgherd_installed")
 PACKAGE = Job("build", "package", ("deploy/debian/build",), DOWNLOADS, needs=[BUILD])
 CHARM = Job("build", "charm", ("deploy/charm/build", "build/release/dispatch"), DOWNLOADS, needs=[BUILD])
 FOR_JOURNEYS, PYPI, S3, SERVERS, NEWEST, FRAMEWORKS = map(_fetch, ("journeys", "pypi", "s3", "servers", "newest", "frameworks"))
+MACHINES = _fetch("machines")
 IMAGE_BASE = Job("fetch", "image", ("deploy/image/build", "--base"), DOWNLOADS)
 KUBERNETES = _fetch("kube", IMAGE_BASE)  # which it unpacks for the nodes
 IMAGE = Job("build", "image", ("deploy/image/build",), DOWNLOADS, needs=[BUILD, IMAGE_BASE])
@@ -80,7 +83,10 @@ def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: J
 def _any_test(job: Job) -> Job:
     """With all that a test may use if it is not a journey. Without micromamba it runs as far as it can."""
     job = dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, SERVERS, NEWEST])
-    if any("frameworks.running" in pathlib.Path(word).read_text() for word in job.command if word.endswith(".py")):
+    source = "".join(pathlib.Path(word).read_text() for word in job.command if word.endswith(".py"))
+    if re.search(r"\bbooted\.\w|herdtest\.booted", source):
+        job = dataclasses.replace(job, weight=MACHINES_WEIGHT, needs=[*job.needs, MACHINES])
+    if "frameworks.running" in source:
         return dataclasses.replace(job, weight=job.weight + FRAMEWORKS_WEIGHT, after=[*job.after, FRAMEWORKS])
     return job
 
