@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/agent_config_sections.h"
+#include "lib/base/hosts_file.h"
 #include "lib/base/text.h"
 
 namespace pgherd {
@@ -52,6 +53,13 @@ void read_etcd(const Section& etcd, StoreConfig& store) {
     if (!host.empty()) add_endpoint(etcd, "host", host, port, store);
     if (!url.empty()) add_endpoint(etcd, "url", url, kEtcdPort, store);
     for (const auto& entry : hosts) add_endpoint(etcd, "hosts", entry, port, store);
+    etcd.read("hosts_file", store.hosts_file);
+    if (!store.hosts_file.empty()) {
+        auto listed = store.endpoints.empty() ? read_hosts_file(store.hosts_file)
+                                              : invalid("cannot be used together with hosts, host or url");
+        if (!listed) return etcd.mistake("hosts_file", listed.error().message);
+        store.endpoints = std::move(*listed);
+    }
     if (store.endpoints.empty()) etcd.mistake("hosts", "missing; expected a list of host:port");
 
     read_keys(etcd, agent_keys::etcd(store));

@@ -14,7 +14,11 @@ Table sqlite(StoreConfig& store) {
 Table etcd(StoreConfig& store) {
     Table table{{
         {"hosts", Custom{"list or string"},
-         "The etcd servers, as `host:port` or URLs. One of `hosts`, `host` and `url` is required"},
+         "The etcd servers, as `host:port` or URLs. One of `hosts`, `hosts_file`, `host` and `url` is "
+         "required"},
+        {"hosts_file", Custom{"string"},
+         "A file with one `host:port` per line. Changes apply at once, and the first server is used whenever "
+         "it works. Not in Patroni"},
         {"host", Custom{"string"}, "One etcd server"},
         {"port", Custom{"integer", std::to_string(kEtcdPort)},
          "The port of `host`, and of entries in `hosts` that have none"},

@@ -141,7 +141,7 @@ class Review {
         for (const std::string name : {"etcd3", "etcd"}) {
             const JsonObject& etcd = object_or_empty(config_.document, name);
             if (config_.store.endpoints.size() == 1 && !etcd.empty() && !etcd.contains("hosts") &&
-                !etcd.contains("use_proxies"))
+                !etcd.contains("hosts_file") && !etcd.contains("use_proxies"))
                 warn(key_path(name, etcd.contains("url") ? "url" : "host"),
                      "Patroni discovers the other etcd servers through this one, but pgherd does not; list "
                      "all "

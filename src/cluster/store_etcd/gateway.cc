@@ -4,12 +4,16 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/hosts_file.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
 namespace pgherd::etcd {
 
 namespace {
+
+constexpr std::size_t kSeveral = 2;
+constexpr Duration kReturnPause = std::chrono::seconds(1);
 
 // etcd before 3.4 has the gateway under other names.
 std::string gateway_of_version(std::string_view body) {
@@ -58,10 +62,41 @@ Gateway::Gateway(EventLoop& loop, const StoreConfig& config)
       https_(config.https),
       username_(config.username),
       password_(config.password),
-      client_(loop, HttpClientOptions::for_store(config.tls, config.endpoints.size())) {}
+      client_(loop, HttpClientOptions::for_store(
+                        config.tls, config.hosts_file.empty() ? config.endpoints.size() : kSeveral)),
+      hosts_file_(config.hosts_file),
+      hosts_watch_(loop, [this] { read_hosts(); }) {
+    if (hosts_watch_.watch({hosts_file_})) read_hosts();
+}
 
-std::string Gateway::url(std::size_t endpoint, std::string_view path) const {
-    return fmt::format("{}://{}{}", https_ ? "https" : "http", to_string(endpoints_[endpoint]), path);
+// The previous list stays in use while the file is invalid.
+void Gateway::read_hosts() {
+    auto hosts = read_hosts_file(hosts_file_);
+    if (!hosts) return;
+    const auto same = endpoints_.empty() ? hosts->begin() : std::ranges::find(*hosts, endpoints_[current_]);
+    const bool moved = same == hosts->end();
+    current_ = moved ? 0 : static_cast<std::size_t>(same - hosts->begin());
+    endpoints_ = std::move(*hosts);
+    return_to_first();
+    if (moved && on_moved) on_moved();
+}
+
+// A client that stayed with another machine's etcd would lose it together with that machine, which may be the
+// primary's, and would then delay the failover by its timeout.
+void Gateway::return_to_first() {
+    if (hosts_file_.empty() || current_ == 0) return;
+    return_timer_ = loop_.clock().call_at(loop_.clock().now() + kReturnPause, [this] {
+        auto on_answer = [this, first = endpoints_.front()](const Result<HttpClientResponse>& response) {
+            if (!response || response->status != 200 || first != endpoints_.front()) return return_to_first();
+            if (std::exchange(current_, 0) != 0 && on_moved) on_moved();
+        };
+        client_.request("POST", url(endpoints_.front(), version_ + "/kv/range"), headers(true),
+                        to_text(probing_read()), loop_.clock().now() + kReturnPause, std::move(on_answer));
+    });
+}
+
+std::string Gateway::url(const Endpoint& endpoint, std::string_view path) const {
+    return fmt::format("{}://{}{}", https_ ? "https" : "http", to_string(endpoint), path);
 }
 
 HttpHeaders Gateway::headers(bool with_token) const {
@@ -84,7 +119,7 @@ void Gateway::call(std::string path, std::string body, Repeat repeat, Instant de
 }
 
 void Gateway::get(std::string path, Instant deadline, Done<std::string> done, std::size_t tried) {
-    const std::size_t endpoint = current_;
+    const Endpoint endpoint = endpoints_[current_];
     const Instant now = loop_.clock().now();
     const Instant until = now + (deadline - now) / static_cast<std::int64_t>(endpoints_.size() - tried);
     HttpHeaders login;
@@ -96,7 +131,7 @@ void Gateway::get(std::string path, Instant deadline, Done<std::string> done, st
         if (response)
             return done(fail(fmt::format("etcd returned {}{}", response->status, gist(response->body))));
         leave(endpoint);
-        if (tried + 1 == endpoints_.size()) return done(std::unexpected(std::move(response).error()));
+        if (tried + 1 >= endpoints_.size()) return done(std::unexpected(std::move(response).error()));
         get(std::move(path), deadline, std::move(done), tried + 1);
     };
     client_.request("GET", url(endpoint, path), std::move(login), {}, until, std::move(on_answer));
@@ -139,7 +174,7 @@ void Gateway::log_in(CallPtr call) {
 
 // A harmless call does not spend its whole deadline on one silent endpoint while there are others.
 void Gateway::send(CallPtr call) {
-    const std::size_t endpoint = current_;
+    const Endpoint endpoint = endpoints_[current_];
     const auto left =
         static_cast<std::int64_t>(endpoints_.size() - std::min(call->tried, endpoints_.size() - 1));
     const Instant now = loop_.clock().now();
@@ -153,7 +188,7 @@ void Gateway::send(CallPtr call) {
                     std::move(on_answer));
 }
 
-void Gateway::answered(CallPtr call, std::size_t endpoint, Result<HttpClientResponse> response) {
+void Gateway::answered(CallPtr call, const Endpoint& endpoint, Result<HttpClientResponse> response) {
     if (!response) {
         Error error = std::move(response).error();
         // For example a refused certificate: then it was not etcd that answered.
@@ -163,8 +198,7 @@ void Gateway::answered(CallPtr call, std::size_t endpoint, Result<HttpClientResp
     if (response->status != 200) return refused(std::move(call), endpoint, *response);
     Result<JsonObject> body = parse_json_object(response->body);
     if (!body) {
-        Error error =
-            with_context(body.error(), "invalid response from etcd at " + to_string(endpoints_[endpoint]));
+        Error error = with_context(body.error(), "invalid response from etcd at " + to_string(endpoint));
         error.code = ErrorCode::unavailable;
         error.certainty = Certainty::maybe_done;
         return failed(std::move(call), endpoint, std::move(error));
@@ -174,10 +208,10 @@ void Gateway::answered(CallPtr call, std::size_t endpoint, Result<HttpClientResp
     call->done(std::move(body));
 }
 
-void Gateway::refused(CallPtr call, std::size_t endpoint, const HttpClientResponse& response) {
+void Gateway::refused(CallPtr call, const Endpoint& endpoint, const HttpClientResponse& response) {
     const auto failure = parse_failure(response.body);
     if (!failure && response.status == 404) return probe_version(std::move(call));
-    const std::string where = to_string(endpoints_[endpoint]);
+    const std::string where = to_string(endpoint);
     if (!failure) {
         Error error{ErrorCode::unavailable,
                     fmt::format("etcd at {} returned {}{}", where, response.status, gist(response.body)),
@@ -200,7 +234,7 @@ void Gateway::refused(CallPtr call, std::size_t endpoint, const HttpClientRespon
 // The server does not know this path: it may be an old etcd, or no etcd at all. The call was certainly not
 // done.
 void Gateway::probe_version(CallPtr call) {
-    const std::size_t endpoint = current_;
+    const Endpoint endpoint = endpoints_[current_];
     auto on_answer = [this, call, endpoint](Result<HttpClientResponse> response) {
         const std::string version =
             response && response->status == 200 ? gateway_of_version(response->body) : std::string();
@@ -210,13 +244,13 @@ void Gateway::probe_version(CallPtr call) {
             return attempt(call);
         }
         failed(call, endpoint,
-               {ErrorCode::unavailable, fmt::format("{} is not an etcd server with a JSON gateway",
-                                                    to_string(endpoints_[endpoint]))});
+               {ErrorCode::unavailable,
+                fmt::format("{} is not an etcd server with a JSON gateway", to_string(endpoint))});
     };
     client_.request("GET", url(endpoint, "/version"), {}, {}, call->deadline, std::move(on_answer));
 }
 
-void Gateway::failed(CallPtr call, std::size_t endpoint, Error error) {
+void Gateway::failed(CallPtr call, const Endpoint& endpoint, Error error) {
     const bool may_go_on = !error.maybe_done() || call->repeat != Repeat::never;
     if (call->repeat == Repeat::reading) error.certainty = Certainty::not_done;
     call->note(std::move(error));
@@ -225,22 +259,23 @@ void Gateway::failed(CallPtr call, std::size_t endpoint, Error error) {
     call->done(std::unexpected(call->error));
 }
 
-void Gateway::leave(std::size_t endpoint) {
-    if (endpoint != current_ || endpoints_.size() == 1) return;
+void Gateway::leave(const Endpoint& endpoint) {
+    if (endpoint != endpoints_[current_] || endpoints_.size() == 1) return;
     current_ = (current_ + 1) % endpoints_.size();
+    return_to_first();
     if (on_moved) on_moved();
 }
 
 std::unique_ptr<HttpStream> Gateway::stream(const std::string& path, std::string body, Instant deadline,
                                             HttpClient::OnChunk on_chunk,
                                             std::move_only_function<void(Error)> on_end) {
-    const std::size_t endpoint = current_;
+    const Endpoint endpoint = endpoints_[current_];
     auto ended = [this, endpoint, on_end = std::move(on_end)](Result<HttpClientResponse> response) mutable {
         if (!response) return on_end(std::move(response).error());
         const auto failure = parse_failure(response->body);
         if (!failure)
-            return on_end({ErrorCode::unavailable,
-                           fmt::format("etcd at {} ended the stream", to_string(endpoints_[endpoint]))});
+            return on_end(
+                {ErrorCode::unavailable, fmt::format("etcd at {} ended the stream", to_string(endpoint))});
         const Verdict verdict = judge(*failure);
         if (verdict.log_in_again) token_.clear();
         on_end(verdict.error);

@@ -3,7 +3,7 @@
 // One endpoint is in use until it fails; then the next one is tried, within the call's deadline, as long as
 // the call cannot have been done or may be done twice. When all have failed once, the call fails: how long to
 // go on is the caller's to say. User and password become a token at the first call and again when etcd has
-// forgotten it.
+// forgotten it. With a hosts file, the list may change, and its first endpoint is used whenever it works.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,7 @@
 #include "cluster/model/agent_config.h"
 #include "cluster/store_etcd/messages.h"
 #include "lib/base/scope.h"
+#include "lib/eventloop/watched_files.h"
 #include "lib/http/client.h"
 #include "lib/json/json.h"
 
@@ -51,12 +52,14 @@ class Gateway {
     void log_in(CallPtr call);
     void send(CallPtr call);
     void probe_version(CallPtr call);
-    void answered(CallPtr call, std::size_t endpoint, Result<HttpClientResponse> response);
-    void refused(CallPtr call, std::size_t endpoint, const HttpClientResponse& response);
-    void failed(CallPtr call, std::size_t endpoint, Error error);
-    void leave(std::size_t endpoint);
+    void answered(CallPtr call, const Endpoint& endpoint, Result<HttpClientResponse> response);
+    void refused(CallPtr call, const Endpoint& endpoint, const HttpClientResponse& response);
+    void failed(CallPtr call, const Endpoint& endpoint, Error error);
+    void leave(const Endpoint& endpoint);
+    void read_hosts();
+    void return_to_first();
     HttpHeaders headers(bool with_token) const;
-    std::string url(std::size_t endpoint, std::string_view path) const;
+    std::string url(const Endpoint& endpoint, std::string_view path) const;
     bool must_log_in() const { return !username_.empty() && token_.empty() && !no_authentication_; }
 
     EventLoop& loop_;
@@ -69,6 +72,9 @@ class Gateway {
     std::string token_;
     bool no_authentication_ = false;  // etcd said that it is switched off
     HttpClient client_;
+    std::string hosts_file_;
+    WatchedFiles hosts_watch_;
+    Timer return_timer_;
     Scope scope_;
 };
 

@@ -119,6 +119,10 @@ std::string range_message(const std::string& prefix) {
     return to_text(Json(JsonObject{{"key", bytes(prefix)}, {"range_end", bytes(prefix_end(prefix))}}));
 }
 
+JsonObject probing_read() {
+    return {{"key", bytes("pgherd probe")}};
+}
+
 std::string txn_message(const std::string& prefix, const Swap& swap) {
     const std::string key = prefix + swap.key;
     JsonObject message;

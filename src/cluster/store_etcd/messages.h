@@ -12,6 +12,8 @@
 namespace pgherd::etcd {
 
 std::string range_message(const std::string& prefix);
+// Reads a key that does not exist, which needs the quorum and writes nothing.
+JsonObject probing_read();
 std::string txn_message(const std::string& prefix, const Swap& swap);
 std::string watch_message(const std::string& prefix, Revision from);
 std::string grant_message(Duration ttl);

@@ -1,5 +1,6 @@
 // What etcd alone promises: several endpoints, restarts, silence, login, TLS.
 #include "etcd_testing.h"
+#include "lib/base/files.h"
 
 namespace pgherd {
 namespace {
@@ -63,6 +64,29 @@ TEST_F(EtcdStoreTest, GoesToTheEndpointThatWorks) {
     ASSERT_TRUE(caller_.reachable(*store));
     EXPECT_TRUE(caller_.put(*store, "config", "x"));
     EXPECT_EQ((*caller_.load(*store))->records.at("config").value, "x");
+}
+
+// The servers are separate clusters, so a value tells which of them is in use.
+TEST_F(EtcdStoreTest, FollowsAHostsFileAndReturnsToItsFirstServer) {
+    EtcdServer near, far;
+    for (const auto& [server, name] : {std::pair{&near, "near"}, {&far, "far"}}) {
+        const auto direct = open(server->config());
+        ASSERT_TRUE(caller_.reachable(*direct) && caller_.put(*direct, "config", name));
+    }
+    const TempDir dir;
+    StoreConfig config = far.config();
+    config.hosts_file = dir.file("hosts");
+    const auto store = open(config);
+    std::string seen;
+    const auto watch = follow(*store, seen);
+    EXPECT_TRUE(run_until([&] { return seen == "far"; }));
+    ASSERT_TRUE(write_file_atomically(
+        config.hosts_file, fmt::format("127.0.0.1:{}\r\n\n127.0.0.1:{} # far", near.port(), far.port())));
+    EXPECT_TRUE(run_until([&] { return seen == "near"; }));
+    near.stop();
+    EXPECT_TRUE(run_until([&] { return seen == "far"; }));
+    near.start();
+    EXPECT_TRUE(run_until([&] { return seen == "near"; }));
 }
 
 TEST_F(EtcdStoreTest, ASilentEndpointCostsReadingOnlyPartOfItsTime) {
