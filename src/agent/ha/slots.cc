@@ -102,10 +102,12 @@ void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& inpu
     std::erase_if(last_seen, [&](const auto& entry) {
         return input.now - entry.second >= input.config->member_slots_ttl;
     });
+    if (!input.leads)
+        for (const std::string& slot : input.cluster->status.retain_slots) last_seen[slot] = input.now;
+    for (const std::string& name : input.config->removed_members)
+        last_seen.erase(slot_name(MemberName(name)));
     for (const auto& [name, member] : input.cluster->members)
         if (!member.tags.nostream) last_seen[slot_name(name)] = input.now;
-    if (input.leads) return;
-    for (const std::string& slot : input.cluster->status.retain_slots) last_seen[slot] = input.now;
 }
 
 std::vector<std::string> awaited_slots(const ClusterView& cluster, const DynamicConfig& config,

@@ -42,6 +42,9 @@ Table dynamic(DynamicConfig& config) {
         {"ignore_slots", Custom{"list of mappings"},
          "Slots that pgherd leaves alone. Each entry matches by `name`, `type`, `database` and `plugin`"},
         {"member_slots_ttl", &config.member_slots_ttl, "How long the slot of a member that has left is kept"},
+        {"removed_members", &config.removed_members,
+         "Members that have left for good, so that their slots are not kept. `pgherd machine remove` "
+         "maintains it. Not in Patroni"},
     }};
     table.others = "postgresql standby_cluster slots pgherd former_users";
     return table;

@@ -95,6 +95,16 @@ TEST_F(WantedSlots, AMemberThatWasForgottenGetsNoneWhenTheTimeIsRaised) {
     EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{}}}));
 }
 
+TEST_F(WantedSlots, ARemovedMemberHasOneOnlyWhileItIsStillThere) {
+    const Instant now(std::chrono::hours(1));
+    last_seen_ = {{"old_1", now}, {"down", now}};
+    config_.removed_members = {"old-1", "c"};
+    note_slots(
+        last_seen_,
+        {.self = MemberName("a"), .leads = true, .cluster = &cluster_, .config = &config_, .now = now});
+    EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{}}, {"down", Lsn{}}}));
+}
+
 // Nobody streams with this slot of the leader, so it moves with what the member has reached.
 TEST_F(WantedSlots, TheLeaderAdvancesTheSlotOfAMemberThatStreamsFromAnotherOne) {
     member("c").tags.replicatefrom = MemberName("b");
