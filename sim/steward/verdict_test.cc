@@ -33,7 +33,8 @@ class DutyWithResult final : public steward::Duty {
 std::vector<std::string> registered_duties() {
     EventLoop loop;
     LogWriter log("steward");
-    const steward::Settings settings;
+    steward::Settings settings;
+    settings.machines_report = "machines.json";
     const auto agent = steward::make_agent_api(loop, settings.agent);
     const steward::Tools tools{loop, log, settings, *agent};
     std::vector<std::string> names;

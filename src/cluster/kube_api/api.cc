@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "lib/eventloop/answer_of.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
 
@@ -19,17 +20,6 @@ constexpr Duration kServersAge = std::chrono::seconds(60);
 constexpr Duration kFirstPause = std::chrono::milliseconds(50);
 constexpr Duration kLongestPause = std::chrono::milliseconds(800);
 constexpr Duration kShortestAttempt = std::chrono::milliseconds(500);
-
-// Starts something that answers once, and waits for the answer.
-template <class T, class Start>
-asio::awaitable<T> answer_of(Start start) {
-    co_return co_await asio::async_initiate<const asio::use_awaitable_t<>, void(T)>(
-        [start = std::move(start)](auto handler) mutable {
-            start(
-                [handler = std::move(handler)](T answer) mutable { std::move(handler)(std::move(answer)); });
-        },
-        asio::use_awaitable);
-}
 
 std::optional<Duration> retry_after(const HttpClientResponse& response) {
     const auto header = response.headers.find("retry-after");

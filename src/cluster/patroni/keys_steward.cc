@@ -47,6 +47,9 @@ Table steward(StewardConfig& config) {
         {"postgres", &config.postgres,
          "The major version of PostgreSQL that the cluster spec requests, or 0 for any. If the cluster runs "
          "another version, `ctl status` reports the next step. This key never starts an upgrade"},
+        {"machines_report", &config.machines_report,
+         "The file from which the steward takes the check `machines`. `pgherd init` and `pgherd join` set "
+         "it"},
     }};
 }
 

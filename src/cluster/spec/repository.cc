@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/repository_files.h"
 #include "lib/base/text.h"
 #include "lib/json/section.h"
 
@@ -135,8 +136,8 @@ std::string RepositoryWish::place() const {
 }
 
 std::vector<std::string> RepositoryWish::files() const {
-    std::vector<std::string> all{ca_file,         key_file,         secret_file,
-                                 passphrase_file, known_hosts_file, customer_key_file};
+    std::vector<std::string> all;
+    for (const auto file : kRepositoryFiles) all.push_back(this->*file);
     std::erase(all, "");
     return all;
 }

@@ -46,8 +46,9 @@ void check_place(Plan& plan, const std::string& target) {
             "{}, the member's data directory, is not empty; stop pgherd and move it aside", target));
     else if (mount != mount_of(target) || mount != mount_of(Path(source).parent_path()))
         plan.obstacles.push_back(fmt::format(
-            "it cannot be moved to {}, which is on another file system; set postgresql.data_dir to {}",
-            target, source));
+            "it cannot be moved to {}, which is on another file system; {} {}", target,
+            plan.caller == Caller::init ? "keep it in place with --data-dir" : "set postgresql.data_dir to",
+            source));
 }
 
 void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& first) {
@@ -72,7 +73,9 @@ void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& 
         in_place.postgres.parameters.try_emplace(parameter, "carried");
     const std::vector<std::string> found = postgres::obstacles_to_adoption(in_place, first);
     std::ranges::for_each(found, add);
-    if (!found.empty() && object_in(member.document, "steward"))
+    if (!found.empty() && plan.caller == Caller::init)
+        add("with `pgherd init`, such parameters belong under `parameters:` in the cluster spec");
+    else if (!found.empty() && object_in(member.document, "steward"))
         add("if the agent's configuration file comes from `pgherd render`, put such parameters under "
             "`parameters:` in the cluster spec, and render again");
 }
@@ -140,8 +143,8 @@ Status take_files(const Plan& plan, const std::string& target) {
 }  // namespace
 
 Result<Plan> make_plan(const AgentConfig& member, const std::string& instance,
-                       const std::vector<std::string>& networks) {
-    Plan plan{.first_config = member.bootstrap.dcs};
+                       const std::vector<std::string>& networks, Caller caller) {
+    Plan plan{.caller = caller, .first_config = member.bootstrap.dcs};
     PGHERD_TRY(plan.instance, find_instance(instance));
     PGHERD_TRY(const DynamicConfig first, parse_dynamic_config(member.bootstrap.dcs));
     plan.carries_rules = member.postgres.pg_hba.empty() && first.pg_hba.empty();
@@ -157,7 +160,8 @@ std::string describe(const Plan& plan, const AgentConfig& member) {
     std::string text = fmt::format("PostgreSQL {} in {} will become member {} of cluster {}.\n",
                                    instance.version, instance.data_dir, member.name.text(), member.scope);
     const auto add = [&](const std::string& line) { text += "  - " + line + "\n"; };
-    add("It will be stopped. Clients cannot connect until you start pgherd.");
+    add(plan.caller == Caller::init ? "It will be restarted."
+                                    : "It will be stopped. Clients cannot connect until you start pgherd.");
     add(instance.debian_name.empty()
             ? "Disable the service that currently starts it, which could otherwise start a second primary."
             : fmt::format("{} will be set to disabled, so that Debian's unit never starts it again.",

@@ -15,7 +15,11 @@
 
 namespace pgherd::adopt {
 
+// The remedies differ: `init` writes the agent's file itself, and starts the agent.
+enum class Caller { ctl, init };
+
 struct Plan {
+    Caller caller = Caller::ctl;
     PlainInstance instance;
     std::vector<std::string> obstacles;  // each with its remedy
     bool moves = false;                  // the member's data directory is another one
@@ -26,7 +30,7 @@ struct Plan {
 
 // Only reads. `instance` is as for find_instance().
 Result<Plan> make_plan(const AgentConfig& member, const std::string& instance,
-                       const std::vector<std::string>& networks);
+                       const std::vector<std::string>& networks, Caller caller = Caller::ctl);
 // What will happen, for people.
 std::string describe(const Plan& plan, const AgentConfig& member);
 Status carry_out(const Plan& plan, const AgentConfig& member);

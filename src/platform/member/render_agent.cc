@@ -28,7 +28,8 @@ void put_store(JsonObject& document, const EtcdStore& store) {
     JsonObject etcd;
     boost::json::array hosts;
     for (const Endpoint& endpoint : store.endpoints) hosts.emplace_back(to_string(endpoint));
-    etcd["hosts"] = std::move(hosts);
+    if (store.hosts_file.empty()) etcd["hosts"] = std::move(hosts);
+    put(etcd, "hosts_file", store.hosts_file);
     if (store.https) etcd["protocol"] = "https";
     put(etcd, "cacert", store.tls.ca_file);
     put(etcd, "cert", store.tls.cert_file);
@@ -129,6 +130,7 @@ JsonObject steward(const ClusterSpec& cluster, const MemberSpec& member, const T
     }
     put_all(object, tls.steward);
     put(object, "ca_key_file", member.ca_key_file);
+    put(object, "machines_report", member.machines_report);
     return object;
 }
 
@@ -172,7 +174,7 @@ std::string render_agent_yaml(const ClusterSpec& cluster, const MemberSpec& memb
     put(bootstrap, "dcs_file", cluster.dynamic_config_file);
     if (!cluster.initdb.empty()) bootstrap["initdb"] = initdb_options(cluster.initdb);
     put(bootstrap, "post_bootstrap", cluster.post_bootstrap);
-    document["bootstrap"] = std::move(bootstrap);
+    if (cluster.may_bootstrap) document["bootstrap"] = std::move(bootstrap);
     return to_yaml(document);
 }
 

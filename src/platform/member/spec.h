@@ -20,6 +20,7 @@ struct EtcdStore {
     std::string username;
     std::string password;
     std::string password_file;
+    std::string hosts_file;  // instead of `endpoints`
 };
 
 // Kubernetes objects, found as a pod finds them. What is empty, the agent's variables say.
@@ -55,6 +56,7 @@ struct ClusterSpec {
     std::string post_bootstrap;       // command that a new cluster's first member runs
     int postgres = 0;                 // the major version that the cluster spec asks for; 0 = it names none
     std::variant<SqliteStore, EtcdStore, KubernetesStore, StoreOfEnvironment> store;
+    bool may_bootstrap = true;  // false: the member only ever joins an existing cluster
 };
 
 struct MemberSpec {
@@ -84,6 +86,7 @@ struct MemberSpec {
     bool postgres_has_certificate = false;  // in its data directory's own settings, and shows that one
     std::string ca_key_file;  // of the cluster's certificate authority; empty = not on this machine
     bool clone_from = false;  // while it is a standby, new members copy from it rather than from the primary
+    std::string machines_report;  // the machine service's; empty = there is none
 };
 
 // server.crt, server.key and ca.crt.

@@ -16,6 +16,7 @@ struct EtcdChoices {
     std::string key_file;
     std::string user;
     std::string password_file;
+    bool operator==(const EtcdChoices&) const = default;
 };
 
 struct EtcdFile {

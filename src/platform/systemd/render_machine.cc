@@ -15,8 +15,6 @@ namespace {
 
 // systemd and the supervisor look for it in /usr/local/bin and then in /usr/bin, where the package has it.
 constexpr const char* kProgram = "pgherd";
-constexpr const char* kMachineState = "/var/lib/pgherd";
-constexpr const char* kMachineSocket = "/run/pgherd/supervisor.socket";
 
 constexpr std::string_view kUnit = R"([Unit]
 Description=PostgreSQL with pgherd: {member}
@@ -55,7 +53,9 @@ Password secret(const char* name) {
     return {.file = fmt::format("{}/{}", kMachineSecretsDir, name)};
 }
 
-ClusterSpec cluster_spec(const ClusterDocument& document, const EtcdStore& etcd) {
+}  // namespace
+
+ClusterSpec machine_cluster_spec(const ClusterDocument& document, const EtcdStore& etcd) {
     ClusterSpec cluster = spread_cluster_defaults();
     cluster.scope = document.name.empty() ? "pg" : document.name;
     cluster.superuser_password = secret("superuser-password");
@@ -69,7 +69,7 @@ ClusterSpec cluster_spec(const ClusterDocument& document, const EtcdStore& etcd)
     return cluster;
 }
 
-MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) {
+MemberSpec machine_member_spec(const ClusterDocument& document, const Machine& machine) {
     MemberSpec member{
         .name = machine.name,
         .host = machine.address,
@@ -84,8 +84,6 @@ MemberSpec member_spec(const ClusterDocument& document, const Machine& machine) 
     return member;
 }
 
-}  // namespace
-
 bool is_host(std::string_view text) {
     const std::string small = to_lower(text);
     const bool ipv6 = std::ranges::count(small, ':') > 1;
@@ -99,17 +97,20 @@ std::string machine_unit(std::string_view member) {
                        fmt::arg("program", kProgram));
 }
 
-std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
-                                       const EtcdStore& etcd) {
-    ClusterSpec cluster = cluster_spec(document, etcd);
+std::vector<MemberFile> machine_files(ClusterSpec cluster, const MemberSpec& spec) {
     const JsonObject hashes = take_hashes(cluster.dynamic_config);
     if (!hashes.empty()) cluster.dynamic_config_file = fmt::format("{}/hashes.yml", kMachineSecretsDir);
-    const InstalledMember member{.spec = member_spec(document, machine),
-                                 .agent_file = "/etc/pgherd/agent.yml",
-                                 .working_dir = kMachineState};
+    const InstalledMember member{.spec = spec, .agent_file = kMachineAgentFile, .working_dir = kMachineState};
     auto files =
         member_files(cluster, {.program = kProgram, .layers_dir = "/etc/pgherd/layers", .members = {member}});
     if (!hashes.empty()) files.push_back({cluster.dynamic_config_file, to_yaml(hashes), true});
+    return files;
+}
+
+std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
+                                       const EtcdStore& etcd) {
+    const ClusterSpec cluster = machine_cluster_spec(document, etcd);
+    auto files = machine_files(cluster, machine_member_spec(document, machine));
     files.push_back(
         {"/etc/systemd/system/pgherd.service",
          machine_unit(fmt::format("member {} of cluster {}", machine.name.text(), cluster.scope))});

@@ -14,6 +14,10 @@ struct Machine {
     std::string address;  // where the others reach it
 };
 
+inline constexpr const char* kMachineAgentFile = "/etc/pgherd/agent.yml";
+inline constexpr const char* kMachineState = "/var/lib/pgherd";
+inline constexpr const char* kMachineSocket = "/run/pgherd/supervisor.socket";
+
 // Where the machines look for the passwords that members share; a file each, named as in `kMachineSecrets`.
 inline constexpr const char* kMachineSecretsDir = "/etc/pgherd/secrets";
 inline constexpr const char* kMachineSecrets[] = {"superuser-password", "replication-password",
@@ -29,6 +33,12 @@ bool is_host(std::string_view text);
 std::string machine_unit(std::string_view member);
 
 // `etcd`: where members meet.
+ClusterSpec machine_cluster_spec(const ClusterDocument& document, const EtcdStore& etcd);
+MemberSpec machine_member_spec(const ClusterDocument& document, const Machine& machine);
+// The agent's file, the layer, and the file with the password hashes if there are any.
+std::vector<MemberFile> machine_files(ClusterSpec cluster, const MemberSpec& spec);
+
+// The same files, and the unit.
 std::vector<MemberFile> render_machine(const ClusterDocument& document, const Machine& machine,
                                        const EtcdStore& etcd);
 

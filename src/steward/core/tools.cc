@@ -13,14 +13,8 @@ namespace {
 constexpr std::size_t kPort = 3;
 constexpr std::size_t kSocketDirectory = 4;
 
-}  // namespace
-
-int Tools::data_major() const {
-    return postgres::data_version(settings.agent.postgres.data_dir).value_or(0).value_or(0);
-}
-
-Result<sql::ConnectionParameters> Tools::server_address() const {
-    const auto pid_file = read_file(settings.agent.postgres.data_dir + "/postmaster.pid");
+Result<sql::ConnectionParameters> address_of_server(const AgentConfig& agent) {
+    const auto pid_file = read_file(agent.postgres.data_dir + "/postmaster.pid");
     if (!pid_file) return fail(ErrorCode::unavailable, "PostgreSQL is not running on this member");
     const std::vector<std::string> lines = split(*pid_file, '\n');
     if (lines.size() <= kSocketDirectory) return fail(ErrorCode::unavailable, "PostgreSQL is starting");
@@ -29,14 +23,29 @@ Result<sql::ConnectionParameters> Tools::server_address() const {
         {"port", std::string(trim(lines[kPort]))}};
 }
 
+}  // namespace
+
+int Tools::data_major() const {
+    return postgres::data_version(settings.agent.postgres.data_dir).value_or(0).value_or(0);
+}
+
+Result<sql::ConnectionParameters> Tools::server_address() const {
+    return address_of_server(settings.agent);
+}
+
 Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Instant deadline,
                                                        std::string application_name) const {
-    const PostgresConfig& server = settings.agent.postgres;
-    PGHERD_CO_TRY(sql::ConnectionParameters parameters, server_address());
+    return connect_as_superuser(settings.agent, std::move(database), deadline, std::move(application_name));
+}
+
+Async<std::unique_ptr<sql::Connection>> connect_as_superuser(const AgentConfig& agent, std::string database,
+                                                             Instant deadline, std::string application_name) {
+    const PostgresConfig& server = agent.postgres;
+    PGHERD_CO_TRY(sql::ConnectionParameters parameters, address_of_server(agent));
     for (const auto& [name, value] : server.superuser.options) parameters.emplace(name, value);
     parameters["user"] = server.superuser.username;
     // The agent keeps the password there that counts now.
-    parameters["passfile"] = postgres::password_file_path(settings.agent);
+    parameters["passfile"] = postgres::password_file_path(agent);
     parameters["dbname"] = std::move(database);
     parameters["application_name"] = std::move(application_name);
     parameters["gssencmode"] = "disable";

@@ -28,4 +28,8 @@ struct Tools {
                                                     std::string application_name = "pgherd steward") const;
 };
 
+// Tools::connect() for other processes of the member.
+Async<std::unique_ptr<sql::Connection>> connect_as_superuser(const AgentConfig& agent, std::string database,
+                                                             Instant deadline, std::string application_name);
+
 }  // namespace pgherd::steward

@@ -11,6 +11,7 @@
 #include "steward/duties/certificates_duty.h"
 #include "steward/duties/collations_duty.h"
 #include "steward/duties/disk_duty.h"
+#include "steward/duties/machines_duty.h"
 #include "steward/duties/metrics_duty.h"
 #include "steward/duties/restart_duty.h"
 #include "steward/duties/server_log_duty.h"
@@ -32,6 +33,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(make_standby_pooler_duty(tools, pooler_files));
     duties.push_back(make_gateway_duty(tools));
     duties.push_back(std::make_unique<DiskDuty>(tools));
+    if (!tools.settings.machines_report.empty()) duties.push_back(std::make_unique<MachinesDuty>(tools));
     duties.push_back(std::make_unique<CollationsDuty>(tools));
     duties.push_back(std::make_unique<MetricsDuty>(tools));
     const auto pgbackrest = std::make_shared<PgBackRestPorts>(tools);

@@ -1,0 +1,63 @@
+// Keeps this machine in line with the roster: its etcd, its certificate and the shared files.
+//
+// Each pass compares the roster with the facts and does what is missing, so it may be killed at any point.
+// Once etcd runs, a failover does not depend on it.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "cluster/spec/care.h"
+#include "lib/eventloop/wakeup.h"
+#include "platform/machine/home.h"
+#include "platform/machine/own_etcd.h"
+#include "platform/machine/peers.h"
+#include "platform/machine/registry.h"
+
+namespace pgherd::machine {
+
+class Keeper {
+  public:
+    // `config`: a store whose only record, with an empty key, is the dynamic configuration.
+    Keeper(EventLoop& loop, Log& log, Home home, Registry registry, std::unique_ptr<Store> config);
+    void start();
+
+    const Home& home() const { return home_; }
+    const States& states() const { return states_; }
+    // None until the cluster has a configuration.
+    const std::optional<Care>& care() const { return care_; }
+    State state() const;
+    // Whether this machine has learned of its removal. The loop has then been stopped.
+    bool removed() const { return removed_; }
+
+    // Takes over a roster unless it is older than ours.
+    Status accept(const Roster& roster);
+    Async<void> update(Registry::Change change);
+
+  private:
+    asio::awaitable<void> keep();
+    Async<void> reconcile();
+    Async<void> maintain_records();
+    asio::awaitable<void> survey();
+    asio::awaitable<void> watch_machines();
+    Status write_hosts(const Result<EtcdMembers>& members) const;
+    void retire();
+
+    EventLoop& loop_;
+    Log& log_;
+    Home home_;
+    Registry registry_;
+    std::unique_ptr<Store> config_;
+    OwnEtcd etcd_;
+    Peers peers_;
+    std::optional<Care> care_;
+    State state_;
+    States states_;
+    bool removed_ = false;
+    Wakeup pass_due_;
+    Wakeup survey_due_;
+    std::unique_ptr<Watch> roster_watch_;
+    std::unique_ptr<Watch> config_watch_;
+};
+
+}  // namespace pgherd::machine

@@ -1,0 +1,72 @@
+#include "platform/machine/service.h"
+
+#include <csignal>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "cluster/store_etcd/store_etcd.h"
+#include "lib/command_line/argument_parser.h"
+#include "lib/eventloop/log.h"
+#include "lib/eventloop/run.h"
+#include "lib/eventloop/signals.h"
+#include "lib/eventloop/spawn.h"
+#include "lib/http/server.h"
+#include "platform/machine/api.h"
+#include "platform/machine/certificates.h"
+
+namespace pgherd::machine {
+namespace {
+
+constexpr std::size_t kLargestRoster = std::size_t{2} * 1024 * 1024;
+
+// etcd must run even while another program has the port.
+asio::awaitable<void> keep_listening(EventLoop& loop, Log& log, Keeper& keeper,
+                                     std::unique_ptr<HttpServer>& server) {
+    const HttpServerOptions options{.listen = {keeper.home().identity.self.address, kServicePort},
+                                    .tls = tls_files_in(kInternalTlsDir),
+                                    .verify_client = "optional",
+                                    .max_body = kLargestRoster};
+    for (bool told = false; !server;) {
+        auto opened = HttpServer::listen(loop, options, machine_api(loop, log, keeper));
+        if (opened)
+            server = std::move(*opened);
+        else if (!std::exchange(told, true))
+            log.error("machine-trouble", opened.error().message + "; retrying");
+        co_await pause_for(std::chrono::seconds(1));
+    }
+}
+
+Status run_service() {
+    PGHERD_TRY(const Home home, load_home());
+    const ClusterKeys& cluster = home.identity.cluster;
+    EventLoop loop;
+    LogWriter log(home.identity.self.name + " machine");
+    // The agent is about to start, and should not have to wait for etcd to get a valid certificate.
+    if (const auto renewed = renew_member_certificate(home.roster.ca, home.identity.self); !renewed)
+        log.warning("machine-trouble", renewed.error().message);
+    PGHERD_TRY(Registry registry, Registry::open(loop, home.store, cluster));
+    PGHERD_TRY(auto config, open_etcd_store(loop, home.store, agents_prefix(cluster.scope) + "config"));
+    Keeper keeper(loop, log, home, std::move(registry), std::move(config));
+    std::unique_ptr<HttpServer> server;
+    spawn(loop, keep_listening(loop, log, keeper, server));
+    keeper.start();
+    const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    run_to_the_end(loop);
+    // The supervisor then stops all services, and the unit ends.
+    if (keeper.removed() && current_environment().contains("PEBBLE_SOCKET")) ::kill(::getppid(), SIGTERM);
+    return {};
+}
+
+}  // namespace
+
+int service_main(const std::vector<std::string>& args) {
+    ArgumentParser parser("pgherd machine-service",
+                          "Manages this machine's etcd, certificates and shared secrets.");
+    if (const auto code = parser.read(args)) return *code;
+    const Status done = run_service();
+    if (!done) fmt::print(stderr, "pgherd machine-service: {}\n", done.error().message);
+    return done ? 0 : 1;
+}
+
+}  // namespace pgherd::machine

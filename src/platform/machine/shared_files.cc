@@ -1,0 +1,97 @@
+#include "platform/machine/shared_files.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "cluster/spec/repository_files.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/complete.h"
+#include "platform/machine/peers.h"
+#include "platform/machine/registry.h"
+#include "platform/roster/token.h"
+#include "postgres/host/identity.h"
+#include "postgres/scram/scram.h"
+
+namespace pgherd::machine {
+namespace {
+
+using Path = std::filesystem::path;
+
+// The old and the new files together must fit into one request to etcd, which takes 1.5 MB.
+constexpr std::size_t kFileBytes = std::size_t{384} * 1024;
+constexpr std::size_t kEncodedFileBytes = kFileBytes / 3 * 4;
+constexpr std::size_t kDigestLength = 12;
+
+std::vector<std::string*> paths_in(Care& care) {
+    std::vector paths{&care.ldap.bind_password_file, &care.ldap.ca_file};
+    const auto add = [&](RepositoryWish& repository) {
+        for (const auto file : kRepositoryFiles) paths.push_back(&(repository.*file));
+    };
+    add(care.backup.origin.repository);
+    for (auto& [name, repository] : care.backup.repositories) add(repository);
+    std::erase_if(paths, [](const std::string* path) { return path->empty(); });
+    return paths;
+}
+
+}  // namespace
+
+SharedFiles files_in_use(Care care, const SharedFiles& files) {
+    SharedFiles used;
+    for (const std::string* path : paths_in(care))
+        if (const auto found = files.find(Path(*path).filename()); found != files.end()) used.insert(*found);
+    return used;
+}
+
+Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFiles in_use,
+                               const std::string& roster_key) {
+    for (std::string* path : paths_in(care)) {
+        if (Path(*path).parent_path() == kSharedFilesDir && in_use.contains(Path(*path).filename())) continue;
+        auto copy = std::ranges::find(in_use, *path, [](const auto& entry) { return entry.second.source; });
+        const auto content = read_file(Path(spec_dir) / *path, {}, kFileBytes);
+        if (content) {
+            // The digest is keyed, because the configuration is no secret.
+            const std::string digest = fingerprint_of(hmac_sha256(roster_key, *path + '\0' + *content));
+            const std::string name =
+                fmt::format("{}-{}", Path(*path).filename().string(), digest.substr(0, kDigestLength));
+            copy = in_use.try_emplace(name, *path, base64_encode(*content)).first;
+        } else if (copy == in_use.end() || content.error().code != ErrorCode::not_found) {
+            return invalid(content.error().message);
+        }
+        *path = Path(kSharedFilesDir) / copy->first;
+    }
+    std::size_t size = 0;
+    for (const auto& [name, file] : files_in_use(care, in_use)) size += file.content.size();
+    if (size > kEncodedFileBytes)
+        return invalid(fmt::format("the files that the spec names exceed {} kB in total", kFileBytes / 1024));
+    return in_use;
+}
+
+Status write_shared_files(const SharedFiles& files) {
+    for (const auto& [name, file] : files) {
+        PGHERD_TRY(const std::string content, base64_decode(file.content));
+        PGHERD_CHECK(put_file(Path(kSharedFilesDir) / name, content));
+    }
+    for (const std::filesystem::path& file : entries_of(kSharedFilesDir))
+        if (!files.contains(file.filename())) PGHERD_CHECK(postgres::remove_file(file));
+    return {};
+}
+
+Status publish_files(const Home& home, const SharedFiles& files) {
+    if (files == home.roster.files) return {};
+    EventLoop loop;
+    PGHERD_TRY(Registry registry, Registry::open(loop, home.store, home.identity.cluster));
+    const auto replace = [&](Roster& roster) -> Status {
+        if (roster.files != home.roster.files && roster.files != files)
+            return fail("nothing was changed: the spec's files were modified concurrently; try again");
+        roster.files = files;
+        return {};
+    };
+    PGHERD_TRY(const Roster roster, complete(loop, registry.update(home.roster, replace)));
+    Peers peers(loop);
+    complete(loop, peers.announce(roster));
+    return {};
+}
+
+}  // namespace pgherd::machine

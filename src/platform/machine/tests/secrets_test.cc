@@ -1,0 +1,67 @@
+// The roster's encryption, and the copies of the files that a spec names.
+#include <gtest/gtest.h>
+
+#include "lib/base/files.h"
+#include "lib/base/testing/temp_dir.h"
+#include "lib/base/text.h"
+#include "platform/machine/seal.h"
+#include "platform/machine/shared_files.h"
+
+namespace pgherd::machine {
+namespace {
+
+TEST(Seal, OpensOnlyUnchangedAndWithItsKey) {
+    const std::string sealed = seal("passphrase", "key").value();
+    EXPECT_EQ(unseal(sealed, "key").value(), "passphrase");
+    EXPECT_FALSE(sealed.contains("passphrase"));
+    EXPECT_NE(sealed, seal("passphrase", "key").value());
+    EXPECT_FALSE(unseal(sealed, "other"));
+    for (std::size_t at = 0; at < sealed.size(); ++at) {
+        std::string changed = sealed;
+        changed[at] ^= 1;
+        EXPECT_FALSE(unseal(changed, "key"));
+        EXPECT_FALSE(unseal(sealed.substr(0, at), "key"));
+    }
+}
+
+class SpecFiles : public ::testing::Test {
+  protected:
+    // Returns the content that the members would read.
+    Result<std::string> apply() {
+        Care care;
+        care.backup.repositories["main"].passphrase_file = "phrase";
+        PGHERD_TRY(files_, copy_files(care, dir_.file(""), files_in_use(live_, files_), "key"));
+        live_ = care;
+        return base64_decode(files_in_use(live_, files_).begin()->second.content);
+    }
+    void write(const std::string& content) {
+        ASSERT_TRUE(write_file_atomically(dir_.file("phrase"), content));
+    }
+
+    TempDir dir_;
+    Care live_;
+    SharedFiles files_;
+};
+
+TEST_F(SpecFiles, AChangedFileIsCopiedExactlyAndThePreviousCopyStays) {
+    for (const std::string content : {"one\n", "two", "\xef\xbb\xbfthree\r\n"}) {
+        const Care before = live_;
+        write(content);
+        EXPECT_EQ(apply().value(), content);
+        EXPECT_NE(live_, before);
+    }
+    EXPECT_EQ(files_.size(), 2U);
+}
+
+TEST_F(SpecFiles, AMissingFileKeepsItsCopyOrIsRefused) {
+    EXPECT_FALSE(apply());
+    write("one");
+    ASSERT_TRUE(apply());
+    std::filesystem::remove(dir_.file("phrase"));
+    EXPECT_EQ(apply().value(), "one");
+    write(std::string(400'000, 'x'));
+    EXPECT_FALSE(apply());
+}
+
+}  // namespace
+}  // namespace pgherd::machine

@@ -1,0 +1,127 @@
+#include "platform/roster/render.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/command_words.h"
+#include "lib/base/text.h"
+#include "lib/json/yaml.h"
+#include "platform/roster/layout.h"
+#include "platform/systemd/render_machine.h"
+#include "supervisor/plan/layer_yaml.h"
+
+namespace pgherd::machine {
+namespace {
+
+using namespace std::chrono_literals;
+
+// etcd should have a new leader by the time that the agents have noticed the loss of the same machine.
+constexpr auto kEtcdHeartbeat = 50ms;
+constexpr auto kEtcdElection = 300ms;
+constexpr int kEtcdEntriesInMemory = 10'000;
+
+supervise::Layer machine_layer(bool witness) {
+    supervise::Service service{.summary = "etcd's membership, certificates and shared secrets",
+                               .startup = "enabled",
+                               .override = "replace",
+                               .command = "pgherd machine-service",
+                               .backoff_limit = 5s};
+    // A machine that was removed while it was down should learn that before its agent starts.
+    if (!witness) service.before = {"postgresql"};
+    supervise::Layer layer{.label = "machine", .summary = "a machine of a PostgreSQL cluster"};
+    layer.sections.services.emplace("machine", std::move(service));
+    return layer;
+}
+
+// A witness runs no agent. Its file only tells `ctl` where the cluster is.
+MemberFile witness_file(const ClusterSpec& cluster, const MemberSpec& member) {
+    const ClusterSpec reduced{.scope = cluster.scope, .store = cluster.store, .may_bootstrap = false};
+    return machine_files(
+               reduced,
+               {.name = member.name, .host = member.host, .data_dir = member.data_dir, .tls = member.tls})
+        .front();
+}
+
+}  // namespace
+
+EtcdStore own_etcd_store() {
+    return {.https = true, .tls = tls_files_in(kInternalTlsDir), .hosts_file = kEtcdHostsFile};
+}
+
+std::string https_url(const std::string& address, std::uint16_t port) {
+    return "https://" + to_string(Endpoint{address, port});
+}
+
+std::vector<std::uint16_t> cluster_ports(bool postgres, bool etcd) {
+    const MemberSpec usual;
+    std::vector ports{kServicePort};
+    if (postgres) ports.insert(ports.end(), {usual.postgres_port, usual.rest_port});
+    if (etcd) ports.insert(ports.end(), {kEtcdClientPort, kEtcdPeerPort});
+    return ports;
+}
+
+MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const std::string& data_dir) {
+    MemberSpec member = machine_member_spec({}, {MemberName(self.name), self.address});
+    member.bin_dir = bin_dir;
+    if (!data_dir.empty()) member.data_dir = data_dir;
+    member.machines_report = kReportFile;
+    return member;
+}
+
+std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSpec& member, bool witness) {
+    std::vector<MemberFile> files =
+        witness ? std::vector{witness_file(cluster, member)} : machine_files(cluster, member);
+    files.push_back(
+        {kUnitDropIn, fmt::format("[Unit]\n# A machine that was removed from its cluster stays stopped.\n"
+                                  "ConditionPathExists=!{}\nRequiresMountsFor={}\n",
+                                  kRemovedFile, member.data_dir)});
+    files.push_back({kMachineLayer, supervise::layer_yaml(machine_layer(witness))});
+    return files;
+}
+
+JsonObject etcd_config(const Roster& roster, const Entry& self, const EtcdMembers& members,
+                       const std::string& data_dir) {
+    const std::string client_url = https_url(self.address, kEtcdClientPort);
+    const std::string peer_url = https_url(self.address, kEtcdPeerPort);
+    std::vector<std::string> initial{fmt::format("{}={}", self.name, peer_url)};
+    for (const EtcdMember& member : members)
+        if (member.address != self.address)
+            initial.push_back(fmt::format("{}={}", member.id, https_url(member.address, kEtcdPeerPort)));
+    const TlsFiles files = tls_files_in(kInternalTlsDir);
+    const JsonObject tls{{"cert-file", files.cert_file},
+                         {"key-file", files.key_file},
+                         {"trusted-ca-file", files.ca_file},
+                         {"client-cert-auth", true}};
+    return {{"name", self.name},
+            {"data-dir", data_dir},
+            {"listen-client-urls", client_url},
+            {"advertise-client-urls", client_url},
+            {"listen-peer-urls", peer_url},
+            {"initial-advertise-peer-urls", peer_url},
+            {"initial-cluster", join(initial, ",")},
+            {"initial-cluster-state", roster.founder == self.id ? "new" : "existing"},
+            {"initial-cluster-token", fmt::format("pgherd-{}", roster.version.epoch)},
+            {"client-transport-security", tls},
+            {"peer-transport-security", tls},
+            {"enable-grpc-gateway", true},
+            {"heartbeat-interval", kEtcdHeartbeat.count()},
+            {"election-timeout", kEtcdElection.count()},
+            {"pre-vote", true},
+            {"snapshot-count", kEtcdEntriesInMemory},
+            {"auto-compaction-mode", "periodic"},
+            {"auto-compaction-retention", "1h"},
+            {"logger", "zap"},
+            {"log-level", "error"}};
+}
+
+supervise::Service etcd_service(const Entry& self, const std::string& config_file) {
+    supervise::Service service{.summary = "this machine's member of etcd",
+                               .override = "replace",
+                               .command = join_command({"etcd", "--config-file", config_file}),
+                               .before = {"machine"},
+                               .backoff_limit = 5s,
+                               .kill_delay = 20s};
+    if (!self.witness) service.before.emplace_back("postgresql");
+    return service;
+}
+
+}  // namespace pgherd::machine

@@ -1,0 +1,133 @@
+#include "platform/roster/resilience.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::machine {
+namespace {
+
+struct Strength {
+    int machines = 0;
+    int members = 0;  // reachable ones
+    int seats = 0;
+    int votes = 0;
+
+    bool has_majority() const { return 2 * votes > seats; }
+    bool has_spare_vote() const { return 2 * (votes - 1) > seats; }
+};
+
+Strength strength_of(const Roster& roster, const States& states, const std::string& without = {}) {
+    Strength strength;
+    for (const Entry& entry : roster.machines) {
+        if (!entry.joined || entry.name == without) continue;
+        const State* state = state_of(states, entry.name);
+        ++strength.machines;
+        strength.members += state && !entry.witness;
+        strength.seats += entry.seated;
+        strength.votes += state && entry.seated && state->votes;
+    }
+    return strength;
+}
+
+class Findings {
+  public:
+    void fault(std::string text, std::string hint) {
+        if (!report_.fails()) report_.hint = std::move(hint);
+        report_.state = api::DutyState::failing;
+        texts_.push_back(std::move(text));
+    }
+    void warning(std::string text, std::string hint) {
+        if (texts_.empty()) report_.hint = std::move(hint);
+        texts_.push_back(std::move(text));
+    }
+    api::DutyReport report(const std::string& otherwise) {
+        report_.text = texts_.empty() ? otherwise : join(texts_, "; ");
+        report_.warning = !texts_.empty() && !report_.fails();
+        return report_;
+    }
+
+  private:
+    api::DutyReport report_{.name = "machines", .state = api::DutyState::well};
+    std::vector<std::string> texts_;
+};
+
+void inspect(const Entry& entry, const State* state, bool etcd_works, Findings& findings) {
+    const std::string& name = entry.name;
+    const std::string see_log = fmt::format("See `journalctl -u pgherd` on {}.", name);
+    if (!entry.joined)
+        findings.warning(
+            name + " has not finished joining",
+            fmt::format("Run `pgherd join` on it again, or run `pgherd machine remove {}`.", name));
+    else if (!state)
+        findings.fault(
+            name + " is unreachable",
+            fmt::format("Start it again. If it is permanently lost, run `pgherd machine remove {}`.", name));
+    else if (etcd_works && !state->trouble.empty())
+        findings.fault(fmt::format("{}: {}", name, state->trouble), see_log);
+    else if (etcd_works && entry.seated && !state->votes)
+        findings.fault(fmt::format("etcd on {} is not voting", name), see_log);
+}
+
+}  // namespace
+
+api::DutyReport assess(const Roster& roster, const States& states, WallTime now) {
+    const Strength strength = strength_of(roster, states);
+    const bool etcd_works = !roster.own_etcd || std::ranges::any_of(states, [](const auto& entry) {
+        return entry.second && entry.second->votes;
+    });
+    Findings findings;
+    if (!etcd_works)
+        findings.fault(
+            "etcd has lost its majority",
+            "Start the missing machines. If they are permanently lost, run `pgherd machine recover`.");
+    for (const Entry& entry : roster.machines)
+        inspect(entry, state_of(states, entry.name), etcd_works, findings);
+    if (unreachable_in(states).size() < states.size() && !clock_is_confirmed(states, now))
+        findings.fault("the machines' clocks differ by more than a minute",
+                       "Synchronize them, for example with NTP.");
+    if (etcd_works && (strength.members < 2 || (roster.own_etcd && !strength.has_spare_vote())))
+        findings.warning("the cluster cannot survive the loss of a machine",
+                         strength.members < 2
+                             ? "Add a member with `pgherd join`."
+                             : "etcd needs a third machine: add a member or a witness with `pgherd join`.");
+    return findings.report(
+        fmt::format("{} machines; the cluster can survive the loss of any one", strength.machines));
+}
+
+bool clock_is_confirmed(const States& states, WallTime now) {
+    constexpr std::int64_t kTolerance = 60;  // seconds, which include the age of the answers
+    int balance = 0;
+    for (const auto& [name, state] : states)
+        if (state) balance += std::abs(state->time - unix_seconds(now)) <= kTolerance ? 1 : -1;
+    return balance > 0;
+}
+
+Status check_removal(const Roster& roster, const States& states, const ClusterView& cluster,
+                     const Entry& leaving) {
+    if (!leaving.joined) return {};
+    const Strength left = strength_of(roster, states, leaving.name);
+    if (!leaving.witness && roster.members().size() == 1) return fail("it is the last member");
+    if (leaving.seated && left.seats > 0 && !left.has_majority())
+        return fail("etcd would lose its majority; first start or remove the machines that are down");
+    if (leaving.witness) return {};
+    if (cluster.upgrade && cluster.upgrade->under_way()) return fail("a major upgrade is in progress");
+    if (cluster.led_by(MemberName(leaving.name)))
+        return fail("it is the leader; run `pgherd ctl switchover` first");
+    const Member* leader = cluster.leader_member();
+    if (!leader || !leader->running() ||
+        (leader->role != Role::standby_leader && (!leader->takes_writes() || leader->replay_lsn)))
+        return fail("no other member is running as the leader, so it may have the only copy of some commits");
+    const DynamicConfig config = cluster.config.value_or(DynamicConfig{});
+    if (config.pause) return fail("the cluster is paused; run `pgherd ctl resume` first");
+    if (config.is_synchronous() && config.synchronous_mode_strict && left.members < 2 &&
+        state_of(states, leaving.name))
+        return fail(
+            "it is the last standby, and commits would wait for it because synchronous replication is "
+            "strict");
+    return {};
+}
+
+}  // namespace pgherd::machine
