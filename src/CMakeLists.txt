@@ -94,6 +94,10 @@ pgherd_module(NAME gateway/main DEPS lib/command_line lib/eventloop lib/http clu
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
 pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)
 pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platform/member)
+pgherd_module(NAME platform/roster PURE DEPS lib/json cluster/model cluster/spec cluster/api postgres/scram supervisor/plan agent/ha
+  platform/member platform/systemd)
+pgherd_module(NAME platform/machine DEPS lib/command_line lib/json lib/eventloop lib/http lib/process lib/x509 cluster/patroni cluster/spec
+  cluster/store_etcd postgres/scram postgres/host steward/core platform/systemd platform/roster THIRD_PARTY openssl)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/rolling)
 pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec cluster/api postgres/scram agent/health platform/member
@@ -115,14 +119,16 @@ pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward gateway platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
   cluster/history cluster/rolling cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
-  steward/policy lib/process postgres/host supervisor/client platform/rollout platform/local platform/adopt)
+  steward/policy lib/process postgres/host supervisor/client platform/rollout platform/local platform/adopt platform/machine)
+pgherd_module(NAME cli/machine DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/spec cluster/store_etcd
+  postgres/scram postgres/host agent/health platform/systemd platform/roster platform/machine platform/local platform/adopt cli/ctl)
 pgherd_module(NAME cli/kubectl DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/model cluster/spec cluster/client
   cluster/kube_api cli/ctl
   platform/kubernetes)
 pgherd_module(NAME cli/writes DEPS lib/command_line lib/json lib/eventloop postgres/sql)
 pgherd_module(NAME cli/main DEPS lib/version lib/command_line lib/eventloop lib/x509 cluster/spec postgres/scram postgres/host postgres/server
   supervisor/daemon supervisor/cli agent/brain agent/main steward/backup steward/main steward/exporter platform/systemd platform/kubernetes
-  platform/local platform/container platform/operator_loop gateway/main cli/ctl cli/kubectl cli/writes)
+  platform/local platform/container platform/operator_loop gateway/main cli/ctl cli/machine cli/kubectl cli/writes)
 
 # The commit is looked up by every build, and once now for tools that read the sources before anything is built.
 set(commit_header ${CMAKE_BINARY_DIR}/commit/pgherd_commit.h)

@@ -24,7 +24,7 @@ const std::map<std::string, std::string> kShells{{"bash", "bash"}, {"fish", "fis
 
 constexpr const char* kFooter =
     R"(--dir, -c or --store locate the cluster, before or after the command. By default ctl tries $PGHERD_DIR,
-$PATRONICTL_CONFIG_FILE, and the default directory of `pgherd up`.
+$PATRONICTL_CONFIG_FILE, the default directory of `pgherd up`, and /etc/pgherd/agent.yml.
 
 Examples:
   pgherd ctl list                                    the cluster of `pgherd up`
@@ -93,7 +93,7 @@ void VerbLine::watch(double& seconds) {
 
 void VerbLine::examples(const std::string& lines) {
     parser_->set_more("Examples:\n" + lines +
-                      "\nThe default cluster is that of `pgherd up`; select another with --dir, -c or "
+                      "\nThe default cluster is this machine's; select another with --dir, -c or "
                       "--store. See `pgherd ctl --help`.");
 }
 

@@ -101,6 +101,7 @@ Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject 
             ErrorCode::invalid,
             "nothing was changed: --force is required when the configuration is read from standard input");
     if (!options.force) PGHERD_CHECK(confirm(context.terminal, "Apply these changes?", "the change"));
+    if (options.before_write) PGHERD_CHECK(options.before_write());
     auto written =
         context.remote.swap({.key = "config", .expect = IfRevision{live.modified}, .value = to_text(wanted)});
     if (!written && written.error().code == ErrorCode::conflict)

@@ -2,6 +2,7 @@
 
 #include "cli/ctl/completion.h"
 #include "cli/ctl/verb.h"
+#include "platform/roster/layout.h"
 
 namespace pgherd {
 namespace {
@@ -10,7 +11,12 @@ using namespace ctl;
 
 Status run(const CommandLine& line, Terminal& terminal) {
     PGHERD_TRY(auto location, locate(line.location(), current_environment()));
-    return run_verb(line, location, terminal);
+    Status done = run_verb(line, location, terminal);
+    if (!done && location.store.hosts_file == machine::kEtcdHostsFile &&
+        (done.error().code == ErrorCode::unavailable || done.error().code == ErrorCode::timeout))
+        done.error().message +=
+            "\nHint: `pgherd machine list` shows which machines are up, even without etcd.";
+    return done;
 }
 
 }  // namespace

@@ -12,6 +12,8 @@
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
 #include "lib/json/yaml.h"
+#include "platform/roster/layout.h"
+#include "platform/systemd/render_machine.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -143,6 +145,14 @@ Result<Location> from_config(const std::string& path, const Environment& environ
     return location;
 }
 
+Result<Location> from_own_machine(const Environment& environment) {
+    auto location = from_config(kMachineAgentFile, environment);
+    if (!location && is_there(kMachineSecretsDir) && ::access(kMachineSecretsDir, X_OK) != 0)
+        return fail(ErrorCode::denied,
+                    "this member's passwords are not readable; run this command as root or as postgres");
+    return location;
+}
+
 Result<Location> choose(const LocationOptions& options, const Environment& environment) {
     if (!options.dir.empty()) return from_directory(options.dir);
     if (!options.config.empty()) return from_config(options.config, environment);
@@ -152,7 +162,10 @@ Result<Location> choose(const LocationOptions& options, const Environment& envir
         return from_config(file, environment);
     auto of_user = std::filesystem::path(variable(environment, "HOME")) / ".pgherd" / "default";
     // Where root's `pgherd up` keeps its cluster: PostgreSQL's user cannot enter root's home.
-    if (::geteuid() == 0 && !is_there(of_user)) return from_directory("/var/lib/pgherd/default");
+    if (::geteuid() == 0 && !is_there(of_user)) of_user = "/var/lib/pgherd/default";
+    // On a machine of `init` or `join`, a forgotten trial of `up` must not hide the real cluster.
+    if (is_there(machine::kIdentityFile) || (!is_there(of_user) && is_there(kMachineAgentFile)))
+        return from_own_machine(environment);
     return from_directory(of_user);
 }
 

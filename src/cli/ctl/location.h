@@ -34,7 +34,8 @@ struct Location {
     std::string key_prefix() const { return "/" + namespace_ + "/" + scope + "/"; }
 };
 
-// The first that is given of: dir, config, store, $PGHERD_DIR, $PATRONICTL_CONFIG_FILE, ~/.pgherd/default.
+// The first that is given of: dir, config, store, $PGHERD_DIR, $PATRONICTL_CONFIG_FILE, ~/.pgherd/default,
+// /etc/pgherd/agent.yml.
 // Errors: invalid (the options contradict each other, a file is wrong), not_found (no such directory or
 // file).
 Result<Location> locate(const LocationOptions& options, const Environment& environment);

@@ -14,6 +14,7 @@
 #include "agent/main/agent_main.h"
 #include "cli/ctl/ctl.h"
 #include "cli/kubectl/plugin.h"
+#include "cli/machine/commands.h"
 #include "cli/main/document_parameters.h"
 #include "cli/main/installed_files.h"
 #include "cli/main/supervisor_outline.h"
@@ -25,6 +26,7 @@
 #include "lib/version/version.h"
 #include "platform/container/container.h"
 #include "platform/local/local.h"
+#include "platform/machine/service.h"
 #include "platform/operator_loop/operator_main.h"
 #include "steward/backup/origin.h"
 #include "steward/backup/wal_fetch.h"
@@ -91,6 +93,10 @@ constexpr std::array kCommands{
             [](const std::vector<std::string>& args) { return local::up_main(args, refused_parameters); }},
     Command{"down", "stop a cluster started by `up`",
             [](const std::vector<std::string>& args) { return local::down_main(args); }},
+    Command{"init", "create a cluster of several machines, starting with this one",
+            [](const std::vector<std::string>& args) { return machine::init_main(args, read_checked_spec); }},
+    Command{"join", "add this machine to such a cluster", machine::join_main},
+    Command{"machine", "list, remove or recover its machines, and create tokens", machine::machine_main},
     Command{"check", "validate a cluster spec", check_main},
     Command{"render", "print Kubernetes manifests or systemd units for a cluster spec", render_main},
     Command{"ctl", "inspect and manage a cluster: list, switchover, restart, … (patronictl's commands)",
@@ -115,6 +121,7 @@ constexpr std::array kCommands{
     Command{"version", "print the version and the commit of this build", print_version},
     Command{"help", "print this help, or the help of a command", print_help},
     Command{"brain", "", brain_main},
+    Command{"machine-service", "", machine::service_main},
     Command{"apply-rendered", "", kube_operator::apply_rendered_main},
     Command{"first-data", "", steward::first_data_main},
     Command{"fetch-wal", "", steward::fetch_wal_main},

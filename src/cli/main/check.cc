@@ -22,7 +22,9 @@ std::string programs_of(const ClusterDocument& document) {
     return document.postgres ? fmt::format("/usr/lib/postgresql/{}/bin", document.postgres) : "";
 }
 
-Status check(const std::string& path) {
+}  // namespace
+
+Result<ClusterDocument> read_checked_spec(const std::string& path) {
     PGHERD_TRY(const std::string text, read_file(path));
     const auto refused = [](const ClusterDocument& document) {
         return refused_parameters(document, programs_of(document));
@@ -32,11 +34,8 @@ Status check(const std::string& path) {
     print_warnings(document, path);
     if (const Status usable = steward::check_backup_spec(document); !usable)
         return std::unexpected(with_context(usable.error(), path + ": backup"));
-    fmt::print("{}: valid\n", path);
-    return {};
+    return document;
 }
-
-}  // namespace
 
 int check_main(const std::vector<std::string>& args) {
     std::string path;
@@ -49,9 +48,13 @@ int check_main(const std::vector<std::string>& args) {
         fmt::print("{}", cluster_document_schema());
         return 0;
     }
-    const Status good =
-        path.empty() ? invalid("no cluster spec specified; see `pgherd check --help`") : check(path);
-    if (good) return 0;
+    const Result<ClusterDocument> good = path.empty()
+                                             ? invalid("no cluster spec specified; see `pgherd check --help`")
+                                             : read_checked_spec(path);
+    if (good) {
+        fmt::print("{}: valid\n", path);
+        return 0;
+    }
     fmt::print(stderr, "{}\n", path.empty() ? "pgherd check: " + good.error().message : good.error().message);
     return 2;
 }

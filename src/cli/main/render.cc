@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/machine/etcd_options.h"
 #include "cli/main/app.h"
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
@@ -140,17 +141,6 @@ Status write_certificates(const ClusterDocument& document, const RenderOptions& 
     return {};
 }
 
-Result<std::vector<MemberFile>> read_etcd_files(const EtcdAccess& etcd) {
-    std::vector<MemberFile> files;
-    for (const EtcdFile& file : etcd.files) {
-        auto text = read_file(file.source);
-        if (!text) return invalid(fmt::format("{}: {}", file.option, text.error().message));
-        if (trim(*text).empty()) return invalid(fmt::format("{}: {} is empty", file.option, file.source));
-        files.push_back({file.path, std::move(*text), file.secret});
-    }
-    return files;
-}
-
 Status print_machines(const ClusterDocument& document, const RenderOptions& options, const EtcdAccess& etcd) {
     StandardOutput output;
     for (const Machine& machine : options.machines)
@@ -164,7 +154,7 @@ Status print_machines(const ClusterDocument& document, const RenderOptions& opti
 
 Status render_machines(const RenderOptions& options) {
     PGHERD_TRY(const EtcdAccess etcd, etcd_access(options.etcd));
-    PGHERD_TRY(const std::vector<MemberFile> of_etcd, read_etcd_files(etcd));
+    PGHERD_TRY(const std::vector<MemberFile> of_etcd, machine::read_etcd_files(etcd));
     PGHERD_TRY(const ClusterDocument document, load_document(options));
     PGHERD_CHECK(check_machines(document, options));
     if (options.into.empty()) return print_machines(document, options, etcd);
@@ -213,20 +203,7 @@ int render_main(const std::vector<std::string>& args) {
                 "kubernetes: leave the pods' user and group to the platform, as OpenShift requires");
     const auto machine = [&](const std::string& text) { return read_machine(text, options.machines); };
     parser.option("--machine", "NAME=ADDRESS", machine, "systemd: a member; repeat for each member");
-    const auto etcd = [&](const std::string& text) {
-        options.etcd.servers.push_back(text);
-        return Status{};
-    };
-    parser.option("--etcd", "HOST:PORT", etcd,
-                  "systemd: etcd servers or URLs, separated by commas; may be repeated");
-    parser.option("--etcd-cacert", "FILE", options.etcd.ca_file,
-                  "systemd: the CA certificate that verifies etcd");
-    parser.option("--etcd-cert", "FILE", options.etcd.cert_file,
-                  "systemd: the members' client certificate for etcd");
-    parser.option("--etcd-key", "FILE", options.etcd.key_file, "systemd: its private key");
-    parser.option("--etcd-user", "NAME", options.etcd.user, "systemd: the members' user in etcd");
-    parser.option("--etcd-password-file", "FILE", options.etcd.password_file,
-                  "systemd: file with that user's password on the first line");
+    machine::add_etcd_options(parser, options.etcd, "systemd");
     parser.option("--into", "DIR", options.into,
                   "systemd: write a directory for each machine, with new passwords and certificates");
     if (const auto code = parser.read(args)) return *code;

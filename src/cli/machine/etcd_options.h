@@ -1,0 +1,17 @@
+// The options that name an external etcd, for `init` and `render`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lib/command_line/argument_parser.h"
+#include "platform/member/files.h"
+#include "platform/systemd/etcd_access.h"
+
+namespace pgherd::machine {
+
+// `topic` begins the help of each.
+void add_etcd_options(ArgumentParser& parser, EtcdChoices& choices, const std::string& topic);
+Result<std::vector<MemberFile>> read_etcd_files(const EtcdAccess& etcd);
+
+}  // namespace pgherd::machine

@@ -1,0 +1,239 @@
+// `pgherd init [SPEC]`: makes this machine the first one of a new cluster.
+#include <filesystem>
+
+#include "cli/machine/adoption.h"
+#include "cli/machine/commands.h"
+#include "cli/machine/console.h"
+#include "cli/machine/etcd_options.h"
+#include "cli/machine/network.h"
+#include "cli/machine/startup.h"
+#include "cluster/store_etcd/store_etcd.h"
+#include "lib/base/random_password.h"
+#include "lib/base/secret_file.h"
+#include "lib/eventloop/complete.h"
+#include "platform/local/user.h"
+#include "platform/machine/certificates.h"
+#include "platform/machine/requirements.h"
+#include "platform/machine/shared_files.h"
+#include "platform/roster/render.h"
+#include "platform/roster/token.h"
+#include "platform/systemd/render_machine.h"
+#include "postgres/scram/document_passwords.h"
+
+namespace pgherd::machine {
+namespace {
+
+constexpr const char* kInitExamples =
+    "It asks no questions, deletes no data, and can be repeated after an interruption.\n\n"
+    "examples:\n"
+    "  pgherd init shop.yml                    prints the command for the other machines\n"
+    "  pgherd init shop.yml --adopt 15/main    with the data of Debian's instance\n"
+    "  pgherd init --etcd 10.0.0.1:2379        with an existing etcd\n\n"
+    "exit codes: 0 success, 1 a check or a step failed, 2 usage error or an invalid spec.";
+
+struct InitOptions : SetupOptions {
+    std::string spec;
+    std::string adopt;
+    std::vector<std::string> networks;
+    std::string token_file;
+    EtcdChoices etcd;
+};
+
+// With the files where the options name them, because they are not copied yet.
+Status check_external_etcd(const EtcdStore& etcd, const EtcdChoices& choices, const std::string& scope) {
+    StoreConfig config{.endpoints = etcd.endpoints,
+                       .https = etcd.https,
+                       .tls = {choices.ca_file, choices.cert_file, choices.key_file},
+                       .username = choices.user};
+    if (!choices.password_file.empty()) {
+        PGHERD_TRY(const SecretFile password, read_secret_file(choices.password_file, "password file"));
+        config.password = password.secret;
+    }
+    for (const Endpoint& server : etcd.endpoints)
+        if (server.host == "localhost" || server.host.starts_with("127.") || server.host == "::1")
+            return fail(fmt::format("the other machines cannot reach {}; specify its network address",
+                                    to_string(server)));
+    EventLoop loop;
+    for (const std::string& prefix : {agents_prefix(scope), roster_prefix(scope)}) {
+        PGHERD_TRY(const auto store, open_etcd_store(loop, config, prefix));
+        PGHERD_TRY(const SnapshotPtr snapshot, complete(loop, load_records(*store)));
+        if (!snapshot->records.empty())
+            return fail(
+                fmt::format("it already has a cluster \"{}\" under {}; join that one, or choose another "
+                            "`name` in the spec",
+                            scope, prefix));
+    }
+    return {};
+}
+
+class Founding {
+  public:
+    Founding(const InitOptions& options, ClusterDocument document)
+        : options_(options), document_(std::move(document)) {}
+
+    Status run() {
+        PGHERD_CHECK(describe_machine());
+        PGHERD_CHECK(describe_cluster());
+        say("Checking this machine, {} at {}", self().name, self().address);
+        PGHERD_TRY(const Preflight preflight, check());
+        PGHERD_CHECK(preflight.conclude());
+        if (options_.check) return {};
+        PGHERD_CHECK(disable(preflight.debian));
+        say("Writing the configuration, passwords and certificates to {}", kConfigDir);
+        PGHERD_CHECK(make_directories(setup_.member));
+        PGHERD_CHECK(make_passwords());
+        setup_.cluster = cluster_spec();
+        return write_setup(setup_);
+    }
+
+  private:
+    Entry& self() { return setup_.identity.self; }
+
+    // The version is left out, because nobody renders the agent's file again after a major upgrade.
+    ClusterSpec cluster_spec() const {
+        ClusterSpec cluster = machine_cluster_spec(document_, etcd_);
+        cluster.postgres = 0;
+        return cluster;
+    }
+
+    Status describe_machine() {
+        PGHERD_TRY(const Interface interface, choose_interface(own_interfaces(), options_.address));
+        PGHERD_TRY(self(), describe_self(options_, interface.address));
+        if (options_.adopt.empty())
+            return options_.networks.empty() ? Status() : invalid("--network requires --adopt");
+        PGHERD_TRY(const adopt::PlainInstance instance, adopt::find_instance(options_.adopt));
+        if (document_.postgres != 0 && document_.postgres != instance.version)
+            return invalid(fmt::format("the spec has `postgres: {}`, but {} is PostgreSQL {}",
+                                       document_.postgres, options_.adopt, instance.version));
+        document_.postgres = instance.version;
+        setup_.identity.adopts = instance.data_dir;
+        setup_.identity.networks =
+            options_.networks.empty() ? std::vector{interface.network} : options_.networks;
+        return {};
+    }
+
+    Status describe_cluster() {
+        Roster& roster = setup_.roster;
+        roster = {.version = {.epoch = unix_seconds(wall_now())},
+                  .own_etcd = options_.etcd == EtcdChoices(),
+                  .machines = {self()}};
+        mark_joined(roster, self().id, {});
+        if (roster.own_etcd) {
+            roster.founder = self().id;
+        } else {
+            PGHERD_TRY(const EtcdAccess access, etcd_access(options_.etcd));
+            PGHERD_TRY(const std::vector<MemberFile> files, read_etcd_files(access));
+            for (const MemberFile& file : files) setup_.secrets[file.path] = file.text;
+            etcd_ = access.store;
+        }
+        const std::string spec_dir = std::filesystem::path(options_.spec).parent_path();
+        PGHERD_CHECK(settle_passwords(document_.care.users, {}, {.document = spec_dir}));
+        setup_.cluster = cluster_spec();
+        PGHERD_TRY(setup_.identity.cluster, make_cluster_keys(setup_.cluster.scope));
+        PGHERD_TRY(roster.files,
+                   copy_files(document_.care, spec_dir, {}, setup_.identity.cluster.roster_key));
+        set_lifetimes(roster.ca, document_.care.tls);
+        return renew_ca(roster.ca, setup_.cluster.scope);
+    }
+
+    Result<Preflight> check() {
+        Requirements needs = requirements_of(document_.care);
+        needs.postgres = document_.postgres;
+        needs.own_etcd = setup_.roster.own_etcd;
+        Preflight preflight = check_machine(needs, self(), options_.data_dir, setup_.identity.adopts);
+        setup_.member = managed_member(self(), preflight.bin_dir, options_.data_dir);
+        if (!needs.own_etcd)
+            if (const Status usable = check_external_etcd(etcd_, options_.etcd, setup_.cluster.scope);
+                !usable)
+                preflight.obstacles.push_back("--etcd: " + usable.error().message);
+        if (!options_.adopt.empty()) PGHERD_CHECK(check_adoption(setup_, preflight));
+        return preflight;
+    }
+
+    // A password that is there already stays, so that an adopted server can keep its superuser's.
+    Status make_passwords() {
+        for (const char* name : kMachineSecrets) {
+            const std::string path = fmt::format("{}/{}", kMachineSecretsDir, name);
+            PGHERD_TRY(const std::string fresh, random_password());
+            std::error_code error;
+            const bool preset =
+                std::filesystem::is_regular_file(std::filesystem::symlink_status(path, error));
+            PGHERD_TRY(const SecretFile password,
+                       preset ? read_secret_file(path, "password file") : SecretFile{fresh});
+            setup_.secrets[path] = password.secret + "\n";
+        }
+        // The users of an adopted or restored database may have passwords already.
+        if (!options_.adopt.empty() || !document_.care.backup.origin.to.empty()) return {};
+        PGHERD_TRY(const local::User user, local::cluster_user());
+        const local::ActingAs acting(user);
+        return settle_passwords(document_.care.users, {}, {.made = kPasswordsDir});
+    }
+
+    const InitOptions& options_;
+    ClusterDocument document_;
+    EtcdStore etcd_ = own_etcd_store();
+    Setup setup_;
+};
+
+Status print_next_steps(Session& session, const std::string& token_file) {
+    PGHERD_TRY(const std::string token, session.create_token(kDefaultTokenTtl));
+    if (!token_file.empty()) PGHERD_CHECK(write_file_atomically(token_file, token + "\n"));
+    say("\nCluster \"{}\" is running. Its passwords are in {} and {}.", session.identity().cluster.scope,
+        kMachineSecretsDir, kPasswordsDir);
+    say("Within {} hours, {}run this as root on each of the other machines:\n",
+        kDefaultTokenTtl / std::chrono::hours(1),
+        token_file.empty() ? "" : fmt::format("copy {} and ", token_file));
+    say("  pgherd join {}", token_file.empty() ? token : "--token-file " + token_file);
+    return {};
+}
+
+Status init(const InitOptions& options, const SpecReader& read_spec) {
+    PGHERD_TRY(const Descriptor lock, lock_machine());
+    PGHERD_TRY(ClusterDocument document,
+               options.spec.empty() ? read_cluster_document("", "") : read_spec(options.spec));
+    if (is_set_up()) {
+        PGHERD_TRY(const Home home, load_home());
+        const std::string& scope = home.identity.cluster.scope;
+        PGHERD_CHECK(check_resumable(options, home.identity.self));
+        if (!document.name.empty() && document.name != scope)
+            return fail(fmt::format(
+                "this machine already belongs to cluster \"{}\"; see `pgherd machine reset`", scope));
+        say("This machine is already set up for cluster \"{}\". To change its spec, use `pgherd ctl apply`",
+            scope);
+    } else {
+        PGHERD_CHECK(Founding(options, std::move(document)).run());
+    }
+    if (options.check) {
+        say("All checks passed. Nothing was changed.");
+        return {};
+    }
+    PGHERD_TRY(const Home home, load_home());
+    PGHERD_CHECK(finish_adoption(home.identity));
+    Session session(home);
+    PGHERD_CHECK(start_machine(session, options.timeout));
+    return print_next_steps(session, options.token_file);
+}
+
+}  // namespace
+
+int init_main(const std::vector<std::string>& args, const SpecReader& read_spec) {
+    InitOptions options;
+    ArgumentParser parser("pgherd init",
+                          "Creates a cluster with this machine as its first member, under systemd.",
+                          kInitExamples);
+    parser.word("SPEC", options.spec, "the cluster spec").otherwise = "a spec with all defaults";
+    add_setup_options(parser, options);
+    parser.option("--token-file", "FILE", options.token_file,
+                  "write the token for `pgherd join` there instead of printing it");
+    parser.option("--adopt", "INSTANCE", options.adopt,
+                  "take over an existing server: VERSION/NAME as in pg_lsclusters, or a data directory");
+    parser
+        .option("--network", "ADDRESS/BITS", options.networks,
+                "with --adopt: the members' network, for pg_hba.conf; may be repeated")
+        .otherwise = "this machine's";
+    add_etcd_options(parser, options.etcd, "external etcd");
+    if (const auto code = parser.read(args)) return *code;
+    return finish("init", init(options, read_spec));
+}
+
+}  // namespace pgherd::machine

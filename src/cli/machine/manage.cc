@@ -1,0 +1,138 @@
+// `pgherd machine`: list, token, remove, recover and reset.
+#include "cli/ctl/table.h"
+#include "cli/machine/commands.h"
+#include "cli/machine/console.h"
+#include "cli/machine/recover.h"
+#include "cli/machine/setup.h"
+#include "platform/roster/resilience.h"
+#include "platform/roster/token.h"
+
+namespace pgherd::machine {
+namespace {
+
+constexpr const char* kMachineExamples =
+    "Run it as root on a machine of the cluster.\n\n"
+    "examples:\n"
+    "  pgherd machine list\n"
+    "  pgherd machine token --ttl 10min    for `pgherd join` on a new machine\n"
+    "  pgherd machine remove db3\n\n"
+    "exit codes: 0 success, 1 failure, 2 usage error.";
+
+const std::map<std::string, ctl::Format> kListFormats{{"pretty", ctl::Format::pretty},
+                                                      {"json", ctl::Format::json},
+                                                      {"tsv", ctl::Format::tsv},
+                                                      {"yaml", ctl::Format::yaml}};
+
+Status list_machines(Session& session, ctl::Format format) {
+    const States states = session.survey();
+    ctl::Table table{.caption = "Cluster: " + session.identity().cluster.scope,
+                     .columns = {{"Machine"}, {"Address"}, {"Role"}, {"State"}, {"etcd"}}};
+    for (const Entry& entry : session.roster().machines) {
+        const State* state = state_of(states, entry.name);
+        table.rows.push_back({Json(entry.name), Json(entry.address),
+                              Json(entry.witness ? "witness" : "member"),
+                              Json(!entry.joined ? "joining"
+                                   : state       ? "running"
+                                                 : "unreachable"),
+                              Json(state && state->votes ? "voting"
+                                   : entry.seated        ? "not voting"
+                                                         : "")});
+    }
+    fmt::print("{}", ctl::render(table, format, true));
+    std::fflush(stdout);
+    if (format == ctl::Format::pretty) say_assessment(session.roster(), states);
+    return {};
+}
+
+Status print_token(Session& session, Duration ttl) {
+    PGHERD_TRY(const std::string token, session.create_token(ttl));
+    say("{}", token);
+    return {};
+}
+
+Status revoke_tokens(Session& session) {
+    PGHERD_CHECK(session.update([](Roster& roster) {
+        roster.tokens.clear();
+        return Status();
+    }));
+    say("All tokens were revoked");
+    return {};
+}
+
+Status check_removable(Session& session, const States& states, const Entry& leaving) {
+    PGHERD_TRY(const ClusterView cluster, session.cluster());
+    const Status allowed = check_removal(session.roster(), states, cluster, leaving);
+    return allowed ? allowed
+                   : std::unexpected(with_context(allowed.error(), "cannot remove " + leaving.name));
+}
+
+Status remove_named(Session& session, const std::string& name, bool force) {
+    PGHERD_CHECK(session.update());
+    States states = session.survey();
+    if (!session.roster().named(name))
+        return fail(fmt::format("the cluster has no machine \"{}\"; see `pgherd machine list`", name));
+    const Entry leaving = *session.roster().named(name);
+    PGHERD_CHECK(check_removable(session, states, leaving));
+    if (!force) {
+        PGHERD_CHECK(confirm_unless(
+            false, fmt::format("Remove {} from the cluster? It will stop, and keep its data.", name),
+            "the removal"));
+        states = session.survey();
+        PGHERD_CHECK(check_removable(session, states, leaving));
+    }
+    PGHERD_CHECK(session.update([&, checked = session.roster().machines](Roster& roster) -> Status {
+        if (!roster.with_id(leaving.id)) return {};
+        if (roster.machines != checked) return fail("another machine has just joined or left; try again");
+        remove_machine(roster, name, unreachable_in(states));
+        return {};
+    }));
+    constexpr Duration kRemovalStep = std::chrono::minutes(2);
+    PGHERD_CHECK(session.wait(kRemovalStep, [&] { return session.etcd_membership(); }));
+    PGHERD_CHECK(session.wait(kRemovalStep, [&] {
+        const auto cluster = session.cluster();
+        return Session::Pending{cluster && !cluster->member(MemberName(name)) ? "" : name + " to stop"};
+    }));
+    say("{} was removed. To use that machine again, run `pgherd machine reset` on it.", name);
+    say_assessment(session.roster(), session.survey());
+    return {};
+}
+
+}  // namespace
+
+int machine_main(const std::vector<std::string>& args) {
+    ctl::Format format = ctl::Format::pretty;
+    Duration ttl = kDefaultTokenTtl;
+    std::string name;
+    bool revoke = false, force = false;
+    ArgumentParser parser("pgherd machine",
+                          "Manages the machines of a cluster that `pgherd init` has created.",
+                          kMachineExamples);
+    ArgumentParser& list =
+        parser.subcommand("list", "Show the machines and etcd's voters; works without etcd");
+    list.option("-f,--format", "FORMAT", one_of(kListFormats, format), "pretty, json, tsv or yaml");
+    ArgumentParser& token = parser.subcommand("token", "Print a new token for `pgherd join`");
+    token.option("--ttl", "DURATION", ttl, "how long it is valid").otherwise = "24h";
+    token.flag("--revoke", revoke, "revoke all tokens instead");
+    ArgumentParser& remove = parser.subcommand("remove", "Remove a running or lost machine from the cluster");
+    remove.word("NAME", name, "a machine other than the leader").required = true;
+    ArgumentParser& recovery = parser.subcommand(
+        "recover", "Continue with the remaining machines after the loss of etcd's majority");
+    ArgumentParser& reset =
+        parser.subcommand("reset", "Undo `init` or `join` on this machine; its data is moved aside");
+    for (ArgumentParser* command : {&remove, &recovery, &reset})
+        command->flag("--force", force, "do not ask for confirmation");
+    if (const auto code = parser.read(args)) return *code;
+
+    const auto run = [&, chosen = parser.chosen()]() -> Status {
+        if (chosen == &reset) return reset_machine(force);
+        PGHERD_TRY(Home home, load_home());
+        PGHERD_CHECK(check_not_removed());
+        Session session(std::move(home));
+        if (chosen == &list) return list_machines(session, format);
+        if (chosen == &token) return revoke ? revoke_tokens(session) : print_token(session, ttl);
+        return chosen == &remove ? remove_named(session, name, force) : recover(session, force);
+    };
+    return finish("machine " + parser.chosen()->name(), run());
+}
+
+}  // namespace pgherd::machine

@@ -1,0 +1,103 @@
+#include "cli/machine/recover.h"
+
+#include "agent/health/judgement.h"
+#include "cli/machine/console.h"
+#include "cli/machine/startup.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/complete.h"
+#include "platform/roster/render.h"
+
+namespace pgherd::machine {
+namespace {
+
+constexpr Duration kRecoveryStep = std::chrono::minutes(2);
+
+// A machine whose service is down may still run a primary, or a part of the old etcd.
+Status check_silent(const Roster& roster, const Names& lost) {
+    EventLoop loop;
+    std::vector<Endpoint> ports;
+    for (const Entry& entry : roster.machines)
+        for (const std::uint16_t port : cluster_ports(!entry.witness, entry.seated))
+            if (entry.joined && lost.contains(entry.name)) ports.push_back({entry.address, port});
+    for (const Endpoint& closed : complete(loop, closed_among(ports))) std::erase(ports, closed);
+    if (ports.empty()) return {};
+    return fail(fmt::format("{} still accepts connections at {}; repair that machine or switch it off first",
+                            roster.at(ports.front().host)->name, to_string(ports.front())));
+}
+
+Status replace_etcd(Session& session, const States& states, bool force) {
+    const Entry& self = session.identity().self;
+    const Names lost = unreachable_in(states);
+    if (lost.contains(self.name))
+        return fail("pgherd is not running on this machine; run `systemctl start pgherd` first");
+    for (const auto& [name, state] : states)
+        if (state && state->votes)
+            return fail(fmt::format(
+                "etcd on {} still had its majority a moment ago; check the network, and try again", name));
+    PGHERD_CHECK(check_silent(session.roster(), lost));
+    say("etcd has no majority. It will be replaced by a new one on the remaining machines.");
+    if (!lost.empty())
+        say("These machines will be removed, and must not be running anywhere: {}.\n"
+            "Commits that reached only them will be lost. There are none if the last primary is among the "
+            "remaining machines.",
+            join({lost.begin(), lost.end()}, ", "));
+    PGHERD_CHECK(confirm_unless(force, "Recover the cluster?", "the recovery"));
+    if (!force && unreachable_in(session.survey()) != lost)
+        return fail("a machine has come or gone meanwhile; nothing was changed");
+    if (session.announce(recovered(session.roster(), self.id, lost, wall_now())).contains(self.name))
+        return fail("this machine's service has stopped responding; see `journalctl -u pgherd`");
+    return {};
+}
+
+// Sets `candidate` once all members are up and have stopped expecting an election.
+Session::Pending pending_leader(Session& session, std::string& candidate) {
+    const auto cluster = session.cluster();
+    if (!cluster) return {"the members", cluster.error().message};
+    if (!health::why_no_writes(*cluster)) return {};
+    std::tuple<std::uint32_t, Lsn, std::string> best;
+    bool stuck = false;
+    for (const Entry& entry : session.roster().members()) {
+        const Member* member = cluster->member(MemberName(entry.name));
+        const auto status = member ? session.status_of(*member) : fail("its agent is not running");
+        if (!status) return {"the members", fmt::format("{}: {}", entry.name, status.error().message)};
+        if (status->role == Role::uninitialized) continue;
+        if (!status->running() || !status->xlog || status->reads_own_wal)
+            return {"the members", entry.name + ": PostgreSQL is not running",
+                    status->state == MemberState::starting};
+        best = std::max(best, {status->timeline, status->xlog->furthest(), entry.name});
+        stuck = stuck || !status->needs_operator.empty();
+    }
+    if (stuck && cluster->unlocked()) candidate = std::get<std::string>(best);
+    return {candidate.empty() ? "a leader" : ""};
+}
+
+}  // namespace
+
+Status recover(Session& session, bool force) {
+    if (!session.roster().own_etcd)
+        return fail("this cluster uses an external etcd; repair that, or start it empty");
+    if (session.identity().self.witness) return fail("run this command on a member, not on a witness");
+    const bool has_majority = session.update().has_value();
+    const States states = session.survey();
+    if (!session.roster().with_id(session.identity().self.id))
+        return fail("this machine was removed from its cluster");
+    // An interrupted recovery has its new etcd, but the agents are still waiting.
+    if (has_majority && !session.cluster().value_or(ClusterView()).era.lost)
+        return fail(
+            "etcd has its majority, so there is nothing to recover; use `pgherd machine remove` for a lost "
+            "machine");
+    if (!has_majority) PGHERD_CHECK(replace_etcd(session, states, force));
+    std::string candidate;
+    PGHERD_CHECK(session.wait(kRecoveryStep, [&] { return pending_leader(session, candidate); }));
+    if (!candidate.empty()) {
+        say("Promoting {}, which has the most data", candidate);
+        std::string output;
+        PGHERD_CHECK(Session::run_ctl({"failover", "--force", "--candidate", candidate}, output));
+    }
+    PGHERD_CHECK(session.wait(kRecoveryStep, [&] { return session.etcd_membership(); }));
+    await_checks(session);
+    say("The cluster has recovered. Add machines with `pgherd machine token` and `pgherd join`.");
+    return {};
+}
+
+}  // namespace pgherd::machine

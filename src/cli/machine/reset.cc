@@ -1,0 +1,101 @@
+// `pgherd machine reset` deletes nothing: the data may hold commits that no other machine has, and the files
+// a passphrase without which the backups are lost.
+#include <algorithm>
+#include <filesystem>
+
+#include "cli/machine/console.h"
+#include "cli/machine/setup.h"
+#include "lib/base/text.h"
+#include "lib/eventloop/complete.h"
+#include "lib/json/fields.h"
+#include "lib/json/yaml.h"
+#include "platform/local/user.h"
+#include "platform/machine/home.h"
+#include "platform/machine/peers.h"
+#include "platform/roster/layout.h"
+#include "platform/roster/render.h"
+#include "platform/systemd/render_machine.h"
+#include "postgres/host/datadir.h"
+
+namespace pgherd::machine {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Moves the entries of `directory` that `belongs` selects into its subdirectory `target`. They stay on their
+// file system, and the directory's owner does it, so that root follows none of that user's links.
+Status set_aside(const fs::path& directory, const std::string& target,
+                 const std::function<bool(const std::string&)>& belongs) {
+    if (!postgres::exists(directory)) return {};
+    PGHERD_TRY(const local::User owner, local::owner_of(directory));
+    const local::ActingAs acting(owner);
+    for (const fs::path& path : entries_of(directory)) {
+        if (!belongs(path.filename())) continue;
+        PGHERD_CHECK(postgres::make_directory({}, directory / target));
+        std::error_code error;
+        fs::rename(path, directory / target / path.filename(), error);
+        if (error) return fail(fmt::format("cannot move {} aside: {}", path.string(), error.message()));
+    }
+    return {};
+}
+
+auto among(std::vector<std::string> names) {
+    return
+        [names = std::move(names)](const std::string& name) { return std::ranges::count(names, name) > 0; };
+}
+
+// A member that the others still count on must be removed first. They are asked, because this machine may
+// have been down when that happened.
+Status check_not_needed(const Home& home) {
+    if (postgres::exists(kRemovedFile)) return {};
+    const Entry& self = home.identity.self;
+    Roster roster = home.roster;
+    EventLoop loop;
+    Peers peers(loop);
+    States states = complete(loop, peers.survey(roster, keep_newest(roster)));
+    states.erase(self.name);
+    const Entry* entry = roster.with_id(self.id);
+    if (!entry || !entry->joined || unreachable_in(states).size() == states.size()) return {};
+    return fail(
+        fmt::format("this machine still belongs to cluster \"{}\"; run `pgherd machine remove {}` first",
+                    home.identity.cluster.scope, self.name));
+}
+
+}  // namespace
+
+Status reset_machine(bool force) {
+    PGHERD_TRY(const Descriptor lock, lock_machine());
+    if (!postgres::exists(kUnitDropIn) && !postgres::exists(kIdentityFile))
+        return fail("this machine was not set up by `pgherd init` or `pgherd join`");
+    if (const auto home = load_home()) PGHERD_CHECK(check_not_needed(*home));
+    PGHERD_CHECK(confirm_unless(
+        force, "Stop pgherd on this machine, and move its data and configuration aside?", "the reset"));
+    PGHERD_CHECK(run_program({"systemctl", "disable", "--now", "pgherd"}));
+    // The agent's file cannot be loaded as a whole if a file that it names is missing.
+    const auto agent =
+        from_json_as<JsonObject>(parse_yaml(read_file(kMachineAgentFile).value_or(""), "").value_or(Json()));
+    const fs::path data =
+        managed_member({}, "", text_in(object_or_empty(agent, "postgresql"), "data_dir")).data_dir;
+    if (postgres::running_postmaster(data).value_or(std::nullopt))
+        return fail(fmt::format("PostgreSQL is still running in {}; stop it first", data.string()));
+    const std::string target = fmt::format("reset-{}", unix_seconds(wall_now()));
+    PGHERD_CHECK(
+        set_aside(data.parent_path(), target, [base = data.filename().string()](const std::string& name) {
+            return name == base || name.starts_with(base + ".");
+        }));
+    PGHERD_CHECK(
+        set_aside(kEtcdDir, target, [](const std::string& name) { return parse_uint(name).has_value(); }));
+    PGHERD_CHECK(
+        set_aside(kConfigDir, target, among({"agent.yml", "layers", "passwords", "secrets", "tls"})));
+    PGHERD_CHECK(set_aside(kMachineState, target, among({"machine", "steward"})));
+    PGHERD_CHECK(postgres::remove_file(kUnitDropIn));
+    PGHERD_CHECK(run_program({"systemctl", "daemon-reload"}));
+    say("This machine can now run `pgherd init` or `pgherd join`. Delete these when you no longer need "
+        "them:");
+    for (const fs::path& directory :
+         std::set<fs::path>{data.parent_path(), kEtcdDir, kConfigDir, kMachineState})
+        if (postgres::exists(directory / target)) say("  {}", (directory / target).string());
+    return {};
+}
+
+}  // namespace pgherd::machine
