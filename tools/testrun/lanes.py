@@ -84,7 +84,7 @@ def _any_test(job: Job) -> Job:
     """With all that a test may use if it is not a journey. Without micromamba it runs as far as it can."""
     job = dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, SERVERS, NEWEST])
     source = "".join(pathlib.Path(word).read_text() for word in job.command if word.endswith(".py"))
-    if re.search(r"\bbooted\.\w|herdtest\.booted", source):
+    if re.search(r"\bbooted\.\w|\bjoined\.cluster|herdtest\.booted", source):
         job = dataclasses.replace(job, weight=MACHINES_WEIGHT, needs=[*job.needs, MACHINES])
     if "frameworks.running" in source:
         return dataclasses.replace(job, weight=job.weight + FRAMEWORKS_WEIGHT, after=[*job.after, FRAMEWORKS])
