@@ -156,6 +156,8 @@ void Agent::observe() {
     state_.uncopied_slots = slots_.uncopied();
     seen.would_lose_slots = !state_.uncopied_slots.empty();
     seen.poolers_that_hold = requests_.poolers_that_hold();
+    // The whole member is shutting down, so its pooler has no clients to hold and nobody to say so.
+    if (ending_ && requests_.steward_has_left()) seen.poolers_that_hold.insert(state_.config.name);
     seen.gateway_patience = state_.gateways.patience(memory_);
     seen.asked = requests_.asked();
     seen.asked.to_end = ending_;

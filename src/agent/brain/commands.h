@@ -60,6 +60,8 @@ class Commands {
     virtual Result<FailsafeAnswer> failsafe(const FailsafeMessage& message) = 0;
     // The steward beside this agent tells how its duties do, and its metrics.
     virtual void take_steward_report(api::StewardUpdate update) = 0;
+    // It is shutting down. That holds until a steward reports again.
+    virtual void steward_leaves() = 0;
     // A gateway at `host` reports. Fails if there are too many.
     virtual Status take_gateway_report(api::GatewayReport report, std::string host) = 0;
     // Claims the number of a timeline that nobody has, for an instance that is being restored. The answer has

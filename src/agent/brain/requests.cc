@@ -364,6 +364,12 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
 void Requests::take_steward_report(api::StewardUpdate update) {
     state_.steward = std::move(update);
     state_.steward_reported = clock_.now();
+    steward_has_left_ = false;
+}
+
+void Requests::steward_leaves() {
+    steward_has_left_ = true;
+    changed_();
 }
 
 void Requests::order(JsonObject order, Answer answer) {

@@ -68,6 +68,7 @@ class Requests : public Commands {
     void reinitialize(bool force, bool from_leader, Answer answer) override;
     Result<FailsafeAnswer> failsafe(const FailsafeMessage& message) override;
     void take_steward_report(api::StewardUpdate update) override;
+    void steward_leaves() override;
     Status take_gateway_report(api::GatewayReport report, std::string host) override;
     void claim_timeline(Answer answer) override;
     void order(JsonObject order, Answer answer) override;
@@ -75,6 +76,7 @@ class Requests : public Commands {
     void look_anew(Then answer) override;
 
     std::set<MemberName> poolers_that_hold() const;
+    bool steward_has_left() const { return steward_has_left_; }
     std::optional<MemberName> failsafe_leader() const { return failsafe_leader_; }
     Instant failsafe_leader_until() const { return failsafe_leader_until_; }
 
@@ -107,7 +109,8 @@ class Requests : public Commands {
     std::optional<Restart> restart_;  // that was asked for
     std::optional<Restored> restored_;
     std::map<MemberName, Instant> poolers_that_hold_;  // and since when
-    bool led_ = false;                                 // no other member has led since this one did
+    bool steward_has_left_ = false;
+    bool led_ = false;  // no other member has led since this one did
     std::optional<MemberName> failsafe_leader_;
     Instant failsafe_leader_until_;
     Instant voted_until_;  // until then a candidate may rely on this member's answer

@@ -110,6 +110,7 @@ constexpr std::array kWrites{
     WriteEndpoint{"POST", "/reinitialize", post_reinitialize},
     WriteEndpoint{"POST", "/failsafe", post_failsafe, Caller::member},
     WriteEndpoint{"PUT", "/steward", put_steward},
+    WriteEndpoint{"DELETE", "/steward", delete_steward},
     WriteEndpoint{"POST", "/steward", post_steward},
     WriteEndpoint{"PUT", "/gateway", put_gateway, Caller::member},
     WriteEndpoint{"POST", "/timeline", post_timeline},

@@ -266,6 +266,11 @@ void put_steward(WriteCall call) {
     });
 }
 
+void delete_steward(WriteCall call) {
+    call.commands.steward_leaves();
+    call.reply(text_answer(200, "noted"));
+}
+
 void post_steward(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
         call.commands.order(std::move(body), as_answer(std::move(reply)));

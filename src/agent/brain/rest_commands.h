@@ -34,6 +34,7 @@ void post_reload(WriteCall call);
 void post_reinitialize(WriteCall call);
 void post_failsafe(WriteCall call);
 void put_steward(WriteCall call);
+void delete_steward(WriteCall call);
 void post_steward(WriteCall call);
 void post_timeline(WriteCall call);
 

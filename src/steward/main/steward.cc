@@ -23,6 +23,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kSignOfLife = 15s;  // the agent shows a steward as failing that is silent for longer
+constexpr Duration kGoodbye = 1s;
 
 constexpr const char* kFooter =
     "The steward reads the agent's configuration file. Its `steward` section sets where the gateway, the "
@@ -47,7 +48,7 @@ class Steward {
     int run() {
         const Signals signals(loop_, {SIGTERM, SIGINT, SIGHUP}, [this](int number) {
             if (number == SIGHUP) return reload();
-            loop_.stop();
+            leave();
         });
         files_.watch(files_of(settings_.agent));
         reload();  // They may have changed before anybody has watched them.
@@ -72,6 +73,20 @@ class Steward {
         for (const auto& duty : duties_) tasks_.spawn(duty->run());
     }
 
+    // A leader that shuts down together with its steward would otherwise wait for this member's pooler, while
+    // the other poolers hold their clients.
+    void leave() {
+        if (std::exchange(leaving_, true)) return;
+        exit_timer_ = loop_.clock().call_at(loop_.clock().now() + kGoodbye, [this] { loop_.stop(); });
+        say_goodbye();
+    }
+    // A report that arrived later would cancel the goodbye.
+    void say_goodbye() {
+        if (reports_in_flight_ > 0) return;
+        agent_.call("DELETE", settings_.agent.restapi.url(), "steward", "", loop_.clock().now() + kGoodbye,
+                    [this](const Result<HttpClientResponse>&) { loop_.stop(); });
+    }
+
     // As the agent does.
     void choose_certificate() {
         AgentConfig agent = configured_;
@@ -90,13 +105,17 @@ class Steward {
         });
     }
     void report() {
+        if (leaving_) return;
         // Whoever reads this may hand us an order, which comes as an event.
         if (!agent_.events().connected()) return report_in(1s);
         const std::string body = write_json(update_of(duties_, reader_.situation(), settings_.agent.scope));
         if (body == reported_) return;
         reported_ = body;
+        ++reports_in_flight_;
         agent_.call("PUT", settings_.agent.restapi.url(), "steward", body, loop_.clock().now() + 5s,
                     [this](const Result<HttpClientResponse>& answer) {
+                        --reports_in_flight_;
+                        if (leaving_) return say_goodbye();
                         // An agent that was restarted knows nothing of us.
                         const bool taken = answer && answer->status == 200;
                         report_in(taken ? kSignOfLife : 5s);
@@ -147,9 +166,12 @@ class Steward {
     Tasks tasks_;
     Timer report_timer_;
     Timer retry_;
+    Timer exit_timer_;
     std::string reported_;  // not sent again until a sign of life is due, or the agent has news
     bool report_due_ = false;
     bool begun_ = false;
+    bool leaving_ = false;
+    int reports_in_flight_ = 0;
 };
 
 }  // namespace

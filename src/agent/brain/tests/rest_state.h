@@ -141,6 +141,7 @@ class NotedCommands : public Commands, public UpgradeCommands {
         calls.push_back("failsafe " + message.name.text());
         return failsafe_answer;
     }
+    void steward_leaves() override { calls.push_back("steward leaves"); }
     void take_steward_report(api::StewardUpdate update) override {
         calls.push_back("steward " + write_json(update.report) + " " + update.metrics);
     }
