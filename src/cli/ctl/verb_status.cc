@@ -4,6 +4,7 @@
 
 #include "cli/ctl/check_table.h"
 #include "cli/ctl/verb.h"
+#include "lib/base/port_use.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -19,6 +20,24 @@ health::MemberAnswers ask_for_health(Context& context, const Member& member) {
         answers.steward =
             api::steward_report_in(context.remote.call(member, api::get("steward", kMemberPatience)));
     return answers;
+}
+
+// An agent without its port cannot tell the cluster about it, so this is seen only on its own machine.
+std::optional<health::Check> check_own_rest_port(Context& context, const ClusterView& view) {
+    if (!context.agent || view.member(context.agent->name)) return std::nullopt;
+    const AgentConfig& agent = *context.agent;
+    const Status port = check_port_not_taken(agent.restapi.listen);
+    if (port) return std::nullopt;
+    // The file may be another machine's, or the agent may have just started.
+    if (examine_port(agent.restapi.connect_address).state == PortUse::State::unknown ||
+        ask_for_health(context, {.name = agent.name, .api_url = agent.restapi.url()}).status)
+        return std::nullopt;
+    return health::Check{.name = "port",
+                         .member = agent.name.text(),
+                         .basis = Basis::agent,
+                         .level = health::Level::failed,
+                         .text = "cannot start the REST API: " + port.error().message,
+                         .hint = "Stop that program, or change `restapi.listen`."};
 }
 
 std::string_view state_of(const health::Check& check) {
@@ -49,7 +68,9 @@ Status status(Context& context, const std::vector<std::string>& names, Format fo
     }
     health::ClusterAnswers answers;
     for (const Member* member : members) answers.emplace(member->name, ask_for_health(context, *member));
-    const std::vector<health::Check> checks = health::check_cluster(view, answers, whole);
+    std::vector<health::Check> checks = health::check_cluster(view, answers, whole);
+    if (auto port = whole ? check_own_rest_port(context, view) : std::nullopt)
+        checks.push_back(std::move(*port));
     const std::vector<health::Row> rows = health::summarize(checks);
     if (format == Format::pretty)
         context.terminal.print(check_table(rows));

@@ -13,6 +13,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/base/port_use.h"
+
 namespace pgherd {
 
 namespace {
@@ -44,6 +46,8 @@ Result<StreamAcceptor> listen_on(asio::io_context& context, const tcp::endpoint&
     if (!error && address.address().is_v6()) acceptor.set_option(asio::ip::v6_only(!both_families), error);
     if (!error) acceptor.bind(address, error);
     if (!error) acceptor.listen(kBacklog, error);
+    if (error == asio::error::address_in_use)
+        PGHERD_CHECK(check_port_not_taken({address.address().to_string(), address.port()}));
     if (error) return fail(ErrorCode::unavailable, error.message());
     ::fcntl(acceptor.native_handle(), F_SETFD, FD_CLOEXEC);
     return acceptor;

@@ -235,6 +235,8 @@ void Bootstrap::registered() {
 
 Async<void> Bootstrap::bootstrap(Postgres::Progress progress) {
     PGHERD_CO_CHECK(co_await files_.take_directory("bootstrap"));
+    // Each attempt that got further would leave a data directory behind.
+    PGHERD_CO_CHECK(startup_.check_port());
     PGHERD_CO_CHECK(co_await files_.prepare_directory());
     PGHERD_CO_CHECK(write_journal(host_.identity(), host_.data_dir(), "bootstrap"));
     if (progress) progress("creating a new cluster");

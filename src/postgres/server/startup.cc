@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/model/wal_dir.h"
+#include "lib/base/port_use.h"
 #include "lib/eventloop/file_events.h"
 #include "postgres/host/child.h"
 #include "postgres/host/controldata.h"
@@ -29,6 +30,8 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+constexpr const char* kPortTopic = "port";
 
 // Wakes when the guard sends a report or postmaster.pid changes. Its eighth line is the server's status.
 class LockFileWatch {
@@ -156,6 +159,14 @@ Async<void> Startup::move_wal_to_volume(std::string wal_dir) {
     co_return co_await upgrade::with_files(runtime_.loop(), host_.identity(), [move] { return move.tidy(); });
 }
 
+Status Startup::check_port() const {
+    const PostgresConfig& config = host_.config().postgres;
+    for (const std::string& host : config.listen_hosts)
+        if (const Status usable = check_port_not_taken({host, config.port}); !usable)
+            return fail("cannot start PostgreSQL: " + usable.error().message);
+    return {};
+}
+
 // New settings may be the cause of a failed start. First revert those read at startup, then all of them.
 Async<void> Startup::launch(bool as_primary, Instant deadline) {
     if (const std::string wal_dir = wal_dir_of(host_.config()); !wal_dir.empty()) {
@@ -165,6 +176,12 @@ Async<void> Startup::launch(bool as_primary, Instant deadline) {
         deadline = after(limit);
     }
     const Status first = co_await launch_once(as_primary, deadline);
+    if (const Status port = !first && process_.gone() ? check_port() : Status{}; !port) {
+        runtime_.troubles()[kPortTopic] = port.error().message;
+        settings_.drop_setback();
+        co_return port;
+    }
+    runtime_.troubles().erase(kPortTopic);
     Status started = first;
     for (const bool everything : {false, true}) {
         if (started || process_.crashed() != true) break;
@@ -183,6 +200,7 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
                        "cannot start PostgreSQL: it is already running or has not exited yet");
     PGHERD_CO_TRY(const auto postmaster, running_postmaster(host_.data_dir()));
     if (postmaster) {
+        runtime_.troubles().erase(kPortTopic);
         PGHERD_CO_CHECK(co_await process_.adopt(*postmaster));
         co_return co_await await_ready(deadline);
     }

@@ -39,6 +39,8 @@ class Startup {
     // Starts the postmaster on a prepared data directory. If it exits during startup, tries again with the
     // last working settings.
     Async<void> launch(bool as_primary, Instant deadline);
+    // Fails if another program has the port. The server must not be running.
+    Status check_port() const;
 
   private:
     Async<void> move_wal_to_volume(std::string wal_dir);

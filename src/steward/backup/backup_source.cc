@@ -9,6 +9,7 @@
 #include "cluster/model/apply_delay.h"
 #include "cluster/model/damaged.h"
 #include "lib/base/command_words.h"
+#include "lib/base/port_use.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
 
@@ -69,6 +70,14 @@ Async<void> BackupSource::lend() {
     const supervise::Service wanted = service(settings);
     if (lent_ == wanted) co_return Status{};
     stopped_ = false;
+    // pgBackRest retries for some seconds before it exits, so its start would seem to have succeeded.
+    PGHERD_CO_TRY(const std::string state, co_await services_.state(name_of_service(settings)));
+    if (const Status port = state == "active" ? Status{} : check_port_not_taken(settings.backup_server);
+        !port) {
+        lent_.reset();
+        PGHERD_CO_CHECK(co_await services_.stop(name_of_service(settings)));
+        co_return std::unexpected(with_context(port.error(), "cannot start the backup server"));
+    }
     PGHERD_CO_CHECK(co_await services_.run(name_of_service(settings), wanted));
     lent_ = wanted;
     co_return Status{};

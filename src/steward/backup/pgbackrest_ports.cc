@@ -74,7 +74,7 @@ Result<bool> PgBackRestPorts::configure(const Situation& now) {
 
 // A former primary may have WAL left to archive, and the next primary must not have to wait for its permit.
 Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
-    PGHERD_CO_CHECK(co_await source_.lend());
+    const Status lent = co_await source_.lend();  // Archiving does not depend on it.
     const api::ClusterMember* self = now->member(now->self);
     const auto is_prepared = [&] { return may_archive(tools_) && repositories_.remembers_all(); };
     const bool looks = now->primary && self && self->streams() && !is_prepared();
@@ -84,6 +84,7 @@ Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
             PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
     }
     if (now->primary) repositories_.forget();
+    PGHERD_CO_CHECK(lent);
     co_return looks && !is_prepared();
 }
 

@@ -11,6 +11,7 @@
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/hash.h"
+#include "lib/base/port_use.h"
 #include "lib/base/random_password.h"
 #include "lib/base/text.h"
 #include "lib/http/ask.h"
@@ -262,7 +263,7 @@ Async<void> MetricsDuty::ensure(Exporter& exporter, std::optional<supervise::Ser
 Async<void> MetricsDuty::probe(Exporter& exporter, Endpoint listen) {
     const std::string service = tools_.settings.service_prefix + std::string(exporter.name);
     const std::string url = fmt::format("{}://{}/metrics?{}", https_ ? "https" : "http",
-                                        to_string(from_this_machine(std::move(listen))), probe::kParameter);
+                                        to_string(from_this_machine(listen)), probe::kParameter);
     HttpHeaders headers;
     if (!web_config_.empty()) headers.emplace_back("Authorization", "Bearer " + probe_token_);
     auto answer = co_await ask(client_, "GET", url, std::move(headers), "", after(kProbePatience));
@@ -276,6 +277,9 @@ Async<void> MetricsDuty::probe(Exporter& exporter, Endpoint listen) {
                : "the exporter is not responding: " + answer.error().message;
     const Result<std::string> state = co_await exporter.services.state(service);
     if (state.value_or("active") == "active") co_return fail(what);
+    if (const Status port = check_port_not_taken(listen); !port)
+        co_return fail(port.error().message +
+                       (answer ? fmt::format(", which returned HTTP status {}", answer->status) : ""));
     co_return fail(fmt::format("service {} is not running (see its log); {}", service, what));
 }
 

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/command_words.h"
+#include "lib/base/port_use.h"
 #include "postgres/host/identity.h"
 #include "steward/core/own_program.h"
 #include "steward/core/services.h"
@@ -82,6 +83,12 @@ class GatewayDuty : public Duty {
 
     std::string service() const { return settings_.service_prefix + "gateway"; }
 
+    Status service_is_down(std::string_view how) const {
+        PGHERD_CHECK(check_port_not_taken(settings_.gateway));
+        PGHERD_CHECK(check_port_not_taken(settings_.standby_gateway));
+        return fail(fmt::format("service {} {}", service(), how));
+    }
+
     // Without its file, no gateway was ever started here.
     Async<void> stop() {
         if (known_ != Known::stopped && !settings_.supervisor_socket.empty() &&
@@ -107,7 +114,7 @@ class GatewayDuty : public Duty {
             PGHERD_CO_TRY(const supervise::Service wanted, gateway_service(settings_, now.care.gateway));
             const Result<bool> started = co_await services_.run(service(), wanted);
             if (!started && (co_await services_.state(service())).value_or("") == "backoff")
-                co_return fail(fmt::format("service {} exits as soon as it is started", service()));
+                co_return service_is_down("exits as soon as it is started");
             PGHERD_CO_CHECK(started);
         }
         known_ = Known::running;
@@ -132,7 +139,7 @@ class GatewayDuty : public Duty {
     Async<void> check(GatewayCheck kind) {
         if (const auto state = co_await services_.state(service()); state && *state != "active") {
             known_ = Known::nothing;
-            co_return fail(fmt::format("service {} is not running", service()));
+            co_return service_is_down("is not running");
         }
         PGHERD_CO_CHECK(co_await check_port(kind, settings_.gateway, true));
         if (settings_.standby_gateway.port == 0) co_return Status{};

@@ -10,6 +10,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/files.h"
+#include "lib/base/port_use.h"
 #include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
@@ -150,6 +151,23 @@ Async<void> PgBouncer::stop() {
     pausing_.close();
     sockets_.stop();
     co_return co_await services_.stop(identity_.service);
+}
+
+Async<void> PgBouncer::claim_port(Setup setup) {
+    if (process() == 0 || process() == listening_process_) co_return Status{};
+    const PortUse use = examine_port(
+        {pgbouncer_setting(configuration_, "listen_addr"), (tools_.settings.*identity_.listens).port},
+        process());
+    port_trouble_ = use.text;
+    if (use.state == PortUse::State::own) listening_process_ = process();
+    // If a restart has not helped, the cause is another one.
+    const bool is_free = use.state == PortUse::State::free;
+    if (std::exchange(restarted_for_port_, is_free) || !is_free) co_return Status{};
+    if (const Status stopped = co_await stop(); !stopped) {
+        restarted_for_port_ = false;
+        co_return stopped;
+    }
+    co_return co_await run(std::move(setup));
 }
 
 Async<void> PgBouncer::configure(std::string ini) {

@@ -45,6 +45,11 @@ class PgBouncer final : public HeldPooler {
     // does not run yet.
     Async<void> run(Setup setup);
     Async<void> stop();
+    // After run(). PgBouncer keeps running on its Unix-domain socket if it cannot bind its port, and never
+    // tries again. This restarts it once the port is free.
+    Async<void> claim_port(Setup setup);
+    // Names the program that has the port. Empty if there is none.
+    const std::string& port_trouble() const { return port_trouble_; }
 
     State state() const override { return state_; }
     bool surprised() const override { return surprised_; }
@@ -107,6 +112,9 @@ class PgBouncer final : public HeldPooler {
     std::vector<std::string> files_;
     int servers_major_ = 0;
     std::string defaults_;
+    std::string port_trouble_;
+    pid_t listening_process_ = 0;
+    bool restarted_for_port_ = false;
     std::unique_ptr<sql::Connection> console_;
     State state_ = State::unknown;
     std::uint64_t pauses_ = 0;

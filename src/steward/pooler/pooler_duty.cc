@@ -61,10 +61,16 @@ class PoolerDuty : public Duty {
             co_return report(*now, "waiting for user passwords", false);
         }
         PGHERD_CO_CHECK(co_await pooler_.run(setup(*now, primary)));
+        PGHERD_CO_CHECK(co_await pooler_.claim_port(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
         ClientHold::Route route{primary.has_value(), setup(*now, primary).ini, files_->login().role};
         PGHERD_CO_TRY(const std::string_view rule, co_await hold_.steer(now, std::move(route)));
         PGHERD_CO_CHECK(co_await pooler_.expect_defaults(files_->defaults().digest()));
+        if (!pooler_.port_trouble().empty()) {
+            probe_.repeat({});
+            held_since_ = Instant::max();
+            co_return port_is_taken(pooler_.port_trouble(), next_look());
+        }
         const bool open = pooler_.state() == PgBouncer::State::open;
         probe_.repeat(open ? files_->visit_of(tools_.settings.pooler) : PoolerProbe::Visit{});
         co_return report(*now, describe(*now, rule), open);

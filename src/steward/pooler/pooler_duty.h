@@ -33,4 +33,11 @@ inline std::optional<Endpoint> address_of(const api::ClusterMember* member) {
     return Endpoint{member->host, member->port};
 }
 
+inline Report port_is_taken(const std::string& trouble, Duration again) {
+    return {.text = "cannot serve clients: " + trouble,
+            .again = again,
+            .trouble = true,
+            .hint = "Stop that program. The pooler then takes the port by itself."};
+}
+
 }  // namespace pgherd::steward

@@ -54,6 +54,7 @@ class StandbyPoolerDuty : public Duty {
         places_ = std::move(places);
         const PgBouncer::Setup setup = files_->setup(*now, tools_.settings.standby_pooler, places_);
         PGHERD_CO_CHECK(co_await pooler_.run(setup));
+        PGHERD_CO_CHECK(co_await pooler_.claim_port(setup));
         if (pooler_.configuration() != setup.ini) PGHERD_CO_CHECK(co_await pooler_.configure(setup.ini));
         // The servers that stream have the version of this member's data, or it gets theirs soon.
         PGHERD_CO_CHECK(co_await pooler_.expect_servers_of(tools_.data_major()));
@@ -66,6 +67,10 @@ class StandbyPoolerDuty : public Duty {
         if (pooler_.state() != PgBouncer::State::open)
             PGHERD_CO_CHECK(co_await pooler_.resume(pooler_.surprised(), files_->login().role));
         PGHERD_CO_CHECK(co_await pooler_.expect_defaults(files_->defaults().digest_for_standbys()));
+        if (!pooler_.port_trouble().empty()) {
+            probe_.repeat({});
+            co_return port_is_taken(pooler_.port_trouble(), kLookAtLags);
+        }
         probe_.repeat(files_->visit_of(tools_.settings.standby_pooler));
         const bool on_primary = places_.front() == address_of(now->primary_member());
         const bool soon = (on_primary && now->members.size() > 1) || files_->login_is_former();
