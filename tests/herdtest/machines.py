@@ -33,7 +33,8 @@ exec setpriv --reuid postgres --regid postgres --init-groups env $environment $c
 
 def unit(root: str) -> dict[str, str]:
     with open(os.path.join(root, "etc/systemd/system/pgherd.service")) as file:
-        return dict(line.strip().split("=", 1) for line in file if "=" in line and not line.startswith("#"))
+        settings = [line.strip().split("=", 1) for line in file if "=" in line and not line.startswith("#")]
+    return dict(settings) | {"Environment": " ".join(value for name, value in settings if name == "Environment")}
 
 
 class Machine:

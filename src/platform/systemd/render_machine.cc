@@ -34,6 +34,12 @@ ExecStart={program} supervisor run --verbose
 KillMode=mixed
 TimeoutStopSec=5min
 Restart=on-failure
+# When memory runs out, the kernel kills a backend rather than the postmaster, and the unit keeps running.
+OOMPolicy=continue
+OOMScoreAdjust=-900
+Environment=PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj
+# Each connection is a process.
+TasksMax=infinity
 
 [Install]
 WantedBy=multi-user.target

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -13,6 +14,7 @@
 
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
+#include "lib/base/oom_score.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "postgres/guard/processes.h"
@@ -187,6 +189,8 @@ std::vector<std::string> server_environment(const Identity& identity) {
     auto environment = tool_environment(identity, {});
     std::erase_if(environment,
                   [](const std::string& variable) { return variable.starts_with(guard::kFdVariable); });
+    for (const char* name : {kOomFileVariable, kOomValueVariable})
+        if (const char* value = std::getenv(name)) environment.push_back(fmt::format("{}={}", name, value));
     return environment;
 }
 

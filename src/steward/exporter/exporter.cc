@@ -12,6 +12,7 @@
 #include "lib/base/endpoint.h"
 #include "lib/base/environment.h"
 #include "lib/base/files.h"
+#include "lib/base/oom_score.h"
 #include "lib/base/text.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/async.h"
@@ -187,6 +188,7 @@ int serve(const ExporterOptions& options, const WebConfig& web) {
 }  // namespace
 
 int exporter_main(const std::vector<std::string>& args) {
+    give_up_oom_protection();
     std::string connection = current_environment()[kConnectionVariable];
     std::string listen;
     std::string postgres;

@@ -8,6 +8,7 @@
 #include "cluster/client/member_client.h"
 #include "cluster/patroni/agent_config.h"
 #include "cluster/spec/platform_settings.h"
+#include "lib/base/oom_score.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/run.h"
@@ -191,6 +192,7 @@ int steward_main(const std::vector<std::string>& args) {
         fmt::print(stderr, "pgherd steward: {}\n", settings.error().message);
         return 1;
     }
+    give_up_oom_protection();
     return Steward(std::move(*settings), path).run();
 }
 
