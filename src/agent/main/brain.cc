@@ -18,6 +18,7 @@
 #include "agent/main/notes_file.h"
 #include "agent/main/recent_log.h"
 #include "agent/main/routes.h"
+#include "agent/main/status_line.h"
 #include "agent/main/storyteller.h"
 #include "agent/ui/page.h"
 #include "cluster/client/peer_client.h"
@@ -31,6 +32,7 @@
 #include "cluster/store_sqlite/store_sqlite.h"
 #include "lib/base/assert.h"
 #include "lib/base/files.h"
+#include "lib/base/service_manager.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
@@ -115,6 +117,7 @@ class Brain {
     void on_signal(int number);
     void reload();
     void end(int code);
+    void show_status();
     ServerExchangeHandler rest_api();
 
     AgentConfig config_;
@@ -147,6 +150,8 @@ class Brain {
     std::unique_ptr<Signals> signals_;
     WatchedFiles files_{loop_, [this] { reload(); }};
     int exit_code_ = 0;
+    Timer status_timer_;
+    bool status_due_ = false;
 };
 
 int Brain::run() {
@@ -220,6 +225,7 @@ ServerExchangeHandler Brain::rest_api() {
     events_.on_news = [this] {
         event_stream_.notify();
         public_event_stream_.notify();
+        show_status();
     };
     ask_agent_ = [this](HttpRequest request, std::move_only_function<void(HttpResponse)> reply) {
         const bool reads = request.method == "GET";
@@ -255,6 +261,15 @@ ServerExchangeHandler Brain::rest_api() {
     };
 }
 
+// News comes in the middle of a step, and in bursts.
+void Brain::show_status() {
+    if (std::exchange(status_due_, true)) return;
+    status_timer_ = loop_.clock().call_at(loop_.clock().now() + 100ms, [this] {
+        status_due_ = false;
+        report_status(status_line(agent_->state()));
+    });
+}
+
 bool Brain::postgres_runs() {
     std::optional<bool> running;
     postgres_->observe(loop_.clock().now() + 2s, [&](Result<PostgresState> state) {
@@ -287,6 +302,7 @@ Status Brain::check_store() {
             return std::unexpected(error);
         if (std::exchange(told, error.message) != error.message)
             log_.warning("waits-for-the-store", error.message + ". Waiting for the store.");
+        report_status(fmt::format("{}: waiting for the store: {}", config_.name.text(), error.message));
         loop_.run_until([] { return false; }, kStoreAgain);
     }
 }

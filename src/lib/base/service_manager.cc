@@ -9,6 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/base/environment.h"
+
 namespace pgherd {
 
 void notify_manager(const char* path, std::string_view state) {
@@ -32,6 +34,11 @@ void notify_of_reload(const char* path) {
     notify_manager(
         path, fmt::format("RELOADING=1\nMONOTONIC_USEC={}", now.tv_sec * 1'000'000 + now.tv_nsec / 1000));
     notify_manager(path, "READY=1");
+}
+
+void report_status(std::string_view text) {
+    static const std::string socket = current_environment()[kStatusSocketVariable];
+    notify_manager(socket.c_str(), fmt::format("STATUS={}", text));
 }
 
 }  // namespace pgherd

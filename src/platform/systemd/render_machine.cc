@@ -34,6 +34,9 @@ ExecStart={program} supervisor run --verbose
 KillMode=mixed
 TimeoutStopSec=5min
 Restart=on-failure
+RestartSec=3s
+# The start fails if all services exit at once.
+Environment=PGHERD_REQUIRE_SERVICE=1
 # When memory runs out, the kernel kills a backend rather than the postmaster, and the unit keeps running.
 OOMPolicy=continue
 OOMScoreAdjust=-900

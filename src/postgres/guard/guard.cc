@@ -242,6 +242,7 @@ void Guard::brain_ended(int status) {
     }
     const bool on_purpose =
         WIFEXITED(status) && (WEXITSTATUS(status) == 0 || (WEXITSTATUS(status) == 1 && !was_ready));
+    if (!on_purpose) report_status(fmt::format("FAILED: the agent of {} {}", name_, describe_exit(status)));
     if (on_purpose)
         exit_code_ = WEXITSTATUS(status);
     else if (shutting_down_)

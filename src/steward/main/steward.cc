@@ -9,6 +9,8 @@
 #include "cluster/patroni/agent_config.h"
 #include "cluster/spec/platform_settings.h"
 #include "lib/base/oom_score.h"
+#include "lib/base/service_manager.h"
+#include "lib/base/text.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/run.h"
@@ -33,6 +35,13 @@ constexpr const char* kFooter =
     "examples:\n"
     "  pgherd steward /etc/pgherd/member.yml\n\n"
     "exit codes: 0 stopped by a signal, 1 the configuration prevents it from running, 2 usage error.";
+
+std::string failing_duties(const api::StewardReport& report) {
+    std::vector<std::string> parts;
+    for (const api::DutyReport& duty : report.duties)
+        if (duty.fails()) parts.push_back(fmt::format("FAILED: {}: {}", duty.name, duty.text));
+    return join(parts, "; ");
+}
 
 class Steward {
   public:
@@ -109,8 +118,10 @@ class Steward {
         if (leaving_) return;
         // Whoever reads this may hand us an order, which comes as an event.
         if (!agent_.events().connected()) return report_in(1s);
-        const std::string body = write_json(update_of(duties_, reader_.situation(), settings_.agent.scope));
+        const api::StewardUpdate update = update_of(duties_, reader_.situation(), settings_.agent.scope);
+        const std::string body = write_json(update);
         if (body == reported_) return;
+        report_status(failing_duties(update.report));
         reported_ = body;
         ++reports_in_flight_;
         agent_.call("PUT", settings_.agent.restapi.url(), "steward", body, loop_.clock().now() + 5s,

@@ -7,7 +7,7 @@
 
 namespace pgherd::supervisor {
 
-Watchdog::Watchdog(Clock& clock) : clock_(clock) {
+Watchdog::Watchdog(Clock& clock, std::string manager) : clock_(clock), manager_(std::move(manager)) {
     const char* interval = std::getenv("WATCHDOG_USEC");
     const auto microseconds = parse_uint(interval ? interval : "");
     if (!microseconds || *microseconds == 0) return;
@@ -16,7 +16,7 @@ Watchdog::Watchdog(Clock& clock) : clock_(clock) {
 }
 
 void Watchdog::ping() {
-    notify_manager(std::getenv("NOTIFY_SOCKET"), "WATCHDOG=1");
+    notify_manager(manager_.c_str(), "WATCHDOG=1");
     timer_ = clock_.call_at(clock_.now() + every_, [this] { ping(); });
 }
 

@@ -1,6 +1,8 @@
 // The watchdog that systemd has for services.
 #pragma once
 
+#include <string>
+
 #include "lib/ports/clock.h"
 
 namespace pgherd::supervisor {
@@ -8,11 +10,12 @@ namespace pgherd::supervisor {
 // Says WATCHDOG=1 at half of the interval that the manager asked for, if it did.
 class Watchdog {
   public:
-    explicit Watchdog(Clock& clock);
+    Watchdog(Clock& clock, std::string manager);
 
   private:
     void ping();
     Clock& clock_;
+    std::string manager_;  // its socket
     Duration every_{};
     Timer timer_;
 };

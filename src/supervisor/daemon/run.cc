@@ -20,7 +20,9 @@
 #include "supervisor/daemon/layer_directory.h"
 #include "supervisor/daemon/notify.h"
 #include "supervisor/daemon/options.h"
+#include "supervisor/daemon/unit_status.h"
 #include "supervisor/logs/outputs.h"
+#include "supervisor/plan/plan.h"
 
 namespace pgherd::supervisor {
 namespace {
@@ -77,8 +79,28 @@ Status make_log_directory(const std::string& path) {
     return {};
 }
 
+std::unique_ptr<UnitStatus> report_to(const std::string& manager, Daemon& daemon, Descriptor socket) {
+    const Runtime& runtime = daemon.runtime();
+    auto status = std::make_unique<UnitStatus>(
+        runtime.loop, daemon.services(), manager, std::move(socket),
+        daemon.options().hold ? std::vector<std::string>() : supervise::default_services(runtime.plan));
+    const auto started = [manager, &daemon](bool well) {
+        if (well)
+            notify_manager(manager.c_str(), "READY=1");
+        else
+            daemon.shut_down(1, "no service could be started");
+    };
+    if (current_environment()["PGHERD_REQUIRE_SERVICE"] == "1")
+        status->when_started(started);
+    else
+        started(true);
+    return status;
+}
+
 Result<int> run(Options options) {
     PGHERD_CHECK(prepare_directory(options.directory, options.create_directories, options.copy_once));
+    const std::string manager = current_environment()["NOTIFY_SOCKET"];
+    PGHERD_TRY(Descriptor status_socket, manager.empty() ? Descriptor() : open_status_socket());
     EventLoop loop;
     LogWriter writer("supervisor");
     NoLog silence;
@@ -94,7 +116,7 @@ Result<int> run(Options options) {
     // Signals that arrive before the loop runs are handled as soon as it does. PID 1 would ignore them
     // otherwise.
     const Signals signals(loop, {SIGTERM, SIGINT, SIGQUIT, SIGHUP}, [&](int number) {
-        notify_manager(std::getenv("NOTIFY_SOCKET"), "STOPPING=1");
+        notify_manager(manager.c_str(), "STOPPING=1");
         daemon.shut_down(0, fmt::format("received signal {}", number));
     });
     PGHERD_CHECK(daemon.prepare());
@@ -108,11 +130,11 @@ Result<int> run(Options options) {
     if (enter)
         inner = std::make_unique<Enter>(daemon.runtime(), daemon.options(),
                                         [&] { daemon.shut_down(0, "the command has exited"); });
-    const Watchdog watchdog(loop.clock());
-    notify_manager(std::getenv("NOTIFY_SOCKET"), "READY=1");
+    const Watchdog watchdog(loop.clock(), manager);
+    const auto status = manager.empty() ? nullptr : report_to(manager, daemon, std::move(status_socket));
     log.info("started", fmt::format("Started, listening on {}", daemon.options().socket));
     loop.run();
-    notify_manager(std::getenv("NOTIFY_SOCKET"), "STOPPING=1");
+    notify_manager(manager.c_str(), "STOPPING=1");
     return inner && inner->exit_code() ? *inner->exit_code() : exit_code;
 }
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/text.h"
 #include "supervisor/plan/command.h"
 #include "supervisor/plan/texts.h"
 
@@ -97,6 +98,7 @@ void Services::stop(TaskId id) {
         return runtime_.tasks.done(id);
     }
     Entry& entry = found->second;
+    entry.failures = 0;
     entry.stop_tasks.push_back(id);
     if (entry.stop_tasks.size() == 1) return handle(name, service_event::Stop{});
     runtime_.tasks.info(id, fmt::format("Service {} already stopping.", in_quotes(name)));
@@ -153,6 +155,7 @@ void Services::handle(const std::string& name, const ServiceEvent& first) {
         listing.clear();
         if (on_change) on_change();
     }
+    if (on_event) on_event();
     runtime_.tasks.settle();
 }
 
@@ -185,9 +188,12 @@ ServiceEvent Services::launch(Entry& entry) {
     if (!pid) {
         runtime_.log.warning("service", fmt::format("Service {} cannot be started: {}",
                                                     in_quotes(entry.machine.name()), pid.error().message));
+        ++entry.failures;
+        entry.failure = "cannot be started: " + pid.error().message;
         return service_event::SpawnFailed{pid.error().message};
     }
     entry.pid = *pid;
+    entry.launched = runtime_.clock().now();
     runtime_.log.info(
         "service", fmt::format("Service {} starting: {}", in_quotes(entry.machine.name()), service.command));
     return service_event::Spawned{};
@@ -225,7 +231,22 @@ void Services::exited(const std::string& name, int pid, int code) {
     if (found == entries_.end() || found->second.pid != pid) return;
     found->second.pid = 0;
     logs_.process_ended(name);
+    note_exit(found->second, code);
     handle(name, service_event::Exited{code});
+}
+
+void Services::note_exit(Entry& entry, int code) {
+    constexpr int kSignalled = 128;
+    const bool intended = code == 0 || !entry.stop_tasks.empty();
+    if (intended || runtime_.clock().now() - entry.launched >= kSteadyRun) entry.failures = 0;
+    if (intended) return;
+    ++entry.failures;
+    if (code > kSignalled && code < kSignalled + NSIG) {
+        entry.failure = fmt::format("was terminated by signal {}", code - kSignalled);
+        return;
+    }
+    const std::string last = split(trim(logs_.last_lines(entry.machine.name(), 1)), '\n').back();
+    entry.failure = fmt::format("exited with code {}{}{}", code, last.empty() ? "" : ": ", last);
 }
 
 }  // namespace pgherd::supervisor

@@ -22,6 +22,9 @@ class Services {
     Services(const Runtime& runtime, LogHub& logs, bool end_with_us, ShutDown shut_down);
     ~Services();
 
+    // A process that has run this long ends a series of failures.
+    static constexpr Duration kSteadyRun = std::chrono::seconds(10);
+
     struct Entry {
         explicit Entry(supervise::ServiceMachine given) : machine(std::move(given)) {}
         supervise::ServiceMachine machine;
@@ -33,6 +36,9 @@ class Services {
         std::vector<supervise::TaskId> stop_tasks;
         supervise::UserGroup owner;  // as the last start had them, with the workload's
         supervise::StringMap environment;
+        Instant launched;
+        int failures = 0;     // in a row
+        std::string failure;  // the latest: "exited with code 1: " and the last line of output
     };
     const Entry* find(std::string_view name) const;
     const std::map<std::string, Entry, std::less<>>& all() const { return entries_; }
@@ -43,6 +49,8 @@ class Services {
     bool changed(const std::string& name) const;
     Status signal(const std::string& name, int number) const;
 
+    // Called after each event of a service.
+    std::function<void()> on_event;
     // Called when what clients see of a service has changed.
     std::function<void()> on_change;
     std::string listing;  // the API's answer about all services; empty when one of them has changed since
@@ -60,6 +68,7 @@ class Services {
     void finished(Entry& entry, const supervise::service_effect::Finished& effect);
     void arm(Entry& entry, const supervise::service_effect::Arm& effect);
     void exited(const std::string& name, int pid, int code);
+    void note_exit(Entry& entry, int code);
 
     const Runtime& runtime_;
     LogHub& logs_;

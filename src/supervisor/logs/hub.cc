@@ -177,6 +177,8 @@ void LogHub::process_ended(const std::string& service) {
     auto& entry = core_->service(service);
     for (const auto& writer : entry.second.writers) {
         if (writer->drain) continue;
+        // Its last lines may say why it has exited.
+        static_cast<void>(core_->take_some(entry, *writer, kReadsPerTurn));
         const Instant end = core_->loop.clock().now() + writer->drain_limit;
         writer->drain =
             core_->loop.clock().call_at(end, [core = core_.get(), &entry, weak = std::weak_ptr(writer)] {
