@@ -43,11 +43,14 @@ class Machine:
         self.state = os.path.join(folder, "state", host.name)
         self.unit = unit(self.root)
         os.makedirs(self.state)
-        with open(os.path.join(self.state, "log"), "wb") as log:
+        self.start()
+
+    def start(self, **environment: str) -> None:
+        with open(os.path.join(self.state, "log"), "ab") as log:
             self.process = subprocess.Popen(
-                host.command(["unshare", "--mount", "sh", "-c", START]), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                self.host.command(["unshare", "--mount", "sh", "-c", START]), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
                 env={"PATH": os.environ["PATH"], "root": self.root, "state": self.state, "program": paths.PGHERD,
-                     "environment": self.unit["Environment"], "command": self.unit["ExecStart"]})
+                     "environment": self.unit["Environment"], "command": self.unit["ExecStart"], **environment})
 
     def run(self, *words: str, **environment: str) -> str:
         """A command on this machine."""
