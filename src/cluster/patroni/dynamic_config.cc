@@ -125,8 +125,16 @@ void read_standby_cluster(const Section& section, DynamicConfig& config) {
         config.standby_cluster = std::move(spec);
 }
 
+void check_memory_percent(const Section& postgresql) {
+    const Json* value = postgresql.find("memory_percent");
+    if (value && !(value->is_int64() && value->get_int64() >= 0 && value->get_int64() <= 100))
+        postgresql.mistake("memory_percent",
+                           fmt::format("expected an integer from 0 to 100, got {}", describe(*value)));
+}
+
 void read_postgresql(const Section& postgresql, DynamicConfig& config) {
     read_keys(postgresql, agent_keys::dynamic_postgresql(config));
+    check_memory_percent(postgresql);
     if (has_section(postgresql, "parameters")) postgresql.read("parameters", config.parameters);
     if (has_section(postgresql, "recovery_conf")) postgresql.read("recovery_conf", config.recovery_conf);
 }

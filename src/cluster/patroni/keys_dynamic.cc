@@ -54,6 +54,9 @@ Table dynamic_postgresql(DynamicConfig& config) {
     Table table{{
         {"parameters", Custom{"mapping"},
          "[PostgreSQL parameters](../operate/configuration.md#postgresql-parameters)"},
+        {"memory_percent", Custom{"integer", "0"},
+         "The share of its machine's memory for which each member [sizes "
+         "PostgreSQL](../operate/configuration.md#memory), up to 100. 0 disables this"},
         {"pg_hba", &config.pg_hba, "The lines of `pg_hba.conf`"},
         {"pg_ident", &config.pg_ident, "The lines of `pg_ident.conf`"},
         {"recovery_conf", Custom{"mapping"}, "Recovery parameters for standbys"},

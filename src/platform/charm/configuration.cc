@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/memory_sizing.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "platform/charm/delivery.h"
@@ -32,8 +33,9 @@ void choose_memory(const Facts& facts, const Options& options,
     if (const auto limit = parse_int(options.text("profile_limit_memory")))
         memory = std::min(memory, *limit * 1'000'000);
     if (memory < 256 * kMegabyte) return;
-    parameters["shared_buffers"] = std::to_string(memory / 4 / kPage);
-    parameters["effective_cache_size"] = std::to_string(memory * 3 / 4 / kPage);
+    const MemorySizing sizing = sizing_for(memory);
+    parameters["shared_buffers"] = std::to_string(sizing.shared_buffers / kPage);
+    parameters["effective_cache_size"] = std::to_string(sizing.effective_cache_size / kPage);
 }
 
 // By default the option keeps 4 GB of WAL, and Juju makes volumes of 1 GB. A full volume stops the cluster,

@@ -6,6 +6,7 @@
 
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/keep_gateway.h"
+#include "cluster/spec/memory_sizing.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
 #include "platform/local/idle_store.h"
@@ -15,6 +16,9 @@
 
 namespace pgherd::local {
 namespace {
+
+// Up to nine members share the machine with whatever else its user runs.
+constexpr int kMemoryPercentPerMember = 5;
 
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
@@ -70,6 +74,8 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
     JsonObject before = local_cluster_defaults().dynamic_config;
     if (record) {
         PGHERD_TRY(before, parse_json_object(record->value));
+    } else {
+        set_memory_percent(before, kMemoryPercentPerMember);
     }
     Configuration configuration{.document = before};
     if (document || !record) {

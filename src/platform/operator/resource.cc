@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/memory_sizing.h"
 #include "lib/base/hash.h"
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
@@ -35,11 +36,12 @@ Status follow_memory(Resource& resource) {
     std::map<std::string, std::string>& parameters = resource.document.parameters;
     const auto choose = [&](std::map<std::string, std::string>& place, const char* name, std::int64_t size) {
         if (std::ranges::none_of(parameters, [&](const auto& given) { return iequals(given.first, name); }))
-            place[name] = fmt::format("{}MB", size);
+            place[name] = fmt::format("{}MB", size / kMegabyte);
     };
-    choose(resource.shape.pod_parameters, "shared_buffers", megabytes / 4);
-    choose(parameters, "effective_cache_size", megabytes * 3 / 4);
-    choose(parameters, "maintenance_work_mem", std::min<std::int64_t>(megabytes / 16, 1024));
+    const MemorySizing sizing = sizing_for(megabytes * kMegabyte);
+    choose(resource.shape.pod_parameters, "shared_buffers", sizing.shared_buffers);
+    choose(parameters, "effective_cache_size", sizing.effective_cache_size);
+    choose(parameters, "maintenance_work_mem", sizing.maintenance_work_mem);
     return {};
 }
 

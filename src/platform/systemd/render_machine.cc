@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/hashes_apart.h"
+#include "cluster/spec/memory_sizing.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 
@@ -73,6 +74,7 @@ ClusterSpec machine_cluster_spec(const ClusterDocument& document, const EtcdStor
     cluster.rest_password = secret("restapi-password");
     cluster.rest_username = "pgherd";
     cluster.dynamic_config = apply_document(document, cluster.dynamic_config);
+    set_memory_percent(cluster.dynamic_config, 100);
     cluster.store = etcd;
     cluster.postgres = document.postgres;
     return cluster;

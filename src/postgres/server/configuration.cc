@@ -1,10 +1,13 @@
 #include "postgres/server/configuration.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include <sys/stat.h>
 
 #include "cluster/spec/client_rules.h"
+#include "cluster/spec/memory_sizing.h"
+#include "cluster/spec/parameter_sources.h"
 #include "lib/base/files.h"
 #include "lib/json/json.h"
 #include "postgres/host/conf_file.h"
@@ -12,6 +15,8 @@
 #include "postgres/host/limits.h"
 #include "postgres/server/ldap_files.h"
 #include "postgres/server/local_postgres.h"
+#include "postgres/server/memory_defaults.h"
+#include "postgres/server/parameter_sources.h"
 #include "postgres/server/parameters.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/rendering.h"
@@ -55,6 +60,7 @@ Configuration::Configuration(Log& log, const Host& host, const ControlFile& cont
                              const UnarchivedWal& unarchived)
     : host_(host),
       control_(control),
+      process_(process),
       unarchived_(unarchived),
       settings_(log, host),
       passwords_(log, host, process) {}
@@ -108,29 +114,49 @@ Async<void> Configuration::write() {
     co_return write_files();
 }
 
-Status Configuration::write_files() {
-    RenderInput input = render_input();
-    PGHERD_TRY(const std::optional<int> major, data_version(host_.data_dir()));
-    input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
-    if (names_in_force_ != standby_names_) names_in_force_.reset();
+// Gives the parameters of the file that postgresql.conf includes.
+Result<Parameters> Configuration::prepare_included_file() const {
     PGHERD_CHECK(make_directory(host_.identity(), host_.config_dir()));
     const std::string conf = host_.config_dir() + "/postgresql.conf";
     const std::string base = host_.config_dir() + "/postgresql.base.conf";
-    const auto absent = [](const Error& error) { return error.code == ErrorCode::not_found; };
     PGHERD_CHECK(restore_patronis_copies());
     PGHERD_TRY(const bool has_base, is_there(base));
     if (!has_base) {
         // Before the first start, this is the file from initdb or a previous manager. pgherd's file includes
         // it.
         const auto original = read_file(conf);
-        if (!original && !absent(original.error())) return std::unexpected(original.error());
+        if (!original && original.error().code != ErrorCode::not_found)
+            return std::unexpected(original.error());
         PGHERD_CHECK(write_file(host_.identity(), base, original.value_or("")));
     }
+    const std::string& custom = host_.config().postgres.custom_conf;
+    return parameters_in(custom.empty() ? base
+                                        : (std::filesystem::path(host_.config_dir()) / custom).string());
+}
+
+// The memory of a virtual machine may vary while it runs, and that must not call for one restart after
+// another.
+std::int64_t Configuration::memory_share() {
+    const std::int64_t percent = memory_percent(settings_.dynamic().document);
+    if (percent > 0 && (memory_ == 0 || process_.gone())) memory_ = usable_memory();
+    return memory_ * percent / 100;
+}
+
+Status Configuration::write_files() {
+    PGHERD_TRY(const std::optional<int> major, data_version(host_.data_dir()));
+    if (names_in_force_ != standby_names_) names_in_force_.reset();
+    PGHERD_TRY(const Parameters included, prepare_included_file());
+    const Parameters sized = sized_parameters(memory_share(), included);
+    settings_.set_defaults(sized);
+    RenderInput input = render_input();
+    input.settings.parameters = upgrade::for_version(std::move(input.settings.parameters), major.value_or(0));
+    const std::string conf = host_.config_dir() + "/postgresql.conf";
     const VolumeLimits limits = volume_limits(host_.data_dir());
     input.wal_volume = limits.wal_volume;
-    // merge() leaves the user's own values as they are.
-    input.settings.parameters.merge(fitted_parameters(
-        limits, host_.config().postgres.custom_conf.empty() ? parameters_in(base) : Parameters{}));
+    const Parameters fitted =
+        fitted_parameters(limits, host_.config().postgres.custom_conf.empty() ? included : Parameters{});
+    // insert() leaves the user's own values as they are.
+    input.settings.parameters.insert(fitted.begin(), fitted.end());
     const std::string auto_conf = host_.data_dir() + "/postgresql.auto.conf";
     const auto altered = read_file(auto_conf);
     // A tool that has restored a backup may have left its settings there for the recovery.
@@ -140,13 +166,17 @@ Status Configuration::write_files() {
         PGHERD_CHECK(write_file(host_.identity(), auto_conf,
                                 input.standby ? with_interruptible_commands(kept) : kept));
     }
-    if (!altered && !absent(altered.error())) return std::unexpected(altered.error());
+    if (!altered && altered.error().code != ErrorCode::not_found) return std::unexpected(altered.error());
     PGHERD_CHECK(passwords_.write_password_file());
     if (!settings_.dynamic().document.empty())
         PGHERD_CHECK(write_file(host_.identity(), dynamic_config_path(host_.data_dir()),
                                 to_text(settings_.dynamic().document)));
     // A failover must not wait for a busy disk. The file is rewritten before each start.
     PGHERD_CHECK(write_file(host_.identity(), conf, postgresql_conf(input), 0600, Sync::later));
+    // It only informs people, so the server also starts without it.
+    (void)write_file(host_.identity(), std::filesystem::path(host_.data_dir()) / kParameterSourcesFile,
+                     to_text(parameter_sources(input, settings_.dynamic(), sized, fitted)), 0600,
+                     Sync::later);
     PGHERD_TRY(input.ldap_option_file, write_ldap_files(host_.identity(), host_.data_dir(),
                                                         ldap_files(settings_.dynamic().document)));
     return write_access_files(input);

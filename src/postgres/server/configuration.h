@@ -59,6 +59,8 @@ class Configuration {
 
   private:
     Status write_files();
+    Result<Parameters> prepare_included_file() const;
+    std::int64_t memory_share();
     Status restore_patronis_copies() const;
     Status write_access_files(const RenderInput& input);
     bool belongs_to_users(const std::string& parameter, const std::string& file,
@@ -67,9 +69,11 @@ class Configuration {
 
     const Host& host_;
     const ControlFile& control_;
+    const Process& process_;
     const UnarchivedWal& unarchived_;
     Settings settings_;
     PasswordChange passwords_;
+    std::int64_t memory_ = 0;  // bytes; 0 = not read yet
 
     // RenderInput describes most of these.
     std::optional<StartSpec> spec_;

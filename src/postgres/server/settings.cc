@@ -44,6 +44,7 @@ UserSettings Settings::wanted_settings() const {
     UserSettings wanted = user_settings(host_.config().postgres, dynamic_);
     add_archiving(host_.config(), dynamic_, wanted.parameters);
     for (const auto& [name, why] : refused_) wanted.parameters.erase(name);
+    wanted.parameters.insert(defaults_.begin(), defaults_.end());
     return wanted;
 }
 

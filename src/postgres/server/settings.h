@@ -32,6 +32,8 @@ class Settings {
 
     void want(const DynamicConfig& dynamic) { dynamic_ = dynamic; }
     const DynamicConfig& dynamic() const { return dynamic_; }
+    // Values for parameters that the user has not set. A failed start reverts them like any other.
+    void set_defaults(Parameters defaults) { defaults_ = std::move(defaults); }
     // The settings that the server has, or gets at its next start.
     UserSettings in_effect() const;
     std::string socket_dir() const;
@@ -63,6 +65,7 @@ class Settings {
     const Host& host_;
 
     DynamicConfig dynamic_;
+    Parameters defaults_;
     Parameters checked_;   // the parameters that were checked last
     Parameters refused_;   // the rejected ones among them, with the reasons
     unsigned checks_ = 0;  // numbers the temporary files
