@@ -76,6 +76,7 @@ void add_promote_cluster(CommandLine& line);
 void add_edit_config(CommandLine& line);
 void add_apply(CommandLine& line);
 void add_show_config(CommandLine& line);
+void add_parameters(CommandLine& line);
 void add_history(CommandLine& line);
 void add_dsn(CommandLine& line);
 void add_query(CommandLine& line);

@@ -1,10 +1,8 @@
 // query: SQL on one member.
-#include "cli/ctl/detour.h"
+#include "cli/ctl/member_query.h"
 #include "cli/ctl/named_file.h"
 #include "cli/ctl/verb.h"
-#include "cluster/spec/platform_settings.h"
 #include "lib/base/text.h"
-#include "lib/eventloop/complete.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::ctl {
@@ -30,31 +28,6 @@ Result<std::string> statement(const QueryOptions& options) {
     return read_named_file(options.file, ErrorCode::invalid);
 }
 
-sql::ConnectionParameters address_of(const Member& member, const std::string& database,
-                                     const Credentials& login) {
-    sql::ConnectionParameters address{{"host", member.host()},
-                                      {"port", std::to_string(member.port())},
-                                      {"fallback_application_name", "pgherd ctl"},
-                                      {"dbname", database.empty() ? "postgres" : database}};
-    address.insert(login.options.begin(), login.options.end());
-    if (!login.username.empty()) address["user"] = login.username;
-    if (!login.password.empty()) address["password"] = login.password;
-    return address;
-}
-
-// A query may take as long as it likes, but a server that does not let in within five seconds is down.
-Async<sql::Table> ask(sql::ConnectionParameters address, std::string sql, std::string member) {
-    auto connection = co_await sql::Connection::open(std::move(address), after(std::chrono::seconds(5)));
-    if (!connection)
-        co_return std::unexpected(
-            with_context(connection.error(), fmt::format("cannot query \"{}\"", member)));
-    auto answer = co_await (*connection)->query(std::move(sql), Instant::max());
-    if (answer) co_return answer;
-    const std::string& said = (*connection)->server_error().text;
-    co_return fail(
-        fmt::format("the query failed on \"{}\": {}", member, said.empty() ? answer.error().message : said));
-}
-
 // PostgreSQL's integers and booleans keep their kind in JSON; everything else is text as the server writes
 // it.
 Json cell(const std::optional<std::string>& text, sql::Kind kind) {
@@ -68,14 +41,8 @@ Json cell(const std::optional<std::string>& text, sql::Kind kind) {
 Status run_once(Context& context, const QueryOptions& options, Credentials login, const std::string& sql) {
     PGHERD_TRY(auto loaded, context.remote.load());
     PGHERD_TRY(const Member* member, one_member(loaded.view, options.role, options.member));
-    if (auto agent = context.agent; agent && loaded.view.config && !login.options.empty() &&
-                                    yield_to_users_certificate(*agent, *loaded.view.config))
-        login.options = agent->postgres.superuser.options;
-    Member server = *member;
-    if (context.detour) PGHERD_CHECK(context.detour->lead_to_postgres(loaded.view, server, login));
-    EventLoop loop;
     PGHERD_TRY(auto answer,
-               complete(loop, ask(address_of(server, options.database, login), sql, member->name.text())));
+               query_member(context, loaded.view, *member, std::move(login), options.database, sql));
     Table table;
     for (const std::string& column : answer.columns) table.columns.push_back({column});
     for (const auto& row : answer.rows) {

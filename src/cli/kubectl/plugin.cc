@@ -54,7 +54,7 @@ Status run(const ctl::CommandLine& line, const Words& words, ctl::Terminal& term
                            .scope = cluster.name,
                            .store = proxy->store(),
                            .detour = &pods};
-    if (verb == "psql" || verb == "query") {
+    if (verb == "psql" || verb == "query" || verb == "parameters") {
         PGHERD_TRY(location.login, pods.superuser());
         ctl::respect_libpq_variables(location.login, current_environment());
     }
