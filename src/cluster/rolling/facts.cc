@@ -89,7 +89,7 @@ Facts facts_of(const api::ClusterStatus& cluster, const DynamicConfig& config, c
 void want_restarts(Facts& facts, RestartFor cause) {
     for (Member& member : facts.members)
         if (cause == RestartFor::anything ? !member.pending.empty()
-                                          : installed_version(member) != member.version)
+                                          : member.pending.contains(std::string(kServerVersion)))
             member.need = Need::restart;
 }
 

@@ -57,8 +57,7 @@ std::string purpose_of(const Member& member) {
         return member.need == Need::removal ? "to be removed" : "to be replaced";
     std::vector<std::string> names;
     for (const auto& [name, values] : member.pending)
-        names.push_back(
-            name != kServerVersion ? name : "PostgreSQL " + server_version_text(installed_version(member)));
+        names.push_back(name != kServerVersion ? name : "PostgreSQL " + values.new_value);
     return "to apply " + join(names, ", ");
 }
 

@@ -6,6 +6,7 @@
 #include "cluster/model/server_version.h"
 #include "lib/base/files.h"
 #include "postgres/host/child.h"
+#include "postgres/host/replaced_binary.h"
 
 namespace pgherd::postgres {
 
@@ -32,7 +33,7 @@ std::string InstalledVersion::stamp() const {
     return host_.config().postgres.bin_dir + '\n' + file_stamp(std::array{program_});
 }
 
-void InstalledVersion::look(PostgresState& state) {
+void InstalledVersion::look(PostgresState& state, pid_t postmaster) {
     if (!state.running() || state.server_version == 0) return;
     if (stamp() != stamp_) {
         version_.reset();
@@ -42,10 +43,12 @@ void InstalledVersion::look(PostgresState& state) {
         asks_ = true;
         runtime_.spawn(ask());
     }
-    if (version_ && *version_ != state.server_version &&
-        major_of(*version_) == major_of(state.server_version))
-        state.pending_restart[std::string(kServerVersion)] = {server_version_text(state.server_version),
-                                                              server_version_text(*version_)};
+    if (!version_ || major_of(*version_) != major_of(state.server_version)) return;
+    const bool same_version = *version_ == state.server_version;
+    if (same_version && !runs_replaced_binary(postmaster, program_)) return;
+    state.pending_restart[std::string(kServerVersion)] = {
+        server_version_text(state.server_version),
+        server_version_text(*version_) + (same_version ? " (new build)" : "")};
 }
 
 asio::awaitable<void> InstalledVersion::ask() {

@@ -1,8 +1,8 @@
 // Which minor version of PostgreSQL the next start would run.
 //
 // A package, a moved link or another bin_dir changes the programs under a running server. Each look costs one
-// stat(). The program is asked for its version only when it is another file, and no observation waits for
-// that.
+// stat() and one readlink(). The program is asked for its version only when it is another file, and no
+// observation waits for that.
 #pragma once
 
 #include <optional>
@@ -17,8 +17,8 @@ class InstalledVersion {
   public:
     InstalledVersion(Runtime& runtime, const Host& host);
 
-    // Called at the end of each observation. Another version than the running one is a pending restart.
-    void look(PostgresState& state);
+    // Called at the end of each observation. Another binary than the running one is a pending restart.
+    void look(PostgresState& state, pid_t postmaster);
 
   private:
     std::string stamp() const;

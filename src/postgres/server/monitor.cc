@@ -159,7 +159,7 @@ void Monitor::act_on_state(PostgresState& state) {
     crashes_.look(state);
     logins_.look(state);
     unarchived_.resume_archiving(state);
-    installed_.look(state);
+    installed_.look(state, process_.pid());
     tablespaces_.look(state);
     log_file_.look();
     look_for_unmounted_volume(state);

@@ -6,6 +6,7 @@
 #include "lib/http/ask.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
+#include "supervisor/plan/command.h"
 #include "supervisor/plan/layer_yaml.h"
 
 namespace pgherd::steward {
@@ -40,12 +41,28 @@ Async<void> Services::stop(const std::string& name) {
     co_return co_await change("stop", name);
 }
 
-Async<Json> Services::planned(const std::string& name) {
+Async<std::map<std::string, std::vector<std::string>>> Services::commands() {
+    PGHERD_CO_TRY(const JsonObject services, co_await all_planned());
+    std::map<std::string, std::vector<std::string>> commands;
+    for (const auto& service : services) {
+        const std::string name(service.key());
+        if (const auto command =
+                supervise::parse_service_command(name, text_in(object_or_empty(services, name), "command")))
+            commands[name] = command->words();
+    }
+    co_return commands;
+}
+
+Async<JsonObject> Services::all_planned() {
     PGHERD_CO_TRY(const Json answer, co_await call("GET", "/v1/plan?format=yaml", ""));
     if (!answer.is_string()) co_return fail("the supervisor's plan is not a string");
     PGHERD_CO_TRY(const Json plan, parse_yaml(answer.get_string(), "the supervisor's plan"));
     static const JsonObject empty;
-    const JsonObject& services = object_or_empty(plan.is_object() ? plan.get_object() : empty, "services");
+    co_return object_or_empty(plan.is_object() ? plan.get_object() : empty, "services");
+}
+
+Async<Json> Services::planned(const std::string& name) {
+    PGHERD_CO_TRY(const JsonObject services, co_await all_planned());
     co_return Json(object_or_empty(services, name));
 }
 

@@ -2,7 +2,9 @@
 // so that they outlive the steward.
 #pragma once
 
+#include <map>
 #include <string>
+#include <vector>
 
 #include "lib/eventloop/async.h"
 #include "lib/http/client.h"
@@ -21,11 +23,15 @@ class Services {
     Async<bool> run(const std::string& name, const supervise::Service& service);
     // Afterwards it does not run. Unknown services do not run.
     Async<void> stop(const std::string& name);
+    Async<void> restart(const std::string& name) { return change("restart", name); }
+    // The command line of each service in the plan.
+    Async<std::map<std::string, std::vector<std::string>>> commands();
     // As the supervisor says it: "active", "backoff", "error" or "inactive".
     Async<std::string> state(const std::string& name);
 
   private:
     Async<Json> call(std::string method, std::string path, std::string body);
+    Async<JsonObject> all_planned();
     Async<Json> planned(const std::string& name);
     Async<bool> is_active(const std::string& name);
     Async<void> change(std::string_view action, const std::string& name);

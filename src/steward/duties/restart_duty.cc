@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/server_version.h"
 #include "cluster/patroni/dynamic_config.h"
 
 namespace pgherd::steward {
@@ -97,7 +98,7 @@ void RestartDuty::note_goal(Roll& roll, const Situation& now, const rolling::Fac
     bool changed = std::exchange(roll.goal.parameters, now.config.parameters) != now.config.parameters;
     for (const rolling::Member& member : facts.members) {
         const int installed = rolling::installed_version(member);
-        if (installed == member.version ||
+        if (!member.pending.contains(std::string(kServerVersion)) ||
             std::exchange(roll.goal.versions[member.name], installed) == installed)
             continue;
         roll.not_before = clock_.now() + kInstallationEnds;

@@ -8,6 +8,7 @@
 #include "steward/core/order_file.h"
 #include "steward/duties/access_duty.h"
 #include "steward/duties/accounts_duty.h"
+#include "steward/duties/binaries_duty.h"
 #include "steward/duties/certificates_duty.h"
 #include "steward/duties/collations_duty.h"
 #include "steward/duties/disk_duty.h"
@@ -43,6 +44,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(std::make_unique<VerifyDuty>(tools));
     duties.push_back(std::make_unique<StandbyDuty>(tools));
     duties.push_back(std::make_unique<RestartDuty>(tools.loop.clock(), tools.log, tools.agent));
+    duties.push_back(std::make_unique<BinariesDuty>(tools));
     duties.push_back(std::make_unique<ServerLogDuty>(tools));
     duties.push_back(std::make_unique<UpgradeDuty>(tools));
     for (auto& check : make_check_duties(tools)) duties.push_back(std::move(check));

@@ -1,0 +1,33 @@
+#include "postgres/host/replaced_binary.h"
+
+#include <filesystem>
+#include <string_view>
+
+#include <elf.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/descriptor.h"
+
+namespace pgherd::postgres {
+namespace {
+
+bool is_binary(const std::string& path) {
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    std::string magic(SELFMAG, '\0');
+    return file && ::read(file.get(), magic.data(), magic.size()) == SELFMAG && magic == ELFMAG;
+}
+
+}  // namespace
+
+bool runs_replaced_binary(pid_t pid, const std::string& program) {
+    constexpr std::string_view kDeleted = " (deleted)";
+    std::error_code error;
+    const std::string loaded = std::filesystem::read_symlink(fmt::format("/proc/{}/exe", pid), error);
+    if (error || loaded == program || std::filesystem::equivalent(loaded, program, error)) return false;
+    if (program.starts_with('/') && is_binary(program)) return true;
+    return loaded.ends_with(kDeleted) && is_binary(loaded.substr(0, loaded.size() - kDeleted.size()));
+}
+
+}  // namespace pgherd::postgres
