@@ -118,8 +118,8 @@ bool is_libpq_option(std::string_view name) {
 bool is_inherited_postgres_key(std::string_view key) {
     constexpr auto kApart = std::to_array<std::string_view>(
         {"connect_address", "proxy_address", "listen", "config_dir", "data_dir", "wal_dir", "pgpass",
-         "authentication", "parameters", "pg_hba", "pg_ident", "recovery_conf", "use_pg_rewind",
-         "use_slots"});
+         "authentication", "parameters", "pg_hba", "pg_ident", "recovery_conf", "use_pg_rewind", "use_slots",
+         "memory_percent"});
     return std::ranges::find(kApart, key) == kApart.end();
 }
 
