@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "lib/base/hosts_file.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd::etcd {
@@ -13,7 +13,8 @@ namespace pgherd::etcd {
 namespace {
 
 constexpr std::size_t kSeveral = 2;
-constexpr Duration kReturnPause = std::chrono::seconds(1);
+constexpr Duration kProbeLimit = std::chrono::seconds(2);
+constexpr Duration kOverdue = std::chrono::milliseconds(200);
 
 // etcd before 3.4 has the gateway under other names.
 std::string gateway_of_version(std::string_view body) {
@@ -46,10 +47,11 @@ struct Gateway::Call {
     bool logged_in_again = false;
     bool probed = false;
     std::size_t tried = 0;
+    Instant sent = {};
     Error error;  // of all attempts so far
 
     void note(Error next) {
-        if (tried > 0) next.message = error.message + "; " + next.message;
+        if (tried > 0 && next.message != error.message) next.message = error.message + "; " + next.message;
         if (error.maybe_done()) next.certainty = Certainty::maybe_done;
         error = std::move(next);
         ++tried;
@@ -58,41 +60,26 @@ struct Gateway::Call {
 
 Gateway::Gateway(EventLoop& loop, const StoreConfig& config)
     : loop_(loop),
-      endpoints_(config.endpoints),
+      endpoints_(loop, config, std::bind_front(&Gateway::probe, this),
+                 [this] {
+                     if (on_moved) on_moved();
+                 }),
       https_(config.https),
       username_(config.username),
       password_(config.password),
       client_(loop, HttpClientOptions::for_store(
-                        config.tls, config.hosts_file.empty() ? config.endpoints.size() : kSeveral)),
-      hosts_file_(config.hosts_file),
-      hosts_watch_(loop, [this] { read_hosts(); }) {
-    if (hosts_watch_.watch({hosts_file_})) read_hosts();
-}
+                        config.tls, config.hosts_file.empty() ? config.endpoints.size() : kSeveral)) {}
 
-// The previous list stays in use while the file is invalid.
-void Gateway::read_hosts() {
-    auto hosts = read_hosts_file(hosts_file_);
-    if (!hosts) return;
-    const auto same = endpoints_.empty() ? hosts->begin() : std::ranges::find(*hosts, endpoints_[current_]);
-    const bool moved = same == hosts->end();
-    current_ = moved ? 0 : static_cast<std::size_t>(same - hosts->begin());
-    endpoints_ = std::move(*hosts);
-    return_to_first();
-    if (moved && on_moved) on_moved();
-}
-
-// A client that stayed with another machine's etcd would lose it together with that machine, which may be the
-// primary's, and would then delay the failover by its timeout.
-void Gateway::return_to_first() {
-    if (hosts_file_.empty() || current_ == 0) return;
-    return_timer_ = loop_.clock().call_at(loop_.clock().now() + kReturnPause, [this] {
-        auto on_answer = [this, first = endpoints_.front()](const Result<HttpClientResponse>& response) {
-            if (!response || response->status != 200 || first != endpoints_.front()) return return_to_first();
-            if (std::exchange(current_, 0) != 0 && on_moved) on_moved();
-        };
-        client_.request("POST", url(endpoints_.front(), version_ + "/kv/range"), headers(true),
-                        to_text(probing_read()), loop_.clock().now() + kReturnPause, std::move(on_answer));
-    });
+// A server that wants a login has answered, too.
+void Gateway::probe(const Endpoint& endpoint, std::function<void(bool)> done) {
+    auto on_answer = [done = std::move(done)](const Result<HttpClientResponse>& response) {
+        const auto failure =
+            response && response->status != 200 ? parse_failure(response->body) : std::nullopt;
+        done(response &&
+             (response->status == 200 || (failure && judge(*failure).error.code == ErrorCode::denied)));
+    };
+    client_.request("POST", url(endpoint, version_ + "/kv/range"), headers(true), to_text(probing_read()),
+                    loop_.clock().now() + kProbeLimit, std::move(on_answer));
 }
 
 std::string Gateway::url(const Endpoint& endpoint, std::string_view path) const {
@@ -107,7 +94,7 @@ HttpHeaders Gateway::headers(bool with_token) const {
 
 std::string Gateway::describe() const {
     std::vector<std::string> names;
-    for (const Endpoint& endpoint : endpoints_) names.push_back(to_string(endpoint));
+    for (const Endpoint& endpoint : endpoints_.all()) names.push_back(to_string(endpoint));
     return "etcd at " + join(names, ", ");
 }
 
@@ -119,7 +106,7 @@ void Gateway::call(std::string path, std::string body, Repeat repeat, Instant de
 }
 
 void Gateway::get(std::string path, Instant deadline, Done<std::string> done, std::size_t tried) {
-    const Endpoint endpoint = endpoints_[current_];
+    const Endpoint endpoint = endpoints_.current();
     const Instant now = loop_.clock().now();
     const Instant until = now + (deadline - now) / static_cast<std::int64_t>(endpoints_.size() - tried);
     HttpHeaders login;
@@ -130,9 +117,13 @@ void Gateway::get(std::string path, Instant deadline, Done<std::string> done, st
         if (response && response->status == 200) return done(std::move(response->body));
         if (response)
             return done(fail(fmt::format("etcd returned {}{}", response->status, gist(response->body))));
-        leave(endpoint);
-        if (tried + 1 >= endpoints_.size()) return done(std::unexpected(std::move(response).error()));
-        get(std::move(path), deadline, std::move(done), tried + 1);
+        if (tried + 1 < endpoints_.size())
+            return endpoints_.leave(endpoint, scope_.bind([this, path, deadline, tried,
+                                                           done = std::move(done)]() mutable {
+                get(std::move(path), deadline, std::move(done), std::min(tried + 1, endpoints_.size() - 1));
+            }));
+        endpoints_.leave(endpoint, [] {});
+        done(std::unexpected(std::move(response).error()));
     };
     client_.request("GET", url(endpoint, path), std::move(login), {}, until, std::move(on_answer));
 }
@@ -174,15 +165,17 @@ void Gateway::log_in(CallPtr call) {
 
 // A harmless call does not spend its whole deadline on one silent endpoint while there are others.
 void Gateway::send(CallPtr call) {
-    const Endpoint endpoint = endpoints_[current_];
+    const Endpoint endpoint = endpoints_.current();
     const auto left =
         static_cast<std::int64_t>(endpoints_.size() - std::min(call->tried, endpoints_.size() - 1));
     const Instant now = loop_.clock().now();
     const Instant until = call->repeat != Repeat::never && !call->is_login
                               ? now + (call->deadline - now) / left
                               : call->deadline;
-    auto on_answer = [this, call, endpoint](Result<HttpClientResponse> response) {
-        answered(call, endpoint, std::move(response));
+    call->sent = now;
+    unanswered_[++requests_] = call;
+    auto on_answer = [this, call, endpoint, number = requests_](Result<HttpClientResponse> response) {
+        if (unanswered_.erase(number) > 0) answered(call, endpoint, std::move(response));
     };
     client_.request("POST", url(endpoint, version_ + call->path), headers(!call->is_login), call->body, until,
                     std::move(on_answer));
@@ -205,7 +198,9 @@ void Gateway::answered(CallPtr call, const Endpoint& endpoint, Result<HttpClient
     }
     if (body->contains("error") && !body->contains("result"))
         return refused(std::move(call), endpoint, *response);
-    call->done(std::move(body));
+    auto deliver = scope_.bind([&] { call->done(std::move(body)); });
+    note_term(*body);
+    deliver();
 }
 
 void Gateway::refused(CallPtr call, const Endpoint& endpoint, const HttpClientResponse& response) {
@@ -234,7 +229,7 @@ void Gateway::refused(CallPtr call, const Endpoint& endpoint, const HttpClientRe
 // The server does not know this path: it may be an old etcd, or no etcd at all. The call was certainly not
 // done.
 void Gateway::probe_version(CallPtr call) {
-    const Endpoint endpoint = endpoints_[current_];
+    const Endpoint endpoint = endpoints_.current();
     auto on_answer = [this, call, endpoint](Result<HttpClientResponse> response) {
         const std::string version =
             response && response->status == 200 ? gateway_of_version(response->body) : std::string();
@@ -254,22 +249,35 @@ void Gateway::failed(CallPtr call, const Endpoint& endpoint, Error error) {
     const bool may_go_on = !error.maybe_done() || call->repeat != Repeat::never;
     if (call->repeat == Repeat::reading) error.certainty = Certainty::not_done;
     call->note(std::move(error));
-    leave(endpoint);
-    if (may_go_on && call->tried < endpoints_.size()) return attempt(std::move(call));
+    if (may_go_on && call->tried < endpoints_.size())
+        return endpoints_.leave(endpoint, scope_.bind([this, call] { attempt(call); }));
+    endpoints_.leave(endpoint, [] {});
     call->done(std::unexpected(call->error));
 }
 
-void Gateway::leave(const Endpoint& endpoint) {
-    if (endpoint != endpoints_[current_] || endpoints_.size() == 1) return;
-    current_ = (current_ + 1) % endpoints_.size();
-    return_to_first();
-    if (on_moved) on_moved();
+// etcd never answers a request that it has forwarded to a leader that then died. An answer from a new term
+// shows that, long before the deadline would.
+void Gateway::note_term(const JsonObject& answer) {
+    const JsonObject* streamed = object_in(answer, "result");
+    const std::int64_t term =
+        number_in(object_or_empty(streamed ? *streamed : answer, "header"), "raft_term");
+    if (term == 0) return;
+    if (const std::int64_t before = std::exchange(term_, term); before == 0 || term <= before) return;
+    auto give_up = scope_.bind([this](std::uint64_t number, const CallPtr& call) {
+        unanswered_.erase(number);
+        if (call->repeat != Repeat::never) return attempt(call);
+        call->done(
+            fail(ErrorCode::timeout, "etcd's leader changed before it responded", Certainty::maybe_done));
+    });
+    const Instant overdue = loop_.clock().now() - kOverdue;
+    for (const auto& [number, call] : std::map(unanswered_))
+        if (call->sent < overdue) give_up(number, call);
 }
 
 std::unique_ptr<HttpStream> Gateway::stream(const std::string& path, std::string body, Instant deadline,
                                             HttpClient::OnChunk on_chunk,
                                             std::move_only_function<void(Error)> on_end) {
-    const Endpoint endpoint = endpoints_[current_];
+    const Endpoint endpoint = endpoints_.current();
     auto ended = [this, endpoint, on_end = std::move(on_end)](Result<HttpClientResponse> response) mutable {
         if (!response) return on_end(std::move(response).error());
         const auto failure = parse_failure(response->body);

@@ -3,18 +3,18 @@
 // One endpoint is in use until it fails; then the next one is tried, within the call's deadline, as long as
 // the call cannot have been done or may be done twice. When all have failed once, the call fails: how long to
 // go on is the caller's to say. User and password become a token at the first call and again when etcd has
-// forgotten it. With a hosts file, the list may change, and its first endpoint is used whenever it works.
+// forgotten it. endpoints.h chooses the endpoint.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "cluster/model/agent_config.h"
+#include "cluster/store_etcd/endpoints.h"
 #include "cluster/store_etcd/messages.h"
 #include "lib/base/scope.h"
-#include "lib/eventloop/watched_files.h"
 #include "lib/http/client.h"
 #include "lib/json/json.h"
 
@@ -55,26 +55,24 @@ class Gateway {
     void answered(CallPtr call, const Endpoint& endpoint, Result<HttpClientResponse> response);
     void refused(CallPtr call, const Endpoint& endpoint, const HttpClientResponse& response);
     void failed(CallPtr call, const Endpoint& endpoint, Error error);
-    void leave(const Endpoint& endpoint);
-    void read_hosts();
-    void return_to_first();
+    void probe(const Endpoint& endpoint, std::function<void(bool)> done);
+    void note_term(const JsonObject& answer);
     HttpHeaders headers(bool with_token) const;
     std::string url(const Endpoint& endpoint, std::string_view path) const;
     bool must_log_in() const { return !username_.empty() && token_.empty() && !no_authentication_; }
 
     EventLoop& loop_;
-    std::vector<Endpoint> endpoints_;
+    Endpoints endpoints_;
     bool https_;
     std::string username_;
     std::string password_;
-    std::size_t current_ = 0;
     std::string version_ = "/v3";
     std::string token_;
     bool no_authentication_ = false;  // etcd said that it is switched off
     HttpClient client_;
-    std::string hosts_file_;
-    WatchedFiles hosts_watch_;
-    Timer return_timer_;
+    std::int64_t term_ = 0;  // of Raft, in the latest answer
+    std::uint64_t requests_ = 0;
+    std::map<std::uint64_t, CallPtr> unanswered_;  // by the number of the request
     Scope scope_;
 };
 

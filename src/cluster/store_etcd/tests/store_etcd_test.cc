@@ -1,6 +1,7 @@
 // What etcd alone promises: several endpoints, restarts, silence, login, TLS.
 #include "etcd_testing.h"
 #include "lib/base/files.h"
+#include "lib/http/server.h"
 
 namespace pgherd {
 namespace {
@@ -87,6 +88,46 @@ TEST_F(EtcdStoreTest, FollowsAHostsFileAndReturnsToItsFirstServer) {
     EXPECT_TRUE(run_until([&] { return seen == "far"; }));
     near.start();
     EXPECT_TRUE(run_until([&] { return seen == "near"; }));
+}
+
+TEST_F(EtcdStoreTest, WithAHostsFileASilentServerIsNeverTried) {
+    EtcdServer server, silent;
+    for (const EtcdServer* each : {&server, &silent}) ASSERT_TRUE(caller_.reachable(*open(each->config())));
+    silent.pause();
+    const TempDir dir;
+    StoreConfig config = server.config();
+    config.hosts_file = dir.file("hosts");
+    ASSERT_TRUE(write_file_atomically(
+        config.hosts_file,
+        fmt::format("127.0.0.1:{}\n127.0.0.1:{}\n127.0.0.1:{}", free_port(), silent.port(), server.port())));
+    const auto store = open(config);
+    // A write that the silent server had received could not be repeated elsewhere.
+    auto written = caller_.put(*store, "config", "x");
+    EXPECT_TRUE(written || !written.error().maybe_done());
+    EXPECT_TRUE(caller_.reachable(*store));
+    silent.resume();
+}
+
+TEST_F(EtcdStoreTest, GivesUpAWriteFromBeforeAnElectionWithoutWaitingForItsDeadline) {
+    int term = 2;
+    std::vector<std::move_only_function<void(HttpResponse)>> dropped;
+    const HttpHandler etcd = [&](const HttpRequest& request,
+                                 std::move_only_function<void(HttpResponse)> respond) {
+        if (is_write(request.path)) return dropped.push_back(std::move(respond));
+        respond({.body = fmt::format(R"({{"header":{{"revision":"1","raft_term":"{}"}}}})", term)});
+    };
+    const auto server = HttpServer::listen(loop_, {.listen = {"127.0.0.1", 0}}, etcd).value();
+    const auto store = open({.endpoints = {{"127.0.0.1", server->port()}}});
+    std::optional<Result<Revision>> written;
+    store->swap({.key = "config", .value = "x"}, loop_.clock().now() + std::chrono::hours(1),
+                [&](Result<Revision> result) { written = std::move(result); });
+    loop_.run_until([] { return false; }, std::chrono::milliseconds(300));
+    ASSERT_TRUE(caller_.load(*store) && caller_.load(*store));
+    EXPECT_FALSE(written);
+    ++term;
+    ASSERT_TRUE(caller_.load(*store));
+    ASSERT_TRUE(written);
+    EXPECT_TRUE(written->error().maybe_done());
 }
 
 TEST_F(EtcdStoreTest, ASilentEndpointCostsReadingOnlyPartOfItsTime) {
