@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <filesystem>
-#include <fstream>
 #include <map>
 #include <utility>
 
@@ -14,34 +12,10 @@
 #include <sys/un.h>
 
 #include "lib/base/descriptor.h"
-#include "lib/base/text.h"
+#include "lib/base/port_use.h"
 
 namespace pgherd::local {
 namespace {
-
-namespace fs = std::filesystem;
-
-// The socket's inode of a listener, from /proc/net/tcp: columns are blank separated, "0100007F:1538" is the
-// address and 0A the state of listening.
-std::string listening_inode(const char* table, std::uint16_t port) {
-    std::ifstream file(table);
-    std::string suffix = fmt::format(":{:04X}", port);
-    for (std::string line; std::getline(file, line);) {
-        std::vector<std::string> columns;
-        for (const std::string& word : split(line, ' '))
-            if (!word.empty()) columns.push_back(word);
-        if (columns.size() > 9 && columns[1].ends_with(suffix) && columns[3] == "0A") return columns[9];
-    }
-    return {};
-}
-
-bool holds_socket(const fs::path& process, const std::string& inode) {
-    std::error_code ignored;
-    std::string wanted = "socket:[" + inode + "]";
-    for (fs::directory_iterator it(process / "fd", ignored), end; it != end; it.increment(ignored))
-        if (fs::read_symlink(it->path(), ignored) == wanted) return true;
-    return false;
-}
 
 // A claim is a socket with a name that the kernel keeps beside the files, and forgets with the last process
 // that has it.
@@ -59,9 +33,8 @@ bool claim(std::uint16_t port) {
 }
 
 std::string describe_busy(std::uint16_t port) {
-    std::string holder = port_holder(port);
-    return holder.empty() ? fmt::format("port {} is in use", port)
-                          : fmt::format("port {} is in use by {}", port, holder);
+    const PortUse use = examine_port({"127.0.0.1", port});
+    return use.text.empty() ? fmt::format("port {} is in use", port) : use.text;
 }
 
 std::vector<std::uint16_t> block(std::uint16_t first, int count) {
@@ -102,21 +75,6 @@ bool port_is_free(std::uint16_t port) {
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     return ::bind(trial.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
            claim(port);
-}
-
-std::string port_holder(std::uint16_t port) {
-    std::string inode = listening_inode("/proc/net/tcp", port);
-    if (inode.empty()) inode = listening_inode("/proc/net/tcp6", port);
-    if (inode.empty()) return {};
-    std::error_code ignored;
-    for (fs::directory_iterator it("/proc", ignored), end; it != end; it.increment(ignored)) {
-        std::string pid = it->path().filename();
-        if (!parse_uint(pid) || !holds_socket(it->path(), inode)) continue;
-        std::string name;
-        std::getline(std::ifstream(it->path() / "comm"), name);
-        return fmt::format("{} (pid {})", name, pid);
-    }
-    return {};
 }
 
 Result<PortChoice> choose_ports(const PortWish& wish, int count, const std::vector<std::uint16_t>& avoid) {

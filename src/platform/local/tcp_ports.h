@@ -15,8 +15,6 @@ namespace pgherd::local {
 
 // For a listener on 127.0.0.1. Then it is claimed.
 bool port_is_free(std::uint16_t port);
-// "postgres (pid 123)" as far as this user may know; empty otherwise.
-std::string port_holder(std::uint16_t port);
 
 // Ports for `count` members: `given` (one = the first of a block), which must be free, or else `remembered`,
 // or the first free block from `first` on. Never one of `avoid`.
