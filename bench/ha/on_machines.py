@@ -3,6 +3,7 @@ import json
 import random
 import time
 from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
 
 from herdtest import joined
 from herdtest.booted import Machine
@@ -69,9 +70,13 @@ SCENARIOS = {"host-lost": host_lost, "switchover": planned(lambda leader: leader
              "reboot": planned(Machine.reboot), "bulk-load": bulk_load}
 
 
-def measure(names: Sequence[str], runs: int) -> Iterator[dict[str, object]]:
+def measure(names: Sequence[str], runs: int, logs: str | None) -> Iterator[dict[str, object]]:
     # The three machines share the host's memory.
     with joined.cluster(3, on_disk=True, parameters={"shared_buffers": "1GB"}) as cluster:
         for name in names:
             for run in range(runs):
                 yield {"system": "pgherd", "sync": "quorum", "scenario": name, "run": run, **SCENARIOS[name](cluster)}
+        if logs:
+            Path(logs).mkdir(parents=True, exist_ok=True)
+            for machine in cluster.machines:
+                Path(logs, f"{machine}.log").write_text(machine.journal())

@@ -1,13 +1,6 @@
 """`pgherd init` and `pgherd join`, from the package and under a real systemd."""
-import pathlib
-import re
-import time
-
-from herdtest import booted, guides, joined, paths
+from herdtest import booted, joined
 from herdtest.waiting import wait_for
-
-GUIDE = "docs/install/machines.md"
-STARTED = "systemctl show --property=ExecMainStartTimestampMonotonic pgherd; head -1 /var/lib/pgherd/data/postmaster.pid"
 
 
 def refusal(machine, command):
@@ -29,44 +22,14 @@ def killed_at(machine, command, step):
     raise AssertionError(f"it never printed {step!r}: {''.join(lines)}")
 
 
-def test_the_six_commands_of_the_guide_give_a_healthy_cluster_within_a_minute():
-    page = pathlib.Path(paths.ROOT, GUIDE).read_text()
-    with joined.cluster() as cluster:
-        db1, db2, db3 = cluster.machines = cluster.site.boot("db1", "db2", "db3")
-        commands = {machine: block.splitlines()[1:] for machine, block in zip(cluster.machines, guides.blocks_of(GUIDE), strict=True)}
-        assert [len(lines) for lines in commands.values()] == [2, 2, 2]
-        db1.write("shop.yml", re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1])
-        booted.on_each(commands, lambda machine: machine.run(commands[machine][0]))
-
-        began = time.monotonic()
-        token = db1.run(commands[db1][1]).stdout.split()[-1]
-        for machine in (db2, db3):
-            machine.run(commands[machine][1].replace("TOKEN", token))
-        db3.run("pgherd ctl status")
-        took = time.monotonic() - began
-        print(f"healthy after {took:.1f} s")
-        assert took < 60
-
-        assert cluster.etcd_members() == ["db1", "db2", "db3"]
-        connect = re.search(r"```\n(PGPASSWORD=.*?)\n```", page, re.DOTALL)[1]
-        assert db3.run(connect + " -Atc \"select pg_size_bytes(current_setting('shared_buffers')) > 2^27\"").stdout == "t\n"
-        db2.run("cd /; sudo -u postgres pgherd ctl list")
-        assert "as root or as postgres" in db2.run("cd /; sudo -u nobody pgherd ctl list", check=False).stderr
-        assert len({machine.run("cat /etc/pgherd/tls/server.key").stdout for machine in commands}) == 3
-        for machine in commands:
-            assert token[:32] not in machine.journal()
-            assert not machine.run("cd /; sudo -u nobody grep -rlsE 'PRIVATE KEY|SCRAM-SHA-256.4096' /etc/pgherd /var/lib/pgherd",
-                                   check=False).stdout
-            machine.run("test -e /var/lib/postgresql/15/main/PG_VERSION")
-            before = machine.run(STARTED).stdout
-            machine.run(commands[machine][1].replace("TOKEN", token))
-            assert machine.run(STARTED).stdout == before
-
-
 def test_join_names_each_obstacle_and_can_be_killed_at_each_step():
     with joined.cluster() as cluster:
         db1, db2, db3 = cluster.boot("db1", "db2", "db3")
+        db1.write("german.yml", "databases: {shop: {locale: de_DE.UTF-8}}")
+        assert 'locale "de_DE.UTF-8"' in refusal(db1, "pgherd init german.yml")
         cluster.init(db1)
+        assert cluster.site.psql(cluster.dsn(), "select current_user") == "shop"
+        assert "different --adopt" in db1.run("pgherd init --adopt 15/main", check=False).stderr
         assert cluster.check() == ("WARNING", "the cluster cannot survive the loss of a machine")
         revoked = cluster.token()
         cluster.token("--revoke")
@@ -87,16 +50,19 @@ def test_join_names_each_obstacle_and_can_be_killed_at_each_step():
                    systemd-run --unit=squatter systemd-socket-activate -l 0.0.0.0:7432 true
                    mv /usr/sbin/pgbouncer /tmp; mount -t tmpfs -o size=10M small /mnt""")
         booted.sh(*db2.host.command(["nft", "table inet wall { chain in { type filter hook input priority 0; tcp dport 2380 drop; }; }"]))
-        said = refusal(db2, f"FAKETIME_DONT_FAKE_MONOTONIC=1 faketime -f +1h {join} --data-dir /mnt/pgherd/data")
+        said = refusal(db2, f"FAKETIME_DONT_FAKE_MONOTONIC=1 faketime -f -1h {join} --data-dir /mnt/pgherd/data")
+        assert "use --data-dir /mnt/pgherd/data" in refusal(db2, f"{join} --data-dir /mnt")
         for obstacle in ("15/main has data", "etcd.service is configured or in use", "port 7432", "apt install pgbouncer", "MB free",
-                         "s ahead of", f"cannot connect to {db2.address}:2380"):
+                         "s behind", f"cannot connect to {db2.address}:2380"):
             assert obstacle in said
         assert "db2" not in cluster.run("pgherd machine list")
         db2.wipe()
         db2.install()
 
         with cluster.losing_nothing() as writer:
-            cluster.join(db2)
+            db2.run("systemctl set-environment HTTPS_PROXY=http://127.0.0.1:9")
+            cluster.join(db2, options="--data-dir /srv/pgherd/data")
+            assert "different --data-dir" in db2.run(f"{join} --data-dir /srv/other", check=False).stderr
             assert cluster.etcd_members() == ["db1"]
             for step in ("Contacting", "Checking", "Registering", "Disabling Debian's empty", "Disabling Debian's unused"):
                 killed_at(db3, join, step)

@@ -51,11 +51,13 @@ def test_two_members_fail_over_with_a_witness_and_share_the_secrets_of_a_changed
         [witness] = cluster.boot("db3")
         cluster.join(witness, options="--witness")
         wait_for("the warning to clear", lambda: cluster.check()[0] == "OK")
-        witness.run("pgherd ctl status; test -z \"$(pgrep -x postgres; ls /etc/pgherd/secrets)\"")
+        witness.run("pgherd ctl status; test ! -e /var/lib/pgherd/data; test ! -e /etc/pgherd/secrets/superuser-password")
+        assert "no copy of the data" in witness.run("pgherd machine recover --force", check=False).stderr
 
         db1.cut_power()
         writer.wait_for_a_write()
-        spec = json.dumps(joined.SPEC | {"ldap": {"bind_password_file": "/srv/bind"}})
+        spec = json.dumps(joined.SPEC | {"users": {"shop": {}, "clerk": {"password_file": "/srv/bind"}},
+                                         "ldap": {"bind_password_file": "/srv/bind"}})
         db2.write("shop.yml", spec)
         assert "/srv/bind" in db2.run("pgherd ctl apply shop.yml --force", check=False).stderr
         db2.run("umask 077; echo first >/srv/bind; pgherd ctl apply shop.yml --dry-run; test ! -e /var/lib/pgherd/machine/files")

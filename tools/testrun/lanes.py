@@ -18,12 +18,14 @@ WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
 MACHINES_WEIGHT = 1.0  # for a file that boots machines with systemd
+MACHINES_GUIDE = "docs/test_machines_guide.py"  # it has a time limit, so it runs alone
 OPERATOR_WEIGHT = 1.5  # five members, the gateway and a writer; this leaves two cores no room for a second Kubernetes
 LOGS = pathlib.Path("build/logs")
 RESULTS = LOGS / "results"
 PROGRAM = {"PGHERD": os.path.abspath("build/package/unpacked/usr/bin/pgherd"), "PYTHONPATH": os.path.abspath("tests")}
 # These take longest, so they begin first.
-SLOW_FILES = ("real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
+SLOW_FILES = ("real/test_machine_faults.py", "real/test_machine_changes.py", "real/test_init_join.py",
+              "real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
               "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
 # Groups of tools/apt-packages.txt.
 COMPILERS = ("build", "libraries")
@@ -85,7 +87,7 @@ def _any_test(job: Job) -> Job:
     job = dataclasses.replace(job, needs=[*job.needs, FOR_JOURNEYS, PYPI, CHARM, IMAGE], after=[S3, SERVERS, NEWEST])
     source = "".join(pathlib.Path(word).read_text() for word in job.command if word.endswith(".py"))
     if re.search(r"\bbooted\.\w|\bjoined\.cluster|herdtest\.booted", source):
-        job = dataclasses.replace(job, weight=MACHINES_WEIGHT, needs=[*job.needs, MACHINES])
+        job = dataclasses.replace(job, weight=TESTS.room if job.name == MACHINES_GUIDE else MACHINES_WEIGHT, needs=[*job.needs, MACHINES])
     if "frameworks.running" in source:
         return dataclasses.replace(job, weight=job.weight + FRAMEWORKS_WEIGHT, after=[*job.after, FRAMEWORKS])
     return job

@@ -12,8 +12,10 @@ using namespace ctl;
 Status run(const CommandLine& line, Terminal& terminal) {
     PGHERD_TRY(auto location, locate(line.location(), current_environment()));
     Status done = run_verb(line, location, terminal);
-    if (!done && location.store.hosts_file == machine::kEtcdHostsFile &&
-        (done.error().code == ErrorCode::unavailable || done.error().code == ErrorCode::timeout))
+    if (done || location.store.hosts_file != machine::kEtcdHostsFile) return done;
+    if (location.agent && !location.agent->document.contains("steward"))
+        done.error().message += "\nHint: a witness has no passwords, so most commands work only on a member.";
+    if (done.error().code == ErrorCode::unavailable || done.error().code == ErrorCode::timeout)
         done.error().message +=
             "\nHint: `pgherd machine list` shows which machines are up, even without etcd.";
     return done;

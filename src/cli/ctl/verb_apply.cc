@@ -4,12 +4,11 @@
 #include <fmt/format.h>
 
 #include "cli/ctl/config_change.h"
+#include "cli/ctl/machine_secrets.h"
 #include "cli/ctl/named_file.h"
 #include "cluster/model/server_version.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/keep_gateway.h"
-#include "platform/machine/shared_files.h"
-#include "platform/systemd/render_machine.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::ctl {
@@ -27,22 +26,14 @@ Result<ClusterDocument> load_document(const std::string& path) {
     return read_cluster_document(text, piped ? "standard input" : path);
 }
 
-// One that was set up by `init` or `join`.
-bool is_on_managed_machine(const Context& context) {
-    std::error_code error;
-    return context.agent && std::filesystem::equivalent(context.agent->source, kMachineAgentFile, error) &&
-           machine::is_set_up();
-}
-
 // Members come and go by other means than the configuration.
 void compare_members(Context& context, const ClusterDocument& document, const ClusterView& view) {
     const auto members = static_cast<int>(view.members.size());
     if (members == document.members) return;
-    context.say("The cluster has {} members, but the spec has {}: add or remove members with {}", members,
-                document.members,
-                is_on_managed_machine(context)
-                    ? "`pgherd join` and `pgherd machine remove`"
-                    : "`pgherd up SPEC` on one machine, or with `kubectl scale` on Kubernetes");
+    context.say(
+        "The cluster has {} members, but the spec has {}: add or remove members with `pgherd up SPEC` on one "
+        "machine, or with `kubectl scale` on Kubernetes",
+        members, document.members);
 }
 
 // The first member that tells its version speaks for all. The leader comes first, as a standby may be the
@@ -89,22 +80,19 @@ Status apply(Context& context, const ApplyOptions& options) {
     PGHERD_CHECK(compare_versions(context, document, live.view));
     const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
     const Care before = read_care(live.document).value_or(Care{});
+    const bool managed = is_on_managed_machine(context);
+    if (managed) keep_absent_passwords(context, document.care, before, folders.document);
     PGHERD_CHECK(settle_passwords(document.care.users, before.users, folders));
     keep_backups(document, before);
     keep_gateway(document, before);
     ChangeOptions change{
         .force = options.force, .dry_run = options.dry_run, .no_answer = options.file == "-"};
-    if (is_on_managed_machine(context)) {
-        PGHERD_TRY(const machine::Home home, machine::load_home());
-        PGHERD_TRY(const machine::SharedFiles files,
-                   machine::copy_files(document.care, folders.document,
-                                       machine::files_in_use(before, home.roster.files),
-                                       home.identity.cluster.roster_key));
-        change.before_write = [home, files] { return machine::publish_files(home, files); };
+    if (managed) {
+        PGHERD_TRY(change.before_write, share_files(context, document.care, before, folders.document));
     }
     PGHERD_TRY(const bool changed,
                change_config(context, live, apply_document(document, live.document), change));
-    compare_members(context, document, live.view);
+    if (!managed) compare_members(context, document, live.view);
     if (!changed) return {};
     tell_what_is_left(context, document);
     context.say("The members are applying it; `pgherd ctl list` shows which of them need a restart");

@@ -59,8 +59,9 @@ Status check_external_etcd(const EtcdStore& etcd, const EtcdChoices& choices, co
         PGHERD_TRY(const SnapshotPtr snapshot, complete(loop, load_records(*store)));
         if (!snapshot->records.empty())
             return fail(
-                fmt::format("it already has a cluster \"{}\" under {}; join that one, or choose another "
-                            "`name` in the spec",
+                fmt::format("it already has a cluster \"{}\". Join that one, or choose another `name` in the "
+                            "spec. If none "
+                            "of its machines is left, run `etcdctl del --prefix {}`",
                             scope, prefix));
     }
     return {};
@@ -107,6 +108,7 @@ class Founding {
                                        document_.postgres, options_.adopt, instance.version));
         document_.postgres = instance.version;
         setup_.identity.adopts = instance.data_dir;
+        setup_.identity.adopted = true;
         setup_.identity.networks =
             options_.networks.empty() ? std::vector{interface.network} : options_.networks;
         return {};
@@ -139,6 +141,8 @@ class Founding {
     Result<Preflight> check() {
         Requirements needs = requirements_of(document_.care);
         needs.postgres = document_.postgres;
+        for (const auto& [name, database] : document_.care.databases)
+            if (!database.absent && !database.locale.empty()) needs.locales.push_back(database.locale);
         needs.own_etcd = setup_.roster.own_etcd;
         Preflight preflight = check_machine(needs, self(), options_.data_dir, setup_.identity.adopts);
         setup_.member = managed_member(self(), preflight.bin_dir, options_.data_dir);
@@ -195,6 +199,8 @@ Status init(const InitOptions& options, const SpecReader& read_spec) {
         PGHERD_TRY(const Home home, load_home());
         const std::string& scope = home.identity.cluster.scope;
         PGHERD_CHECK(check_resumable(options, home.identity.self));
+        if (!options.adopt.empty() && !home.identity.adopted) return contradiction("--adopt");
+        if (options.etcd != EtcdChoices() && home.roster.own_etcd) return contradiction("--etcd");
         if (!document.name.empty() && document.name != scope)
             return fail(fmt::format(
                 "this machine already belongs to cluster \"{}\"; see `pgherd machine reset`", scope));

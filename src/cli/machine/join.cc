@@ -78,6 +78,9 @@ class Joining {
                                     options_.address.empty() ? address_towards(member_) : options_.address));
         PGHERD_TRY(self_, describe_self(options_, interface.address));
         self_.witness = options_.witness;
+        if (self_.address.contains(':') != member_.contains(':'))
+            return invalid(
+                fmt::format("--address: all machines must use the same IP version as {}", member_));
         PGHERD_TRY(const Preflight preflight, check());
         PGHERD_CHECK(preflight.conclude());
         if (options_.check) return {};
@@ -160,7 +163,8 @@ Status join_through_any(const JoinOptions& options, const Token& token) {
         if (joined || joined.error().code != ErrorCode::unavailable) return joined;
         failures.push_back(joined.error().message);
     }
-    return fail("no member that the token names can admit this machine:\n  - " + join(failures, "\n  - "));
+    return fail("no member that the token names can admit this machine:\n  - " + join(failures, "\n  - ") +
+                "\nIf the cluster has other members, run `pgherd machine token` on one of them.");
 }
 
 Status join_cluster(const JoinOptions& options) {
@@ -174,11 +178,7 @@ Status join_cluster(const JoinOptions& options) {
             return fail(fmt::format(
                 "this machine already belongs to another cluster, named \"{}\"; see `pgherd machine reset`",
                 cluster.scope));
-        if (self.witness != options.witness)
-            return fail(
-                fmt::format("this machine is already a {}. To change that, remove it from the cluster and "
-                            "run `pgherd machine reset`",
-                            self.witness ? "witness" : "member"));
+        if (self.witness != options.witness) return contradiction("--witness");
         say("This machine is already set up for cluster \"{}\"", cluster.scope);
     } else {
         PGHERD_CHECK(join_through_any(options, token));

@@ -127,6 +127,7 @@ int machine_main(const std::vector<std::string>& args) {
         if (chosen == &reset) return reset_machine(force);
         PGHERD_TRY(Home home, load_home());
         PGHERD_CHECK(check_not_removed());
+        PGHERD_CHECK(check_own_address(home.identity.self));
         Session session(std::move(home));
         if (chosen == &list) return list_machines(session, format);
         if (chosen == &token) return revoke ? revoke_tokens(session) : print_token(session, ttl);

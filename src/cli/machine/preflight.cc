@@ -3,6 +3,8 @@
 #include <clocale>
 #include <filesystem>
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/timex.h>
 
 #include "cli/machine/console.h"
@@ -32,6 +34,12 @@ constexpr std::int64_t kOldestEtcdMinor = 4;  // the first with learners
 
 std::int64_t etcd_minor(const std::string& version) {
     return parse_int(split(version, '.').back()).value_or(0);
+}
+
+bool is_mount_point(const fs::path& path) {
+    struct statx info{};
+    return ::statx(AT_FDCWD, path.c_str(), 0, 0, &info) == 0 &&
+           (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 class Inspection {
@@ -160,6 +168,11 @@ class Inspection {
     void check_data_dir() {
         const fs::path data = member_.data_dir, parent = data.parent_path();
         std::error_code error;
+        if (adopted_.empty() && is_mount_point(data))
+            return obstacle(
+                "{0} is a mount point, but pgherd keeps files next to the data directory; use --data-dir "
+                "{0}/pgherd/data",
+                data.string());
         if (adopted_.empty() && postgres::exists(data) && !fs::is_empty(data, error))
             obstacle("{} is not empty; move it aside, or choose another directory with --data-dir",
                      data.string());

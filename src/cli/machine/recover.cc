@@ -3,9 +3,12 @@
 #include "agent/health/judgement.h"
 #include "cli/machine/console.h"
 #include "cli/machine/startup.h"
+#include "cluster/patroni/agent_config.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
 #include "platform/roster/render.h"
+#include "platform/systemd/render_machine.h"
+#include "postgres/host/datadir.h"
 
 namespace pgherd::machine {
 namespace {
@@ -25,15 +28,31 @@ Status check_silent(const Roster& roster, const Names& lost) {
                             roster.at(ports.front().host)->name, to_string(ports.front())));
 }
 
-Status replace_etcd(Session& session, const States& states, bool force) {
+Status check_own_data() {
+    PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
+    const std::string& data = agent.postgres.data_dir;
+    if (postgres::exists(data + "/global/pg_control") && postgres::interrupted_operation(data) != "clone")
+        return {};
+    return fail("this machine has no copy of the data; run this command on one that has");
+}
+
+// The machines may not have noticed yet. If one never does, only this machine is cut off from etcd.
+Status await_confirmed_loss(Session& session) {
+    return session.wait(std::chrono::seconds(30), [&]() -> Session::Pending {
+        for (const auto& [name, state] : session.survey())
+            if (state && state->votes)
+                return {"the machines to confirm the loss",
+                        fmt::format("etcd still works on {}; check the network", name)};
+        return {};
+    });
+}
+
+Status replace_etcd(Session& session, bool force) {
+    PGHERD_CHECK(await_confirmed_loss(session));
     const Entry& self = session.identity().self;
-    const Names lost = unreachable_in(states);
+    const Names lost = unreachable_in(session.survey());
     if (lost.contains(self.name))
         return fail("pgherd is not running on this machine; run `systemctl start pgherd` first");
-    for (const auto& [name, state] : states)
-        if (state && state->votes)
-            return fail(fmt::format(
-                "etcd on {} still had its majority a moment ago; check the network, and try again", name));
     PGHERD_CHECK(check_silent(session.roster(), lost));
     say("etcd has no majority. It will be replaced by a new one on the remaining machines.");
     if (!lost.empty())
@@ -42,8 +61,9 @@ Status replace_etcd(Session& session, const States& states, bool force) {
             "remaining machines.",
             join({lost.begin(), lost.end()}, ", "));
     PGHERD_CHECK(confirm_unless(force, "Recover the cluster?", "the recovery"));
-    if (!force && unreachable_in(session.survey()) != lost)
-        return fail("a machine has come or gone meanwhile; nothing was changed");
+    if (!force && (session.update() || unreachable_in(session.survey()) != lost ||
+                   !check_silent(session.roster(), lost)))
+        return fail("etcd or a machine has come or gone meanwhile; nothing was changed");
     if (session.announce(recovered(session.roster(), self.id, lost, wall_now())).contains(self.name))
         return fail("this machine's service has stopped responding; see `journalctl -u pgherd`");
     return {};
@@ -76,9 +96,9 @@ Session::Pending pending_leader(Session& session, std::string& candidate) {
 Status recover(Session& session, bool force) {
     if (!session.roster().own_etcd)
         return fail("this cluster uses an external etcd; repair that, or start it empty");
-    if (session.identity().self.witness) return fail("run this command on a member, not on a witness");
+    PGHERD_CHECK(check_own_data());
     const bool has_majority = session.update().has_value();
-    const States states = session.survey();
+    session.survey();
     if (!session.roster().with_id(session.identity().self.id))
         return fail("this machine was removed from its cluster");
     // An interrupted recovery has its new etcd, but the agents are still waiting.
@@ -86,9 +106,13 @@ Status recover(Session& session, bool force) {
         return fail(
             "etcd has its majority, so there is nothing to recover; use `pgherd machine remove` for a lost "
             "machine");
-    if (!has_majority) PGHERD_CHECK(replace_etcd(session, states, force));
+    if (!has_majority) PGHERD_CHECK(replace_etcd(session, force));
     std::string candidate;
-    PGHERD_CHECK(session.wait(kRecoveryStep, [&] { return pending_leader(session, candidate); }));
+    if (const Status ready = session.wait(kRecoveryStep, [&] { return pending_leader(session, candidate); });
+        !ready)
+        return fail(ready.error().message +
+                    "\nRepair that member and run this command again, or give up its commits with `pgherd "
+                    "ctl failover --candidate NAME`");
     if (!candidate.empty()) {
         say("Promoting {}, which has the most data", candidate);
         std::string output;

@@ -7,13 +7,10 @@
 #include "cli/machine/setup.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
-#include "lib/json/fields.h"
-#include "lib/json/yaml.h"
 #include "platform/local/user.h"
 #include "platform/machine/home.h"
 #include "platform/machine/peers.h"
 #include "platform/roster/layout.h"
-#include "platform/roster/render.h"
 #include "platform/systemd/render_machine.h"
 #include "postgres/host/datadir.h"
 
@@ -53,8 +50,12 @@ Status check_not_needed(const Home& home) {
     EventLoop loop;
     Peers peers(loop);
     States states = complete(loop, peers.survey(roster, keep_newest(roster)));
-    states.erase(self.name);
     const Entry* entry = roster.with_id(self.id);
+    if (!entry &&
+        std::ranges::any_of(states, [](const auto& other) { return other.second && !other.second->settled; }))
+        return fail(
+            "etcd may still need this machine's vote; leave pgherd running here until it stops by itself");
+    states.erase(self.name);
     if (!entry || !entry->joined || unreachable_in(states).size() == states.size()) return {};
     return fail(
         fmt::format("this machine still belongs to cluster \"{}\"; run `pgherd machine remove {}` first",
@@ -71,17 +72,13 @@ Status reset_machine(bool force) {
     PGHERD_CHECK(confirm_unless(
         force, "Stop pgherd on this machine, and move its data and configuration aside?", "the reset"));
     PGHERD_CHECK(run_program({"systemctl", "disable", "--now", "pgherd"}));
-    // The agent's file cannot be loaded as a whole if a file that it names is missing.
-    const auto agent =
-        from_json_as<JsonObject>(parse_yaml(read_file(kMachineAgentFile).value_or(""), "").value_or(Json()));
-    const fs::path data =
-        managed_member({}, "", text_in(object_or_empty(agent, "postgresql"), "data_dir")).data_dir;
+    const fs::path data = configured_data_dir();
     if (postgres::running_postmaster(data).value_or(std::nullopt))
         return fail(fmt::format("PostgreSQL is still running in {}; stop it first", data.string()));
     const std::string target = fmt::format("reset-{}", unix_seconds(wall_now()));
     PGHERD_CHECK(
         set_aside(data.parent_path(), target, [base = data.filename().string()](const std::string& name) {
-            return name == base || name.starts_with(base + ".");
+            return name == base || name == base + "-steward" || name.starts_with(base + ".");
         }));
     PGHERD_CHECK(
         set_aside(kEtcdDir, target, [](const std::string& name) { return parse_uint(name).has_value(); }));

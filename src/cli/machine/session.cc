@@ -4,6 +4,7 @@
 
 #include "cli/ctl/verb.h"
 #include "cli/machine/console.h"
+#include "cluster/spec/care_mark.h"
 #include "lib/base/assert.h"
 #include "lib/base/random_password.h"
 #include "lib/eventloop/complete.h"
@@ -80,6 +81,16 @@ Result<ClusterView> Session::cluster() {
 Result<api::MemberStatus> Session::status_of(const Member& member) {
     PGHERD_ASSERT(remote_ != nullptr, "the member is from cluster()");
     return api::status_in(remote_->call(member, api::get("patroni", kPeerPatience)));
+}
+
+bool Session::spec_is_applied() {
+    const auto view = cluster();
+    const Member* self = view && view->config ? view->member(MemberName(identity().self.name)) : nullptr;
+    if (!self) return identity().self.witness;
+    const auto report = api::steward_report_in(remote_->call(*self, api::get("steward", kPeerPatience)));
+    return report && std::ranges::all_of(std::array{"accounts", "gateway", "pooler"}, [&](const char* duty) {
+               return report->duty(duty).mark == care_mark(view->config->document);
+           });
 }
 
 Status Session::run_ctl(const std::vector<std::string>& words, std::string& output) {

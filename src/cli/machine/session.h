@@ -30,6 +30,8 @@ class Session {
 
     Result<ClusterView> cluster();
     Result<api::MemberStatus> status_of(const Member& member);
+    // Whether this member's steward has applied the current configuration.
+    bool spec_is_applied();
     // Runs a command of `pgherd ctl`, and appends what it prints to `output`.
     static Status run_ctl(const std::vector<std::string>& words, std::string& output);
 

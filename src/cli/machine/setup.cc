@@ -12,6 +12,8 @@
 #include "cli/machine/console.h"
 #include "cli/machine/network.h"
 #include "lib/base/random_password.h"
+#include "lib/json/fields.h"
+#include "lib/json/yaml.h"
 #include "platform/local/user.h"
 #include "platform/machine/certificates.h"
 #include "platform/machine/shared_files.h"
@@ -31,6 +33,9 @@ Status read_data_dir(const std::string& text, std::string& into) {
     if (!text.starts_with('/') || text.find_first_of(" \t\r\n\"'\\%") != std::string::npos)
         return invalid("expected an absolute path without white space, quotes, backslashes or percent signs");
     into = (fs::path(text) / "").lexically_normal().parent_path();
+    for (const std::string unfit : {"/tmp", "/var/tmp", "/run", "/dev", kConfigDir, kEtcdDir, kHomeDir})
+        if ((into + "/").starts_with(unfit + "/"))
+            return invalid(fmt::format("a database is not safe in {}", unfit));
     return {};
 }
 
@@ -105,14 +110,38 @@ Result<Entry> describe_self(const SetupOptions& options, const std::string& addr
 
 Status check_resumable(const SetupOptions& options, const Entry& self) {
     PGHERD_CHECK(check_not_removed());
-    if ((options.name.empty() || options.name == self.name) &&
-        (options.address.empty() || options.address == self.address) &&
-        choose_interface(own_interfaces(), self.address))
-        return {};
-    return fail(fmt::format(
-        "this machine is already set up as {} at {}. To change its name or address, remove it from "
-        "the cluster and run `pgherd machine reset`",
-        self.name, self.address));
+    PGHERD_CHECK(check_own_address(self));
+    if (!options.name.empty() && options.name != self.name) return contradiction("--name");
+    if (!options.address.empty() &&
+        choose_interface(own_interfaces(), options.address).value_or(Interface()).address != self.address)
+        return contradiction("--address");
+    if (!options.data_dir.empty() && options.data_dir != configured_data_dir())
+        return contradiction("--data-dir");
+    for (const std::string& name : options.host_names)
+        if (std::ranges::count(self.host_names, name) == 0) return contradiction("--host-name");
+    return {};
+}
+
+Status check_own_address(const Entry& self) {
+    if (choose_interface(own_interfaces(), self.address)) return {};
+    return fail(
+        fmt::format("this machine no longer has the address {}. Restore it, or run `pgherd machine remove "
+                    "{}` on another member and join again",
+                    self.address, self.name));
+}
+
+Status contradiction(std::string_view option) {
+    return fail(
+        fmt::format("this machine was set up with a different {}. To change that, remove it from its cluster "
+                    "and run `pgherd machine reset`",
+                    option));
+}
+
+// The agent's file cannot be loaded as a whole if a file that it names is missing.
+std::string configured_data_dir() {
+    const auto agent =
+        from_json_as<JsonObject>(parse_yaml(read_file(kMachineAgentFile).value_or(""), "").value_or(Json()));
+    return managed_member({}, "", text_in(object_or_empty(agent, "postgresql"), "data_dir")).data_dir;
 }
 
 Status make_directories(const MemberSpec& member) {
@@ -121,7 +150,7 @@ Status make_directories(const MemberSpec& member) {
         {kMachineSecretsDir, 0700}, {kPasswordsDir, 0700}, {kMachineTlsDir, 0755}, {kMachineState, 0700}};
     if (const std::string parent = fs::path(member.data_dir).parent_path(); !postgres::exists(parent))
         own.emplace_back(parent, 0700);
-    // These may be mount points.
+    // An administrator may have created these.
     for (const std::string& path : {member.data_dir, std::string(kEtcdDir)})
         if (postgres::exists(path)) own.emplace_back(path, 0700);
     for (const auto& [path, mode] : own) {

@@ -62,9 +62,10 @@ void await_checks(Session& session) {
     std::string table;
     const Status passed = session.wait(std::chrono::seconds(30), [&] {
         table.clear();
-        return Pending{Session::run_ctl({"status"}, table) ? "" : "the health checks"};
+        const bool applied = session.spec_is_applied();
+        return Pending{Session::run_ctl({"status"}, table) && applied ? "" : "the health checks"};
     });
-    if (!passed) fmt::print(stderr, "Warning: `pgherd ctl status` reports a failure:\n{}", table);
+    if (!passed) fmt::print(stderr, "Warning: not all checks of `pgherd ctl status` have passed:\n{}", table);
 }
 
 }  // namespace pgherd::machine

@@ -58,7 +58,8 @@ State Keeper::state() const {
 Status Keeper::accept(const Roster& roster) {
     if (roster.version < home_.roster.version || roster == home_.roster) return {};
     const bool new_epoch = roster.version.epoch != home_.roster.version.epoch;
-    if (new_epoch && !roster.with_id(home_.identity.self.id)) {
+    const Entry& self = home_.identity.self;
+    if (!roster.with_id(self.id) && (new_epoch || roster.named(self.name) || roster.at(self.address))) {
         retire();
         return {};
     }
@@ -111,9 +112,7 @@ Async<void> Keeper::reconcile() {
     PGHERD_CO_CHECK(co_await maintain_records());
     if (epoch != home_.roster.version.epoch) co_return Status();
     // A removed machine serves etcd until the others have done without it.
-    if (!home_.roster.with_id(self.id) &&
-        (!member_at(*members, self.address) || home_.roster.at(self.address)))
-        retire();
+    if (!home_.roster.with_id(self.id) && !member_at(*members, self.address)) retire();
     state_.settled = is_settled(home_.roster, *members);
     if (removed_ || !home_.roster.own_etcd) co_return Status();
     co_return co_await etcd_.take_step(home_.roster, *members, unreachable_in(states_));
@@ -133,8 +132,8 @@ Async<void> Keeper::maintain_records() {
         mark_joined(roster, identity.self.id, unreachable_in(states_));
         if (care_) set_lifetimes(roster.ca, care_->tls);
         // One machine with a wrong clock must not replace the CA of all.
-        return clock_is_confirmed(states_, wall_now()) ? renew_ca(roster.ca, identity.cluster.scope)
-                                                       : Status();
+        return clock_is_confirmed(roster, states_, wall_now()) ? renew_ca(roster.ca, identity.cluster.scope)
+                                                               : Status();
     }));
     if (!config) co_return Status();
     const JsonObject wanted = with_membership(*config, home_.roster);

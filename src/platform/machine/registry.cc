@@ -47,6 +47,8 @@ Async<Roster> Registry::update(Roster known, Change change) {
         if (const auto record = snapshot->records.find(kRosterKey); record != snapshot->records.end()) {
             PGHERD_CO_TRY(const std::string text, unseal(record->second.value, key_));
             PGHERD_CO_TRY(stored, parse_as<Roster>(text));
+            if (stored.version.epoch < known.version.epoch)
+                co_return fail(ErrorCode::unavailable, "the etcd from before the recovery is still running");
             swap.expect = IfRevision{record->second.modified};
         }
         Roster roster = stored.version >= known.version ? stored : known;

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "cluster/store_etcd/store_etcd.h"
+#include "lib/base/oom_score.h"
+#include "lib/base/service_manager.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/run.h"
@@ -27,17 +29,19 @@ asio::awaitable<void> keep_listening(EventLoop& loop, Log& log, Keeper& keeper,
                                     .tls = tls_files_in(kInternalTlsDir),
                                     .verify_client = "optional",
                                     .max_body = kLargestRoster};
-    for (bool told = false; !server;) {
+    for (bool told = false;; co_await pause_for(std::chrono::seconds(1))) {
         auto opened = HttpServer::listen(loop, options, machine_api(loop, log, keeper));
-        if (opened)
+        report_status(opened ? "" : "FAILED: " + opened.error().message);
+        if (opened) {
             server = std::move(*opened);
-        else if (!std::exchange(told, true))
-            log.error("machine-trouble", opened.error().message + "; retrying");
-        co_await pause_for(std::chrono::seconds(1));
+            co_return;
+        }
+        if (!std::exchange(told, true)) log.error("machine-trouble", opened.error().message + "; retrying");
     }
 }
 
 Status run_service() {
+    give_up_oom_protection();
     PGHERD_TRY(const Home home, load_home());
     const ClusterKeys& cluster = home.identity.cluster;
     EventLoop loop;

@@ -61,6 +61,9 @@ Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFi
         }
         *path = Path(kSharedFilesDir) / copy->first;
     }
+    for (const auto& [name, repository] : care.backup.repositories)
+        for (const std::string& path : {repository.passphrase_file, repository.customer_key_file})
+            if (!path.empty()) in_use.at(Path(path).filename()).encrypts = true;
     std::size_t size = 0;
     for (const auto& [name, file] : files_in_use(care, in_use)) size += file.content.size();
     if (size > kEncodedFileBytes)
@@ -78,14 +81,21 @@ Status write_shared_files(const SharedFiles& files) {
     return {};
 }
 
-Status publish_files(const Home& home, const SharedFiles& files) {
-    if (files == home.roster.files) return {};
+void merge_files(SharedFiles& stored, SharedFiles wanted, WallTime read_at, WallTime now) {
+    constexpr auto kLongestApply = std::chrono::minutes(2);
+    for (auto& [name, file] : wanted) file.published = unix_seconds(now);
+    for (const auto& [name, file] : stored)
+        if (file.encrypts || file.published > unix_seconds(read_at - kLongestApply))
+            wanted.try_emplace(name, file);
+    stored = std::move(wanted);
+}
+
+Status publish_files(const Home& home, const SharedFiles& files, WallTime read_at) {
+    if (files.empty() && home.roster.files.empty()) return {};
     EventLoop loop;
     PGHERD_TRY(Registry registry, Registry::open(loop, home.store, home.identity.cluster));
     const auto replace = [&](Roster& roster) -> Status {
-        if (roster.files != home.roster.files && roster.files != files)
-            return fail("nothing was changed: the spec's files were modified concurrently; try again");
-        roster.files = files;
+        merge_files(roster.files, files, read_at, wall_now());
         return {};
     };
     PGHERD_TRY(const Roster roster, complete(loop, registry.update(home.roster, replace)));

@@ -24,7 +24,10 @@ Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFi
 
 // Makes kSharedFilesDir hold exactly these.
 Status write_shared_files(const SharedFiles& files);
-// Puts them into the roster, and hands that to the machines that are up.
-Status publish_files(const Home& home, const SharedFiles& files);
+// Adds `wanted`, which is based on the configuration as it was at `read_at`. Other files are dropped unless
+// they encrypt backups, or a concurrent `apply` may have added them.
+void merge_files(SharedFiles& stored, SharedFiles wanted, WallTime read_at, WallTime now);
+// Merges them into the roster, and hands that to the machines that are up.
+Status publish_files(const Home& home, const SharedFiles& files, WallTime read_at);
 
 }  // namespace pgherd::machine

@@ -49,6 +49,7 @@ void fields(Codec& codec, ClusterKeys& keys) {
 void fields(Codec& codec, Identity& identity) {
     codec.always("self", identity.self);
     codec.always("cluster", identity.cluster);
+    codec.field("adopted", identity.adopted);
     codec.field("adopts", identity.adopts);
     codec.field("networks", identity.networks);
 }

@@ -31,6 +31,7 @@ struct ClusterKeys {
 struct Identity {
     Entry self;
     ClusterKeys cluster;
+    bool adopted = false;               // `init` was run with --adopt
     std::string adopts;                 // the data directory of an unfinished adoption
     std::vector<std::string> networks;  // for that adoption
 };

@@ -62,7 +62,11 @@ std::vector<std::uint16_t> cluster_ports(bool postgres, bool etcd) {
 MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const std::string& data_dir) {
     MemberSpec member = machine_member_spec({}, {MemberName(self.name), self.address});
     member.bin_dir = bin_dir;
-    if (!data_dir.empty()) member.data_dir = data_dir;
+    if (!data_dir.empty() && data_dir != member.data_dir) {
+        member.data_dir = data_dir;
+        // The reserve file and the scratch instances belong on the data's volume.
+        member.steward_dir = data_dir + "-steward";
+    }
     member.machines_report = kReportFile;
     return member;
 }
@@ -118,6 +122,8 @@ supervise::Service etcd_service(const Entry& self, const std::string& config_fil
                                .override = "replace",
                                .command = join_command({"etcd", "--config-file", config_file}),
                                .before = {"machine"},
+                               // It would send the traffic between the machines to the system's HTTP proxy.
+                               .environment = {{"NO_PROXY", "*"}, {"no_proxy", "*"}},
                                .backoff_limit = 5s,
                                .kill_delay = 20s};
     if (!self.witness) service.before.emplace_back("postgresql");

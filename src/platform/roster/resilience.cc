@@ -32,6 +32,11 @@ Strength strength_of(const Roster& roster, const States& states, const std::stri
     return strength;
 }
 
+bool agrees(const State& state, WallTime now) {
+    constexpr std::int64_t kTolerance = 60;  // seconds, which include the age of the answer
+    return std::abs(state.time - unix_seconds(now)) <= kTolerance;
+}
+
 class Findings {
   public:
     void fault(std::string text, std::string hint) {
@@ -75,8 +80,9 @@ void inspect(const Entry& entry, const State* state, bool etcd_works, Findings& 
 
 api::DutyReport assess(const Roster& roster, const States& states, WallTime now) {
     const Strength strength = strength_of(roster, states);
-    const bool etcd_works = !roster.own_etcd || std::ranges::any_of(states, [](const auto& entry) {
-        return entry.second && entry.second->votes;
+    // A voter may not have noticed yet that the others are gone.
+    const bool etcd_works = !roster.own_etcd || std::ranges::any_of(states, [&](const auto& entry) {
+        return entry.second && entry.second->votes && (strength.has_majority() || !entry.second->settled);
     });
     Findings findings;
     if (!etcd_works)
@@ -85,7 +91,8 @@ api::DutyReport assess(const Roster& roster, const States& states, WallTime now)
             "Start the missing machines. If they are permanently lost, run `pgherd machine recover`.");
     for (const Entry& entry : roster.machines)
         inspect(entry, state_of(states, entry.name), etcd_works, findings);
-    if (unreachable_in(states).size() < states.size() && !clock_is_confirmed(states, now))
+    if (std::ranges::any_of(states,
+                            [&](const auto& entry) { return entry.second && !agrees(*entry.second, now); }))
         findings.fault("the machines' clocks differ by more than a minute",
                        "Synchronize them, for example with NTP.");
     if (etcd_works && (strength.members < 2 || (roster.own_etcd && !strength.has_spare_vote())))
@@ -97,11 +104,11 @@ api::DutyReport assess(const Roster& roster, const States& states, WallTime now)
         fmt::format("{} machines; the cluster can survive the loss of any one", strength.machines));
 }
 
-bool clock_is_confirmed(const States& states, WallTime now) {
-    constexpr std::int64_t kTolerance = 60;  // seconds, which include the age of the answers
+bool clock_is_confirmed(const Roster& roster, const States& states, WallTime now) {
     int balance = 0;
-    for (const auto& [name, state] : states)
-        if (state) balance += std::abs(state->time - unix_seconds(now)) <= kTolerance ? 1 : -1;
+    for (const Entry& entry : roster.machines)
+        if (const State* state = state_of(states, entry.name); entry.joined)
+            balance += state && agrees(*state, now) ? 1 : -1;
     return balance > 0;
 }
 

@@ -13,8 +13,8 @@ namespace pgherd::machine {
 // machines.
 api::DutyReport assess(const Roster& roster, const States& states, WallTime now);
 
-// Whether most of the machines that were just asked have about this time.
-bool clock_is_confirmed(const States& states, WallTime now);
+// Whether a majority of all machines has just reported about this time.
+bool clock_is_confirmed(const Roster& roster, const States& states, WallTime now);
 
 // Refuses a removal that could lose commits, or stop the cluster.
 Status check_removal(const Roster& roster, const States& states, const ClusterView& cluster,

@@ -71,6 +71,8 @@ void fields(Codec& codec, Version& version) {
 void fields(Codec& codec, SharedFile& file) {
     codec.always("source", file.source);
     codec.always("content", file.content);
+    codec.field("encrypts", file.encrypts);
+    codec.field("published", file.published);
 }
 
 void fields(Codec& codec, ClusterCa& ca) {
@@ -142,12 +144,15 @@ void remove_machine(Roster& roster, const std::string& name, const Names& unreac
 }
 
 Roster recovered(Roster roster, const std::string& founder, const Names& lost, WallTime now) {
+    constexpr std::int64_t kEpochsPerSecond = 1000;
+    const auto rank = std::ranges::find(roster.machines, founder, &Entry::id) - roster.machines.begin();
     for (const std::string& name : lost) remove_machine(roster, name, lost);
     for (Entry& entry : roster.machines) entry.seated = entry.id == founder;
     assign_seats(roster, {});
     roster.founder = founder;
-    // If two machines were recovered independently, the later one wins.
-    roster.version.epoch = std::max(roster.version.epoch + 1, unix_seconds(now));
+    // If two machines recover independently, the later one wins, and they never choose the same epoch.
+    roster.version.epoch =
+        std::max(roster.version.epoch / kEpochsPerSecond + 1, unix_seconds(now)) * kEpochsPerSecond + rank;
     return roster;
 }
 

@@ -35,8 +35,10 @@ struct Version {
 
 // A copy of a file that the cluster spec names.
 struct SharedFile {
-    std::string source;   // the path in the spec
-    std::string content;  // in base64
+    std::string source;          // the path in the spec
+    std::string content;         // in base64
+    bool encrypts = false;       // old backups may need it, so it is never dropped
+    std::int64_t published = 0;  // seconds since 1970
     bool operator==(const SharedFile&) const = default;
 };
 

@@ -53,6 +53,17 @@ TEST_F(SpecFiles, AChangedFileIsCopiedExactlyAndThePreviousCopyStays) {
     EXPECT_EQ(files_.size(), 2U);
 }
 
+TEST_F(SpecFiles, AFormerPassphraseAndTheFileOfAConcurrentChangeAreKept) {
+    write("passphrase");
+    ASSERT_TRUE(apply());
+    const WallTime now(std::chrono::hours(1));
+    files_["outdated"] = {};
+    merge_files(files_, {{"first", {}}}, now, now);
+    merge_files(files_, {{"second", {}}}, now, now + std::chrono::hours(1));
+    EXPECT_EQ(files_.size(), 3U);
+    EXPECT_FALSE(files_.contains("outdated"));
+}
+
 TEST_F(SpecFiles, AMissingFileKeepsItsCopyOrIsRefused) {
     EXPECT_FALSE(apply());
     write("one");

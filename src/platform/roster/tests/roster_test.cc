@@ -63,6 +63,7 @@ TEST(Roster, ARecoveryOutranksAllThatTheLostMachinesWroteAndSeatsItsFounder) {
     EXPECT_EQ(seats(recovered(before, "e", {"a", "b"}, {})), "cde");
     const Roster after = recovered(before, "e", {"a", "b", "d"}, {});
     EXPECT_EQ(seats(after), "e");
+    EXPECT_NE(after.version.epoch, recovered(before, "c", {"a", "b", "d"}, {}).version.epoch);
     EXPECT_GT(after.version, (Version{before.version.epoch, 1'000'000}));
     EXPECT_EQ(parse_as<Roster>(write_json(after)).value(), after);
 }
@@ -89,7 +90,7 @@ States states_of(const Roster& roster, std::string_view down = "") {
     States states;
     for (const Entry& entry : roster.machines)
         states.emplace(entry.name, down.contains(entry.name) ? Result<State>(fail("down"))
-                                                             : State{.votes = entry.seated});
+                                                             : State{.votes = entry.seated, .settled = true});
     return states;
 }
 
@@ -107,15 +108,18 @@ TEST(Resilience, SaysWhenOneMoreLossWouldStopTheCluster) {
     EXPECT_EQ(verdict("ab"), "warning, fragile");
     EXPECT_EQ(verdict("abw"), "ok");
     EXPECT_EQ(verdict("abw", "w"), "failed, fragile");
+    EXPECT_TRUE(
+        assess(roster_of("abc"), states_of(roster_of("abc"), "ab"), {}).hint.contains("machine recover"));
     EXPECT_EQ(verdict("abcd", "d"), "failed");
     EXPECT_EQ(verdict("abcd", "c"), "failed, fragile");
 }
 
 TEST(Resilience, AMachineWithAWrongClockIsOutvoted) {
     States states = states_of(roster_of("abc"));
+    EXPECT_FALSE(clock_is_confirmed(roster_of("abc"), states_of(roster_of("abc"), "ab"), {}));
     states["c"]->time = 3600;
-    EXPECT_TRUE(clock_is_confirmed(states, {}));
-    EXPECT_FALSE(clock_is_confirmed(states, WallTime(1h)));
+    EXPECT_TRUE(clock_is_confirmed(roster_of("abc"), states, {}));
+    EXPECT_FALSE(clock_is_confirmed(roster_of("abc"), states, WallTime(1h)));
     EXPECT_TRUE(assess(roster_of("abc"), states, WallTime(1h)).fails());
 }
 

@@ -1,0 +1,48 @@
+#include "cli/ctl/machine_secrets.h"
+
+#include <filesystem>
+
+#include "platform/machine/shared_files.h"
+#include "platform/systemd/render_machine.h"
+#include "postgres/host/identity.h"
+
+namespace pgherd::ctl {
+
+bool is_on_managed_machine(const Context& context) {
+    std::error_code error;
+    return context.agent && std::filesystem::equivalent(context.agent->source, kMachineAgentFile, error) &&
+           machine::is_set_up();
+}
+
+void keep_absent_passwords(Context& context, Care& wanted, const Care& live, const std::string& spec_dir) {
+    for (auto& [name, user] : wanted.users) {
+        const auto known = live.users.find(name);
+        if (user.password_file.empty() || known == live.users.end() || known->second.password.empty() ||
+            postgres::is_there(std::filesystem::path(spec_dir) / user.password_file).value_or(true))
+            continue;
+        context.terminal.complain(fmt::format(
+            "User \"{}\" keeps its password, because {} is not on this machine", name, user.password_file));
+        user.password_file.clear();
+    }
+}
+
+Result<std::function<Status()>> share_files(Context& context, Care& wanted, const Care& live,
+                                            const std::string& spec_dir) {
+    PGHERD_TRY(const machine::Home home, machine::load_home());
+    PGHERD_TRY(const machine::SharedFiles files,
+               machine::copy_files(wanted, spec_dir, machine::files_in_use(live, home.roster.files),
+                                   home.identity.cluster.roster_key));
+    // Another passphrase is not refused, because it may correct a wrong one.
+    for (const auto& [name, repository] : wanted.backup.repositories)
+        if (const auto former = live.backup.repositories.find(name);
+            former != live.backup.repositories.end() && former->second.place() == repository.place() &&
+            !former->second.passphrase_file.empty() &&
+            former->second.passphrase_file != repository.passphrase_file)
+            context.terminal.complain(
+                fmt::format("Warning: repository \"{}\" can be read only with the passphrase that it was "
+                            "created with; a new one needs a new `path`. The previous one stays in {}",
+                            name, former->second.passphrase_file));
+    return [home, files, read_at = wall_now()] { return machine::publish_files(home, files, read_at); };
+}
+
+}  // namespace pgherd::ctl
