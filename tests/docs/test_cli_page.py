@@ -10,7 +10,7 @@ from herdtest import paths
 
 pytestmark = pytest.mark.journey
 PAGE = Path(paths.ROOT, "docs", "reference", "cli.md")
-INTERNAL = ["brain", "apply-rendered", "first-data", "fetch-wal", "installed-files"]
+INTERNAL = ["brain", "machine-service", "apply-rendered", "first-data", "fetch-wal", "installed-files"]
 INTRODUCTION = f"""\
 # Command line
 

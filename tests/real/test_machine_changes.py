@@ -5,7 +5,6 @@ from herdtest import joined
 from herdtest.waiting import wait_for
 
 
-
 def slots(cluster):
     return cluster.site.psql(cluster.dsn(), "select slot_name from pg_replication_slots order by 1").split()
 

@@ -6,7 +6,6 @@ from herdtest import booted, joined
 from herdtest.waiting import wait_for
 
 
-
 def test_each_machine_is_rebooted_and_loses_power_and_then_all_do():
     with joined.cluster(3) as cluster, cluster.losing_nothing() as writer:
         for machine in cluster.machines:
@@ -68,7 +67,7 @@ def test_one_command_recovers_from_the_loss_of_the_majority():
             # Together they would be a majority of the old etcd.
             booted.on_each([db1, db3], booted.Machine.power_on)
             for machine in (db1, db3):
-                wait_for("it to stop", lambda machine=machine: machine.run("systemctl is-active pgherd", check=False).stdout == "inactive\n")
+                wait_for("its stop", lambda machine=machine: machine.run("systemctl is-active pgherd", check=False).stdout == "inactive\n")
                 machine.run("pgherd machine reset --force; test -e /var/lib/pgherd/reset-*/data/PG_VERSION")
             cluster.join(db1, db3)
         assert cluster.etcd_members() == ["db1", "db2", "db3"]
