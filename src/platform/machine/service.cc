@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/patroni/records.h"
 #include "cluster/store_etcd/store_etcd.h"
 #include "lib/base/oom_score.h"
 #include "lib/base/service_manager.h"
@@ -20,6 +21,7 @@
 namespace pgherd::machine {
 namespace {
 
+constexpr Duration kLongestHandover = std::chrono::seconds(4);  // the supervisor allows 5 s
 constexpr std::size_t kLargestRoster = std::size_t{2} * 1024 * 1024;
 
 // etcd must run even while another program has the port.
@@ -40,6 +42,16 @@ asio::awaitable<void> keep_listening(EventLoop& loop, Log& log, Keeper& keeper,
     }
 }
 
+bool has_running_leader(const Snapshot& snapshot) {
+    const auto lock = snapshot.records.find("leader");
+    if (lock == snapshot.records.end()) return false;
+    const auto record = snapshot.records.find("members/" + lock->second.value);
+    if (record == snapshot.records.end()) return false;
+    const auto leader = parse_member(MemberName(lock->second.value), record->second.value);
+    return leader &&
+           (leader->role == Role::standby_leader || (leader->takes_writes() && !leader->replay_lsn));
+}
+
 Status run_service() {
     give_up_oom_protection();
     PGHERD_TRY(const Home home, load_home());
@@ -55,7 +67,18 @@ Status run_service() {
     std::unique_ptr<HttpServer> server;
     spawn(loop, keep_listening(loop, log, keeper, server));
     keeper.start();
-    const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    PGHERD_TRY(const auto agents, open_etcd_store(loop, home.store, agents_prefix(cluster.scope)));
+    std::unique_ptr<Watch> handover;
+    Timer limit;
+    // The agent has stopped before this service, and etcd stops after it. etcd drops writes while it passes
+    // on its own leadership, so it stays until the agent's successor has been promoted.
+    const Signals signals(loop, {SIGTERM, SIGINT}, [&](int) {
+        if (!keeper.state().votes || keeper.home().roster.members().size() < 2) return loop.stop();
+        limit = loop.clock().call_at(after(kLongestHandover), [&] { loop.stop(); });
+        handover = agents->watch([&](const Result<SnapshotPtr>& snapshot) {
+            if (!snapshot || has_running_leader(**snapshot)) loop.stop();
+        });
+    });
     run_to_the_end(loop);
     // The supervisor then stops all services, and the unit ends.
     if (keeper.removed() && current_environment().contains("PEBBLE_SOCKET")) ::kill(::getppid(), SIGTERM);
