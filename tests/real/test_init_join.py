@@ -96,6 +96,9 @@ def test_init_adopts_the_database_that_is_there_and_uses_an_external_etcd():
         cluster.init(db1, options)
         db2.write("shop.yml", "name: shop")
         assert 'already has a cluster "shop"' in refusal(db2, "pgherd init shop.yml --etcd 10.0.0.1:2379")
+        # As if another command had stopped the server a moment earlier.
+        db2.write("/usr/local/bin/pg_ctlcluster", '#!/bin/sh\n/usr/bin/pg_ctlcluster "$@"\nexit 2\n')
+        db2.run("chmod +x /usr/local/bin/pg_ctlcluster")
         cluster.join(db2)
         cluster.switch_to(db2)
 

@@ -82,11 +82,13 @@ Result<PlainInstance> find_instance(const std::string& name) {
 Status stop(const PlainInstance& instance) {
     PGHERD_TRY(auto postmaster, postgres::running_postmaster(instance.data_dir));
     if (!postmaster) return {};
-    if (!instance.debian_name.empty()) {
-        PGHERD_CHECK(stop_by_debians_tool(instance));
-    } else if (::kill(*postmaster, SIGINT) != 0) {
-        return fail(fmt::format("cannot stop PostgreSQL (PID {}): {}", *postmaster, std::strerror(errno)));
-    }
+    Status asked;
+    if (!instance.debian_name.empty())
+        asked = stop_by_debians_tool(instance);
+    else if (::kill(*postmaster, SIGINT) != 0)
+        asked = fail(fmt::format("cannot stop PostgreSQL (PID {}): {}", *postmaster, std::strerror(errno)));
+    // An interrupted command may have begun the shutdown, which has now finished.
+    if (!asked && postgres::running_postmaster(instance.data_dir).value_or(postmaster)) return asked;
     // The last checkpoint may take any time.
     for (const pid_t stopping = *postmaster; postmaster == stopping;) {
         std::this_thread::sleep_for(std::chrono::milliseconds(20));
