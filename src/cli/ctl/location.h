@@ -35,7 +35,7 @@ struct Location {
 };
 
 // The first that is given of: dir, config, store, $PGHERD_DIR, $PATRONICTL_CONFIG_FILE, ~/.pgherd/default,
-// /etc/pgherd/agent.yml.
+// /etc/pgherd/agent.yml. On a machine of `init` or `join`, the last two are in the opposite order.
 // Errors: invalid (the options contradict each other, a file is wrong), not_found (no such directory or
 // file).
 Result<Location> locate(const LocationOptions& options, const Environment& environment);

@@ -43,7 +43,7 @@ using ParameterList = std::map<std::string, ParameterValues>;
 void add_values(ParameterList& list, const Member& member, const sql::Table& answer, bool merge) {
     for (std::size_t row = 0; row < answer.rows.size(); ++row) {
         const std::string name = to_lower(answer.at(row, "name"));
-        // The recorded source is that of the next value then.
+        // While a restart is pending, the recorded source describes the new value, not the running one.
         const bool pending =
             answer.at(row, "pending_restart") == "t" || member.pending_restart_reason.contains(name);
         ParameterValue found{answer.at(row, "value"),

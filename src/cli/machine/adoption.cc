@@ -32,7 +32,7 @@ Status check_adoption(const Setup& setup, Preflight& preflight) {
 Status finish_adoption(Identity identity) {
     if (identity.adopts.empty()) return {};
     PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
-    // The move is the last step.
+    // If the data directory has already been moved, an interrupted run has finished the adoption.
     if (postgres::exists(identity.adopts) || !postgres::exists(agent.postgres.data_dir + "/PG_VERSION")) {
         say("Stopping and adopting the server in {}", identity.adopts);
         PGHERD_TRY(const adopt::Plan plan,

@@ -23,7 +23,7 @@ Status confirm_unless(bool force, const std::string& question, std::string_view 
 // Prints the error, if any, and returns the exit code.
 int finish(std::string_view command, const Status& status);
 
-// Returns its output. It is an error unless it exits with 0.
+// Returns the program's output, or an error if its exit code is not 0.
 Result<std::string> run_program(std::vector<std::string> words);
 
 }  // namespace pgherd::machine

@@ -37,7 +37,7 @@ bool starts_at_boot(const adopt::PlainInstance& instance) {
                                [](const std::string& line) { return trim(line).starts_with("auto"); });
 }
 
-// Its revision is 1 until the first write.
+// etcd's revision is 1 until the first write.
 bool etcd_was_written_to() {
     EventLoop loop;
     HttpClient client(loop);

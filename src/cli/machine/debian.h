@@ -24,7 +24,7 @@ struct DebianServices {
 DebianServices find_debian_services(const std::set<std::uint16_t>& needed_ports, const std::string& adopted);
 Status disable(const DebianServices& services);
 
-// Whether it has a database or a relation that initdb did not create. If in doubt, it has.
+// True if the directory has a database or a relation that initdb did not create, or cannot be read.
 bool has_user_data(const std::string& data_dir);
 // Whether a file of `name = value` lines sets anything, either in this section or before the first one.
 bool sets_anything(const std::string& text, const std::string& section = {});

@@ -10,7 +10,7 @@
 
 namespace pgherd::machine {
 
-// `topic` begins the help of each.
+// Each option's help text is prefixed with `topic`.
 void add_etcd_options(ArgumentParser& parser, EtcdChoices& choices, const std::string& topic);
 Result<std::vector<MemberFile>> read_etcd_files(const EtcdAccess& etcd);
 

@@ -39,7 +39,7 @@ struct InitOptions : SetupOptions {
     EtcdChoices etcd;
 };
 
-// With the files where the options name them, because they are not copied yet.
+// Reads the certificates and the password from their original paths, because they are not copied yet.
 Status check_external_etcd(const EtcdStore& etcd, const EtcdChoices& choices, const std::string& scope) {
     StoreConfig config{.endpoints = etcd.endpoints,
                        .https = etcd.https,

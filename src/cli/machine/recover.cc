@@ -36,7 +36,7 @@ Status check_own_data() {
     return fail("this machine has no copy of the data; run this command on one that has");
 }
 
-// The machines may not have noticed yet. If one never does, only this machine is cut off from etcd.
+// Waits until no machine reports a working etcd. If one keeps doing so, this machine is merely cut off.
 Status await_confirmed_loss(Session& session) {
     return session.wait(std::chrono::seconds(30), [&]() -> Session::Pending {
         for (const auto& [name, state] : session.survey())

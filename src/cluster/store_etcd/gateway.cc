@@ -12,7 +12,7 @@ namespace pgherd::etcd {
 
 namespace {
 
-constexpr std::size_t kSeveral = 2;
+constexpr std::size_t kSeveral = 2;  // a hosts file may list more servers later
 constexpr Duration kProbeLimit = std::chrono::seconds(2);
 constexpr Duration kOverdue = std::chrono::milliseconds(200);
 
@@ -70,7 +70,7 @@ Gateway::Gateway(EventLoop& loop, const StoreConfig& config)
       client_(loop, HttpClientOptions::for_store(
                         config.tls, config.hosts_file.empty() ? config.endpoints.size() : kSeveral)) {}
 
-// A server that wants a login has answered, too.
+// A server that refuses the read for lack of a login also counts as working.
 void Gateway::probe(const Endpoint& endpoint, std::function<void(bool)> done) {
     auto on_answer = [done = std::move(done)](const Result<HttpClientResponse>& response) {
         const auto failure =
@@ -198,6 +198,7 @@ void Gateway::answered(CallPtr call, const Endpoint& endpoint, Result<HttpClient
     }
     if (body->contains("error") && !body->contains("result"))
         return refused(std::move(call), endpoint, *response);
+    // The completions that note_term() calls may destroy this object.
     auto deliver = scope_.bind([&] { call->done(std::move(body)); });
     note_term(*body);
     deliver();

@@ -53,7 +53,7 @@ Async<Requirements> requirements_for(Keeper& keeper, Application application) {
     co_return requirements;
 }
 
-// They are read now, because an administrator may have changed them since this machine was set up.
+// The files are read at each admission, because an administrator may have changed a password.
 Status add_credentials(Admission& admission) {
     std::vector<std::string> paths;
     for (const char* name : kMachineSecrets) paths.push_back(fmt::format("{}/{}", kMachineSecretsDir, name));

@@ -21,7 +21,7 @@ constexpr Duration kCalmPause = std::chrono::seconds(10);
 constexpr Duration kShortestPause = std::chrono::milliseconds(200);
 constexpr Duration kTroubledPause = std::chrono::seconds(2);
 
-// Short while something is under way, and longer the longer that takes.
+// While a change or a fault lasts, the pause starts short and grows up to kTroubledPause.
 Duration next_pause(Duration previous, bool calm) {
     if (calm) return kCalmPause;
     return previous == kCalmPause ? kShortestPause : std::min(previous * 9 / 8, kTroubledPause);

@@ -26,7 +26,7 @@ std::string etcd_path(const Roster& roster, std::string_view name) {
     return fmt::format("{}/{}/{}", kEtcdDir, roster.version.epoch, name);
 }
 
-// Fails if that is unknown, because the data is discarded on the strength of the answer.
+// An unreadable directory is an error: mistaking it for an empty one would discard etcd's data.
 Result<EtcdData> etcd_data(const Roster& roster) {
     PGHERD_TRY(const bool present, postgres::is_there(etcd_path(roster, "data/member/wal")));
     PGHERD_TRY(const bool configured, postgres::is_there(etcd_path(roster, "etcd.yml")));

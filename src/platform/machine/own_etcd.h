@@ -18,7 +18,7 @@ class OwnEtcd {
 
     // Has the supervisor run etcd if this machine is a member in the roster's epoch. It needs no quorum.
     Async<void> supervise(Roster roster);
-    // As of a linearizable read.
+    // Lists etcd's current members. Fails without a quorum.
     Async<EtcdMembers> members();
     Async<void> take_step(Roster roster, EtcdMembers members, Names unreachable);
     asio::awaitable<bool> votes();

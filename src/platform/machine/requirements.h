@@ -9,11 +9,11 @@
 
 namespace pgherd::machine {
 
-// Those that follow from the cluster spec, and from this machine's processor and C library.
+// The requirements that follow from the cluster spec, and from this machine's processor and C library.
 Requirements requirements_of(const Care& care);
-// Adds those of the member's running PostgreSQL.
+// Adds the version, size, locales and preloaded libraries of the member's running PostgreSQL.
 Async<void> add_server_requirements(const AgentConfig& agent, Requirements& requirements);
-// Of the installed binary: "3.4".
+// The version of the installed etcd, such as "3.4".
 Async<std::string> etcd_version();
 
 }  // namespace pgherd::machine

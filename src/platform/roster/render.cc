@@ -122,7 +122,7 @@ supervise::Service etcd_service(const Entry& self, const std::string& config_fil
                                .override = "replace",
                                .command = join_command({"etcd", "--config-file", config_file}),
                                .before = {"machine"},
-                               // It would send the traffic between the machines to the system's HTTP proxy.
+                               // Otherwise etcd sends its peer traffic to the system's HTTP proxy.
                                .environment = {{"NO_PROXY", "*"}, {"no_proxy", "*"}},
                                .backoff_limit = 5s,
                                .kill_delay = 20s};

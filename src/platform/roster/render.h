@@ -18,7 +18,7 @@ std::string https_url(const std::string& address, std::uint16_t port);
 // The ports on which the other machines must reach this one.
 std::vector<std::uint16_t> cluster_ports(bool postgres, bool etcd);
 
-// Empty directories are the default ones.
+// An empty `bin_dir` or `data_dir` selects the default.
 MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const std::string& data_dir);
 // kMachineLayer comes last, so its presence shows that all were written.
 std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSpec& member, bool witness);

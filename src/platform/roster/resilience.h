@@ -13,7 +13,7 @@ namespace pgherd::machine {
 // machines.
 api::DutyReport assess(const Roster& roster, const States& states, WallTime now);
 
-// Whether a majority of all machines has just reported about this time.
+// Whether the clocks of a majority of the joined machines are within a minute of `now`.
 bool clock_is_confirmed(const Roster& roster, const States& states, WallTime now);
 
 // Refuses a removal that could lose commits, or stop the cluster.
