@@ -7,6 +7,7 @@
 
 #include "cli/ctl/members_here.h"
 #include "cli/ctl/verb.h"
+#include "cluster/model/dispensable.h"
 #include "lib/base/command_words.h"
 #include "platform/local/user.h"
 #include "postgres/host/datadir.h"
@@ -19,25 +20,6 @@ struct ReplaceOptions {
     std::vector<std::string> member;
     bool force = false;
 };
-
-// Without another member that leads, this one may have the only copy of some commits.
-Status check_dispensable(const ClusterView& view, const std::string& name) {
-    if (view.upgrade && view.upgrade->under_way())
-        return fail(
-            "a major upgrade is in progress; wait for it to finish, or run `pgherd ctl upgrade --cancel`");
-    if (view.led_by(MemberName(name)))
-        return fail(fmt::format("{} is the leader; run `pgherd ctl switchover` first", name));
-    const Member* leader = view.leader_member();
-    if (!leader || !leader->running() ||
-        (leader->role != Role::standby_leader && (!leader->takes_writes() || leader->replay_lsn)))
-        return fail(
-            fmt::format("no other member is running as the leader, so {} may have commits that no other "
-                        "member has; see `pgherd ctl status`",
-                        name));
-    if (view.config && view.config->pause)
-        return fail("the cluster is paused; run `pgherd ctl resume` first");
-    return {};
-}
 
 Status not_here(const Location& location, const std::vector<MemberHere>& here, const std::string& name) {
     if (!location.directory.empty() && !here.empty())
@@ -58,7 +40,7 @@ class Replacement {
 
     Status run(bool force) {
         PGHERD_TRY(const Loaded loaded, context_.remote.load());
-        PGHERD_CHECK(check_dispensable(loaded.view, member_.name));
+        PGHERD_CHECK(check_dispensable(loaded.view, MemberName(member_.name)));
         if (!postgres::exists(member_.agent_file))
             return fail(
                 fmt::format("{} is missing; run `pgherd down` and `pgherd up` to re-create it, and the "
@@ -110,7 +92,7 @@ class Replacement {
     // Gives a revision of the store up to which all that it says of the member is about the former data.
     Result<Revision> move_data_aside() {
         PGHERD_TRY(const Loaded loaded, context_.remote.load());
-        PGHERD_CHECK(check_dispensable(loaded.view, member_.name));
+        PGHERD_CHECK(check_dispensable(loaded.view, MemberName(member_.name)));
         const std::string& data = member_.data_dir;
         PGHERD_TRY(const local::User owner, local::owner_of(std::filesystem::path(data).parent_path()));
         const local::ActingAs acting(owner);

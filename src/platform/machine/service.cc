@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "cluster/model/dispensable.h"
 #include "cluster/patroni/records.h"
 #include "cluster/store_etcd/store_etcd.h"
 #include "lib/base/oom_score.h"
@@ -48,8 +49,7 @@ bool has_running_leader(const Snapshot& snapshot) {
     const auto record = snapshot.records.find("members/" + lock->second.value);
     if (record == snapshot.records.end()) return false;
     const auto leader = parse_member(MemberName(lock->second.value), record->second.value);
-    return leader &&
-           (leader->role == Role::standby_leader || (leader->takes_writes() && !leader->replay_lsn));
+    return leader && serves_as_leader(*leader);
 }
 
 Status run_service() {

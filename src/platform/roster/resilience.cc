@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/dispensable.h"
 #include "lib/base/text.h"
 
 namespace pgherd::machine {
@@ -120,15 +121,8 @@ Status check_removal(const Roster& roster, const States& states, const ClusterVi
     if (leaving.seated && left.seats > 0 && !left.has_majority())
         return fail("etcd would lose its majority; first start or remove the machines that are down");
     if (leaving.witness) return {};
-    if (cluster.upgrade && cluster.upgrade->under_way()) return fail("a major upgrade is in progress");
-    if (cluster.led_by(MemberName(leaving.name)))
-        return fail("it is the leader; run `pgherd ctl switchover` first");
-    const Member* leader = cluster.leader_member();
-    if (!leader || !leader->running() ||
-        (leader->role != Role::standby_leader && (!leader->takes_writes() || leader->replay_lsn)))
-        return fail("no other member is running as the leader, so it may have the only copy of some commits");
+    PGHERD_CHECK(check_dispensable(cluster, MemberName(leaving.name)));
     const DynamicConfig config = cluster.config.value_or(DynamicConfig{});
-    if (config.pause) return fail("the cluster is paused; run `pgherd ctl resume` first");
     if (config.is_synchronous() && config.synchronous_mode_strict && left.members < 2 &&
         state_of(states, leaving.name))
         return fail(
