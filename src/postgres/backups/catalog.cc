@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "lib/base/utf8.h"
 #include "lib/json/fields.h"
 #include "postgres/backups/diagnosis.h"
 #include "postgres/backups/findings.h"
@@ -36,6 +37,13 @@ WallTime moment(std::int64_t seconds) {
 Result<Json> parse_answer(std::string_view output) {
     const std::string_view text = trim(output);
     return parse_json(text.substr(text.rfind('\n') + 1));
+}
+
+// `info` copies the bytes of a file that it cannot parse into its JSON, without escaping all of them.
+Result<Json> parse_info(std::string_view output) {
+    std::string text = to_utf8(std::string(output));
+    std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' && c != '\n'; }, ' ');
+    return parse_answer(text);
 }
 
 std::vector<JsonObject> objects_in(const JsonObject& object, std::string_view key) {
@@ -106,7 +114,7 @@ Repository read_repository(const JsonObject& stanza, const JsonObject& object) {
     Repository repository{.number = static_cast<int>(number_in(object, "key", 1)),
                           .has_stanza = code != kMissingStanza && code != kEmptyStanza};
     if (code != 0 && code != kNoBackup && repository.has_stanza)
-        repository.trouble = join(split(text_in(status, "message"), '\n'), " ");
+        repository.trouble = one_line(text_in(status, "message"));
     std::map<std::int64_t, JsonObject, std::greater<>> databases;
     for (const JsonObject& database : objects_in(stanza, "db"))
         if (number_in(database, "repo-key", 1) == repository.number)
@@ -236,7 +244,7 @@ std::string Repository::title() const {
 }
 
 Result<std::vector<Repository>> read_info(std::string_view output) {
-    PGHERD_TRY(const Json stanzas, parse_answer(output));
+    PGHERD_TRY(const Json stanzas, parse_info(output));
     if (!stanzas.is_array() || stanzas.get_array().empty() || !stanzas.get_array()[0].is_object())
         return fail("pgBackRest output contains no stanza");
     const JsonObject& stanza = stanzas.get_array()[0].get_object();
@@ -298,7 +306,7 @@ void compare_with_files(Repository& repository,
 }
 
 std::vector<std::string> files_with_page_errors(std::string_view output) {
-    const auto stanzas = parse_answer(output);
+    const auto stanzas = parse_info(output);
     if (!stanzas || !stanzas->is_array() || stanzas->get_array().empty()) return {};
     const JsonObject* stanza = stanzas->get_array()[0].if_object();
     std::vector<std::string> files;

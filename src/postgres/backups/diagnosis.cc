@@ -94,11 +94,20 @@ std::string without_http_details(std::string_view text) {
     return fmt::format("{} {}: {}", request, code, element_in(text, "Message"));
 }
 
+// pgBackRest quotes a line that it cannot parse. With a wrong passphrase, that is random bytes.
+std::string_view without_quoted_line(std::string_view text) {
+    constexpr std::string_view kAtLine = " at line ";
+    const auto at = text.find(kAtLine);
+    if (at == std::string_view::npos) return text;
+    const auto end = text.find_first_not_of("0123456789", at + kAtLine.size());
+    return end != std::string_view::npos && text[end] == ':' ? text.substr(0, end) : text;
+}
+
 }  // namespace
 
 std::string one_line(std::string_view text) {
     std::vector<std::string> lines = split(trim(text), '\n');
-    for (std::string& line : lines) line = trim(line);
+    for (std::string& line : lines) line = std::string(without_quoted_line(trim(line)));
     return join(lines, " ");
 }
 

@@ -17,7 +17,7 @@ namespace pgherd::care {
 
 // The error in the output of a failed command, on one line.
 std::optional<std::string> error_in(std::string_view output);
-// Joins the lines of a message, without their indentation.
+// Joins the lines of a message, without their indentation and without quoted lines of files.
 std::string one_line(std::string_view text);
 
 enum class Fault : std::uint8_t {

@@ -1,6 +1,7 @@
 #include "postgres/backups/catalog.h"
 
 #include "example.h"
+#include "postgres/backups/diagnosis.h"
 #include "postgres/backups/versions.h"
 
 namespace pgherd::care {
@@ -33,6 +34,19 @@ TEST(Repository, IsReadFromWhatPgBackRestPrints) {
     EXPECT_EQ(repository.archive, "15-1");
     EXPECT_EQ(repository.system_id, 7720387962936968305U);
     EXPECT_EQ(repository.segment_size, kDefaultSegmentSize);
+}
+
+TEST(Repository, WithAWrongPassphraseIsDiagnosedAndItsRandomBytesAreDropped) {
+    Repository repository = from_info(
+        R"("code":0,"message":"ok")",
+        R"("code":99,"message":"unable to load info file:\nFormatError: key/value found outside of section at line 1: )"
+        "\x81\x9aZ\x07\x1f\xf5"
+        R"(\f\nHINT: has a stanza-create been performed?")");
+    repository.name = "s3";
+    EXPECT_EQ(describe_trouble(repository, repository.trouble),
+              "repository \"s3\" cannot be decrypted (check `passphrase_file`): unable to load info file: "
+              "FormatError: key/value found outside of section at line 1 HINT: has a stanza-create been "
+              "performed?");
 }
 
 TEST(Repository, KeepsTheBackupsOfAnEarlierVersionApart) {
