@@ -67,7 +67,9 @@ def test_two_members_fail_over_with_a_witness_and_share_the_secrets_of_a_changed
         assert db1.run(secret).stdout == "first\n"
 
         db1.write("shop.yml", spec)
-        assert "Not changed" in db1.run("pgherd ctl apply shop.yml --force").stdout
+        unchanged = db1.run("pgherd ctl apply shop.yml --force")
+        assert "Not changed" in unchanged.stdout
+        assert "keeps its copy of /srv/bind" in unchanged.stderr
         db1.run("echo second >/srv/bind; pgherd ctl apply shop.yml --force")
         assert db2.run(secret).stdout == "second\n"
 

@@ -52,6 +52,20 @@ Status check_gateway_support(Context& context, const LiveConfig& live, const Jso
                     join(outdated, ", ")));
 }
 
+// Another file is not refused, because it may have the same passphrase, or correct a wrong one.
+void warn_of_changed_passphrases(Context& context, const JsonObject& live, const JsonObject& wanted) {
+    const auto before = read_care(live).value_or(Care{}).backup.repositories;
+    const auto after = read_care(wanted).value_or(Care{}).backup.repositories;
+    for (const auto& [name, repository] : after)
+        for (const auto& [former_name, former] : before)
+            if (former.place() == repository.place() && former.passphrase_file != repository.passphrase_file)
+                context.terminal.complain(fmt::format(
+                    "Warning: the passphrase of a repository in use cannot be changed. Repository \"{}\" had "
+                    "{}; "
+                    "if the passphrase is now different, also set a new `path`",
+                    name, former.passphrase_file.empty() ? "none" : "the one in " + former.passphrase_file));
+}
+
 // Members ignore a configuration that they cannot read, so it is refused before it is written.
 Status check(Context& context, const LiveConfig& live, const JsonObject& wanted) {
     const auto refused = [](const Error& why) {
@@ -62,6 +76,7 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
     if (!understood) return refused(understood.error());
     if (auto care = check_new_care(wanted, live.document); !care) return refused(care.error());
     PGHERD_CHECK(check_gateway_support(context, live, wanted));
+    warn_of_changed_passphrases(context, live.document, wanted);
     const auto postgresql = [](const JsonObject& document) {
         const Json* found = document.if_contains("postgresql");
         return found ? *found : Json();

@@ -29,19 +29,13 @@ void keep_absent_passwords(Context& context, Care& wanted, const Care& live, con
 Result<std::function<Status()>> share_files(Context& context, Care& wanted, const Care& live,
                                             const std::string& spec_dir) {
     PGHERD_TRY(const machine::Home home, machine::load_home());
+    const auto tell_kept = [&](const std::string& path) {
+        context.terminal.complain(
+            fmt::format("The cluster keeps its copy of {}, which is not on this machine", path));
+    };
     PGHERD_TRY(const machine::SharedFiles files,
                machine::copy_files(wanted, spec_dir, machine::files_in_use(live, home.roster.files),
-                                   home.identity.cluster.roster_key));
-    // Another passphrase is not refused, because it may correct a wrong one.
-    for (const auto& [name, repository] : wanted.backup.repositories)
-        if (const auto former = live.backup.repositories.find(name);
-            former != live.backup.repositories.end() && former->second.place() == repository.place() &&
-            !former->second.passphrase_file.empty() &&
-            former->second.passphrase_file != repository.passphrase_file)
-            context.terminal.complain(
-                fmt::format("Warning: repository \"{}\" can be read only with the passphrase that it was "
-                            "created with; a new one needs a new `path`. The previous one stays in {}",
-                            name, former->second.passphrase_file));
+                                   home.identity.cluster.roster_key, tell_kept));
     return [home, files, read_at = wall_now()] { return machine::publish_files(home, files, read_at); };
 }
 

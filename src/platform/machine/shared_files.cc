@@ -45,7 +45,7 @@ SharedFiles files_in_use(Care care, const SharedFiles& files) {
 }
 
 Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFiles in_use,
-                               const std::string& roster_key) {
+                               const std::string& roster_key, const OnKept& on_kept) {
     for (std::string* path : paths_in(care)) {
         if (Path(*path).parent_path() == kSharedFilesDir && in_use.contains(Path(*path).filename())) continue;
         auto copy = std::ranges::find(in_use, *path, [](const auto& entry) { return entry.second.source; });
@@ -58,6 +58,8 @@ Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFi
             copy = in_use.try_emplace(name, *path, base64_encode(*content)).first;
         } else if (copy == in_use.end() || content.error().code != ErrorCode::not_found) {
             return invalid(content.error().message);
+        } else if (on_kept) {
+            on_kept(*path);
         }
         *path = Path(kSharedFilesDir) / copy->first;
     }

@@ -5,6 +5,7 @@
 // configuration, which all members make together.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -14,13 +15,15 @@
 namespace pgherd::machine {
 
 using SharedFiles = std::map<std::string, SharedFile>;
+using OnKept = std::function<void(const std::string& path)>;
 
 // Those of `files` that `care` names.
 SharedFiles files_in_use(Care care, const SharedFiles& files);
 // Reads the files that `care` names, relative to `spec_dir`, and makes it name their copies. A file that is
-// not on this machine keeps its copy among `in_use`. Returns `in_use` with the new copies.
+// not on this machine keeps its copy among `in_use`, and is passed to `on_kept`. Returns `in_use` with the
+// new copies.
 Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFiles in_use,
-                               const std::string& roster_key);
+                               const std::string& roster_key, const OnKept& on_kept = {});
 
 // Makes kSharedFilesDir hold exactly these.
 Status write_shared_files(const SharedFiles& files);

@@ -398,6 +398,19 @@ TEST_F(Verbs, EditConfigSwapsTheRecordAndShowsWhatChanges) {
     EXPECT_TRUE(printed("Not changed"));
 }
 
+TEST_F(Verbs, EditConfigWarnsOfAnotherPassphraseForTheSameRepository) {
+    const auto warns = [&](const std::string& repository) {
+        terminal.complaints.clear();
+        EXPECT_EQ(run({"edit-config", "-s", "pgherd.backup.repositories.main=" + repository, "--force"}), 0)
+            << terminal.complaints;
+        return terminal.complaints.contains("passphrase");
+    };
+    EXPECT_FALSE(warns("{path: /one}"));
+    EXPECT_TRUE(warns("{path: /one, passphrase_file: /a}"));
+    EXPECT_TRUE(warns("{path: /one, passphrase_file: /b}"));
+    EXPECT_FALSE(warns("{path: /two, passphrase_file: /c}"));
+}
+
 TEST_F(Verbs, EditConfigRefusesWhatMembersWouldNotUnderstand) {
     EXPECT_EQ(run({"edit-config", "-s", "ttl=[1, 2]", "--force"}), 2);
     EXPECT_EQ(record("config"), R"({"ttl":30,"loop_wait":10})");
