@@ -53,6 +53,11 @@ def test_two_members_fail_over_with_a_witness_and_share_the_secrets_of_a_changed
         witness.run("pgherd ctl status; test ! -e /var/lib/pgherd/data; test ! -e /etc/pgherd/secrets/superuser-password")
         assert "no copy of the data" in witness.run("pgherd machine recover --force", check=False).stderr
 
+        witness.run("cp /usr/bin/etcd /usr/bin/etcd.new; mv /usr/bin/etcd.new /usr/bin/etcd")
+        wait_for("the warning", lambda: cluster.check() == ("WARNING", "restart pending on db3: a new binary is installed"), every=1)
+        witness.run("systemctl restart pgherd")
+        wait_for("the warning to clear", lambda: cluster.check()[0] == "OK", every=1)
+
         db1.cut_power()
         writer.wait_for_a_write()
         spec = json.dumps(joined.SPEC | {"users": {"shop": {}, "clerk": {"password_file": "/srv/bind"}},

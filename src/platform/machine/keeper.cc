@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/files.h"
@@ -12,6 +13,7 @@
 #include "platform/machine/certificates.h"
 #include "platform/machine/shared_files.h"
 #include "platform/roster/resilience.h"
+#include "postgres/host/replaced_binary.h"
 
 namespace pgherd::machine {
 namespace {
@@ -25,6 +27,11 @@ constexpr Duration kTroubledPause = std::chrono::seconds(2);
 Duration next_pause(Duration previous, bool calm) {
     if (calm) return kCalmPause;
     return previous == kCalmPause ? kShortestPause : std::min(previous * 9 / 8, kTroubledPause);
+}
+
+bool has_outdated_process() {
+    const pid_t supervisor = ::getppid();
+    return postgres::is_outdated(supervisor) || !postgres::outdated_children_of(supervisor).empty();
 }
 
 }  // namespace
@@ -95,6 +102,8 @@ asio::awaitable<void> Keeper::keep() {
         if (trouble != state_.trouble || votes != state_.votes) survey_due_.notify();
         state_.trouble = trouble;
         state_.votes = votes;
+        // On a member, the steward checks the binaries.
+        state_.outdated = home_.identity.self.witness && has_outdated_process();
         const Entry* self = home_.roster.with_id(home_.identity.self.id);
         pause = next_pause(pause, trouble.empty() && state_.settled && self && self->seated == votes);
         const Duration until_renewal = renewal ? Duration(*renewal - wall_now()) : pause;

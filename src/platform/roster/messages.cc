@@ -94,6 +94,7 @@ void fields(Codec& codec, State& state) {
     codec.field("votes", state.votes);
     codec.field("trouble", state.trouble);
     codec.field("settled", state.settled);
+    codec.field("outdated", state.outdated);
     codec.always("time", state.time);
 }
 

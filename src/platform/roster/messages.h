@@ -81,6 +81,7 @@ struct State {
     bool votes = false;     // its etcd is a voter, and has just served a linearizable read
     std::string trouble;    // why its latest pass failed
     bool settled = false;   // etcd's voters are those of the roster
+    bool outdated = false;  // it is a witness, and one of its processes runs a replaced binary
     std::int64_t time = 0;  // seconds since 1970
 };
 // By name. An unreachable machine has an error.

@@ -101,6 +101,10 @@ api::DutyReport assess(const Roster& roster, const States& states, WallTime now)
                          strength.members < 2
                              ? "Add a member with `pgherd join`."
                              : "etcd needs a third machine: add a member or a witness with `pgherd join`.");
+    for (const Entry& entry : roster.machines)
+        if (const State* state = state_of(states, entry.name); state && state->outdated)
+            findings.warning(fmt::format("restart pending on {}: a new binary is installed", entry.name),
+                             fmt::format("Run `systemctl restart pgherd` on {}.", entry.name));
     return findings.report(
         fmt::format("{} machines; the cluster can survive the loss of any one", strength.machines));
 }

@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
+#include "lib/base/text.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::postgres {
 namespace {
@@ -28,6 +31,24 @@ bool runs_replaced_binary(pid_t pid, const std::string& program) {
     if (error || loaded == program || std::filesystem::equivalent(loaded, program, error)) return false;
     if (program.starts_with('/') && is_binary(program)) return true;
     return loaded.ends_with(kDeleted) && is_binary(loaded.substr(0, loaded.size() - kDeleted.size()));
+}
+
+bool is_outdated(pid_t pid) {
+    const std::vector<std::string> command = command_of(pid);
+    return !command.empty() && runs_replaced_binary(pid, command.front());
+}
+
+std::vector<pid_t> outdated_children_of(pid_t pid) {
+    std::vector<pid_t> children = children_of(pid);
+    std::erase_if(children, [](pid_t child) { return !is_outdated(child); });
+    return children;
+}
+
+std::vector<std::string> command_of(pid_t pid) {
+    std::vector<std::string> words =
+        split(read_file(fmt::format("/proc/{}/cmdline", pid)).value_or(""), '\0');
+    if (!words.empty()) words.pop_back();
+    return words;
 }
 
 }  // namespace pgherd::postgres

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include <sys/types.h>
 
@@ -14,5 +15,11 @@ namespace pgherd::postgres {
 // the place from which its binary was loaded counts instead. False if nothing is installed there, or if the
 // process is gone or cannot be inspected.
 bool runs_replaced_binary(pid_t pid, const std::string& program);
+// The same, for the program in its own command line.
+bool is_outdated(pid_t pid);
+std::vector<pid_t> outdated_children_of(pid_t pid);
+
+// Empty if the process is gone.
+std::vector<std::string> command_of(pid_t pid);
 
 }  // namespace pgherd::postgres

@@ -7,36 +7,14 @@
 #include <unistd.h>
 
 #include "lib/base/environment.h"
-#include "lib/base/files.h"
-#include "lib/base/text.h"
 #include "postgres/host/replaced_binary.h"
+#include "postgres/host/server_processes.h"
 
 namespace pgherd::steward {
 namespace {
 
 constexpr Duration kLookAtBinaries = std::chrono::seconds(30);
 constexpr Duration kLookForRestart = std::chrono::seconds(10);
-
-std::vector<pid_t> children_of(pid_t pid) {
-    std::vector<pid_t> children;
-    for (const std::string& word :
-         split(read_file(fmt::format("/proc/{0}/task/{0}/children", pid)).value_or(""), ' '))
-        if (const auto child = parse_int(word)) children.push_back(static_cast<pid_t>(*child));
-    return children;
-}
-
-// Empty if the process is gone.
-std::vector<std::string> command_of(pid_t pid) {
-    std::vector<std::string> words =
-        split(read_file(fmt::format("/proc/{}/cmdline", pid)).value_or(""), '\0');
-    if (!words.empty()) words.pop_back();
-    return words;
-}
-
-bool is_outdated(pid_t pid) {
-    const std::vector<std::string> command = command_of(pid);
-    return !command.empty() && postgres::runs_replaced_binary(pid, command.front());
-}
 
 // A wrapper script passes on the arguments, but executes another program.
 bool is_started_by(std::span<const std::string> running, std::span<const std::string> command) {
@@ -67,23 +45,22 @@ Async<Report> BinariesDuty::attend(News& /*news*/) {
 
 Async<care::BinaryFacts> BinariesDuty::gather() {
     const pid_t parent = ::getppid();
-    std::vector<pid_t> outdated = children_of(parent);
-    std::erase_if(outdated, [](pid_t pid) { return !is_outdated(pid); });
-    const bool parent_outdated = is_outdated(parent);
+    const std::vector<pid_t> outdated = postgres::outdated_children_of(parent);
+    const bool parent_outdated = postgres::is_outdated(parent);
     if (outdated.empty() && !parent_outdated) co_return care::BinaryFacts{};
 
     care::BinaryFacts facts{.under_systemd = current_environment().contains("INVOCATION_ID"),
                             .service_prefix = tools_.settings.service_prefix,
                             .supervisor_socket = tools_.settings.supervisor_socket};
     PGHERD_CO_TRY(const auto commands, co_await services_.commands());
-    const std::vector<std::string> own = command_of(::getpid());
+    const std::vector<std::string> own = postgres::command_of(::getpid());
     for (const auto& [service, command] : commands)
         if (is_started_by(own, command)) facts.supervisor_outdated = parent_outdated;
     for (const pid_t pid : outdated) {
-        const std::vector<std::string> running = command_of(pid);
+        const std::vector<std::string> running = postgres::command_of(pid);
         for (const auto& [service, command] : commands)
             if (is_started_by(running, command))
-                facts.services.push_back({service, !children_of(pid).empty()});
+                facts.services.push_back({service, !postgres::children_of(pid).empty()});
     }
     std::ranges::sort(facts.services, {}, &care::OutdatedService::name);
     co_return facts;

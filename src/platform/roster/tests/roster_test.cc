@@ -114,6 +114,15 @@ TEST(Resilience, SaysWhenOneMoreLossWouldStopTheCluster) {
     EXPECT_EQ(verdict("abcd", "c"), "failed, fragile");
 }
 
+TEST(Resilience, WarnsOfAWitnessThatRunsAReplacedBinary) {
+    const Roster roster = roster_of("abw");
+    States states = states_of(roster);
+    states["w"]->outdated = true;
+    const api::DutyReport report = assess(roster, states, {});
+    EXPECT_TRUE(report.warning);
+    EXPECT_EQ(report.hint, "Run `systemctl restart pgherd` on w.");
+}
+
 TEST(Resilience, AMachineWithAWrongClockIsOutvoted) {
     States states = states_of(roster_of("abc"));
     EXPECT_FALSE(clock_is_confirmed(roster_of("abc"), states_of(roster_of("abc"), "ab"), {}));
