@@ -246,3 +246,13 @@ groups:
     for: 10m
     labels: {severity: warning}
     annotations: {summary: "The steward of {{ $labels.name }} keeps failing its {{ $labels.duty }} duty."}
+  - alert: PgherdBinariesReplaced
+    expr: pgherd_check_result{check="binaries"} == 1
+    for: 1d
+    labels: {severity: warning}
+    annotations: {summary: "A service of {{ $labels.name }} has been running a replaced binary for a day."}
+  - alert: PgherdMachinesNeedAttention
+    expr: min by (namespace, scope) (pgherd_check_result{check="machines"}) == 1
+    for: 1d
+    labels: {severity: warning}
+    annotations: {summary: "{{ $labels.scope }} has too few machines, an unfinished join, or a witness that needs a restart."}

@@ -140,6 +140,14 @@ PgherdCertificateEnds:
 PgherdStewardSilent:
   fires: {pgherd_steward_silent_seconds: 0+60x180}
   quiet: {pgherd_steward_silent_seconds: 15x180}
+PgherdBinariesReplaced:
+  days: true
+  fires: {'pgherd_check_result{check="binaries"}': 1x180}
+  quiet: {'pgherd_check_result{check="binaries"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
+PgherdMachinesNeedAttention:
+  days: true
+  fires: {'pgherd_check_result{check="machines"}': 1x180}
+  quiet: {'pgherd_check_result{check="machines"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
 PgherdDutyFails:
   fires: {'pgherd_steward_duty_failures{duty="accounts"}': 3x180}
   quiet: {'pgherd_steward_duty_failures{duty="accounts"}': '0x180'}
