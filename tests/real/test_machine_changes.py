@@ -51,6 +51,7 @@ def test_two_members_fail_over_with_a_witness_and_share_the_secrets_of_a_changed
         cluster.join(witness, options="--witness")
         wait_for("the warning to clear", lambda: cluster.check()[0] == "OK")
         witness.run("pgherd ctl status; test ! -e /var/lib/pgherd/data; test ! -e /etc/pgherd/secrets/superuser-password")
+        assert witness.run("pgherd ctl logs db3 -s machine").stdout.startswith("db3 machine | ")
         assert "no copy of the data" in witness.run("pgherd machine recover --force", check=False).stderr
 
         witness.run("cp /usr/bin/etcd /usr/bin/etcd.new; mv /usr/bin/etcd.new /usr/bin/etcd")

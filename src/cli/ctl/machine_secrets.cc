@@ -3,16 +3,9 @@
 #include <filesystem>
 
 #include "platform/machine/shared_files.h"
-#include "platform/systemd/render_machine.h"
 #include "postgres/host/identity.h"
 
 namespace pgherd::ctl {
-
-bool is_on_managed_machine(const Context& context) {
-    std::error_code error;
-    return context.agent && std::filesystem::equivalent(context.agent->source, kMachineAgentFile, error) &&
-           machine::is_set_up();
-}
 
 void keep_absent_passwords(Context& context, Care& wanted, const Care& live, const std::string& spec_dir) {
     for (auto& [name, user] : wanted.users) {

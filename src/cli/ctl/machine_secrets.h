@@ -10,7 +10,6 @@
 
 namespace pgherd::ctl {
 
-bool is_on_managed_machine(const Context& context);
 // A user whose password file is not here keeps the password that it has.
 void keep_absent_passwords(Context& context, Care& wanted, const Care& live, const std::string& spec_dir);
 // Makes `wanted` name copies of its files. Returns the step that sends these to all machines.

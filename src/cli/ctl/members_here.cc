@@ -1,9 +1,13 @@
 #include "cli/ctl/members_here.h"
 
+#include <filesystem>
+
 #include <fmt/format.h>
 
 #include "lib/json/fields.h"
 #include "platform/local/directory.h"
+#include "platform/machine/home.h"
+#include "platform/systemd/render_machine.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -20,7 +24,8 @@ MemberHere member_of(const AgentConfig& agent) {
             .data_dir = agent.postgres.data_dir,
             .postgres_log = postgres_log_in(agent.log.dir, agent.name.text()),
             .supervisor_socket = text_in(steward, "supervisor_socket"),
-            .service_prefix = text_in(steward, "service_prefix")};
+            .service_prefix = text_in(steward, "service_prefix"),
+            .managed = is_of_managed_machine(agent)};
 }
 
 }  // namespace
@@ -41,6 +46,16 @@ std::vector<MemberHere> members_here(const Location& location) {
                            .service_prefix = member.name + "-",
                            .service_logs = directory.logs()});
     return members;
+}
+
+bool is_of_managed_machine(const AgentConfig& agent) {
+    std::error_code error;
+    return std::filesystem::equivalent(agent.source, kMachineAgentFile, error) && machine::is_set_up();
+}
+
+bool is_on_witness(const Location& location) {
+    return location.agent && !location.agent->document.contains("steward") &&
+           is_of_managed_machine(*location.agent);
 }
 
 }  // namespace pgherd::ctl

@@ -18,10 +18,15 @@ struct MemberHere {
     std::string supervisor_socket;
     std::string service_prefix;
     std::string service_logs;  // the directory in which the supervisor keeps SERVICE.log
+    bool managed = false;      // its machine was set up by `init` or `join`
 
     std::string agent_service() const { return service_prefix.empty() ? "postgresql" : name; }
 };
 
 std::vector<MemberHere> members_here(const Location& location);
+
+// Whether this is the agent's file that `init` or `join` has written.
+bool is_of_managed_machine(const AgentConfig& agent);
+bool is_on_witness(const Location& location);
 
 }  // namespace pgherd::ctl

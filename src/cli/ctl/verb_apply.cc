@@ -5,6 +5,7 @@
 
 #include "cli/ctl/config_change.h"
 #include "cli/ctl/machine_secrets.h"
+#include "cli/ctl/members_here.h"
 #include "cli/ctl/named_file.h"
 #include "cluster/model/server_version.h"
 #include "cluster/spec/cluster_document.h"
@@ -80,7 +81,7 @@ Status apply(Context& context, const ApplyOptions& options) {
     PGHERD_CHECK(compare_versions(context, document, live.view));
     const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
     const Care before = read_care(live.document).value_or(Care{});
-    const bool managed = is_on_managed_machine(context);
+    const bool managed = context.agent && is_of_managed_machine(*context.agent);
     if (managed) keep_absent_passwords(context, document.care, before, folders.document);
     PGHERD_CHECK(settle_passwords(document.care.users, before.users, folders));
     keep_backups(document, before);

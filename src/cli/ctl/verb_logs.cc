@@ -12,12 +12,14 @@
 #include "cli/ctl/verb.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
+#include "platform/systemd/render_machine.h"
 
 namespace pgherd::ctl {
 namespace {
 
 constexpr Duration kLookForLines = std::chrono::milliseconds(200);
-constexpr std::array<std::string_view, 5> kLoggers{"agent", "postgres", "steward", "gateway", "pooler"};
+constexpr std::array<std::string_view, 7> kLoggers{"agent",  "postgres", "steward", "gateway",
+                                                   "pooler", "etcd",     "machine"};
 
 struct LogsOptions {
     std::vector<std::string> members;
@@ -128,6 +130,10 @@ class Logs {
                                                : file(fmt::format("{}/{}.log", member.service_logs, service));
         };
         const std::string& name = member.name;
+        if (member.managed)
+            for (const char* service : {"etcd", "machine"})
+                add({name, service, supervisor_reader(loop_, kMachineSocket, service), true});
+        if (is_on_witness(location_)) return;
         const bool shared = member.postgres_log.empty();
         if (!shared) add({name, "postgres", file(member.postgres_log)});
         const bool collected = !collected_log(member.data_dir).empty();
@@ -227,8 +233,8 @@ Status show_logs(Location& location, Terminal& terminal, const LogsOptions& opti
         const std::vector<std::string> named = split(join(options.services, ","), ',');
         for (const std::string& name : named)
             if (!services.contains(name))
-                return invalid(fmt::format(
-                    "--service: \"{}\" is not one of agent, postgres, steward, gateway, pooler", name));
+                return invalid(fmt::format("--service: \"{}\" is not one of {}", name,
+                                           join({kLoggers.begin(), kLoggers.end()}, ", ")));
         services = {named.begin(), named.end()};
     }
     Logs logs(location, terminal, std::move(services), *last);
@@ -243,7 +249,7 @@ void add_logs(CommandLine& line) {
     VerbLine verb = line.member_verb(
         "logs", "Show the members' logs in chronological order (default: all members)", options->members);
     verb.texts("-s,--service", options->services,
-               "Only agent, postgres, steward, gateway or pooler; may be repeated", "NAME");
+               "Only agent, postgres, steward, gateway, pooler, etcd or machine; may be repeated", "NAME");
     verb.text("-n,--lines", options->lines, "Number of lines to show, or all (default: 40)", "N");
     verb.flag("-f,--follow", options->follow, "Keep showing new lines until Ctrl-C");
     verb.examples(
