@@ -61,6 +61,8 @@ def test_two_members_fail_over_with_a_witness_and_share_the_secrets_of_a_changed
 
         db1.cut_power()
         writer.wait_for_a_write()
+        assert "no passwords" not in witness.run("! pgherd ctl status 2>&1").stdout
+        assert "no passwords" in witness.run("! pgherd ctl pause 2>&1").stdout
         spec = json.dumps(joined.SPEC | {"users": {"shop": {}, "clerk": {"password_file": "/srv/bind"}},
                                          "ldap": {"bind_password_file": "/srv/bind"}})
         db2.write("shop.yml", spec)

@@ -25,6 +25,7 @@ const std::map<std::string, std::string> kShells{{"bash", "bash"}, {"fish", "fis
 constexpr const char* kFooter =
     R"(--dir, -c or --store locate the cluster, before or after the command. By default ctl tries $PGHERD_DIR,
 $PATRONICTL_CONFIG_FILE, the default directory of `pgherd up`, and /etc/pgherd/agent.yml.
+After `pgherd init` or `pgherd join`, that file comes before the directory of `up`.
 
 Examples:
   pgherd ctl list                                    the cluster of `pgherd up`

@@ -1,6 +1,7 @@
 #include "cli/ctl/ctl.h"
 
 #include "cli/ctl/completion.h"
+#include "cli/ctl/members_here.h"
 #include "cli/ctl/verb.h"
 #include "platform/roster/layout.h"
 
@@ -13,7 +14,9 @@ Status run(const CommandLine& line, Terminal& terminal) {
     PGHERD_TRY(auto location, locate(line.location(), current_environment()));
     Status done = run_verb(line, location, terminal);
     if (done || location.store.hosts_file != machine::kEtcdHostsFile) return done;
-    if (location.agent && !location.agent->document.contains("steward"))
+    const std::string& verb = line.parser().chosen()->name();
+    if (is_on_witness(location) && done.error().code != ErrorCode::invalid && verb != "list" &&
+        verb != "status")
         done.error().message += "\nHint: a witness has no passwords, so most commands work only on a member.";
     if (done.error().code == ErrorCode::unavailable || done.error().code == ErrorCode::timeout)
         done.error().message +=
