@@ -29,6 +29,7 @@ def test_join_names_each_obstacle_and_can_be_killed_at_each_step():
         assert 'locale "de_DE.UTF-8"' in refusal(db1, "pgherd init german.yml")
         cluster.init(db1)
         assert cluster.site.psql(cluster.dsn(), "select current_user") == "shop"
+        assert "etcd" in cluster.run("pgherd supervisor services")
         assert "different --adopt" in db1.run("pgherd init --adopt 15/main", check=False).stderr
         assert cluster.check() == ("WARNING", "the cluster cannot survive the loss of a machine")
         revoked = cluster.token()

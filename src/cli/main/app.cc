@@ -28,6 +28,7 @@
 #include "platform/local/local.h"
 #include "platform/machine/service.h"
 #include "platform/operator_loop/operator_main.h"
+#include "platform/systemd/render_machine.h"
 #include "steward/backup/origin.h"
 #include "steward/backup/wal_fetch.h"
 #include "steward/exporter/exporter.h"
@@ -85,7 +86,7 @@ int pebble(std::string program, std::vector<std::string> words) {
     std::vector<char*> argv{program.data()};
     for (std::string& word : words) argv.push_back(word.data());
     argv.push_back(nullptr);
-    return pebble_cli::pebble_cli_main(static_cast<int>(words.size() + 1), argv.data());
+    return pebble_cli::pebble_cli_main(static_cast<int>(words.size() + 1), argv.data(), kMachineSocket);
 }
 
 constexpr std::array kCommands{

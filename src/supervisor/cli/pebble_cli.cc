@@ -5,6 +5,8 @@
 #include <exception>
 #include <string>
 
+#include <unistd.h>
+
 #include "lib/version/version.h"
 #include "supervisor/cli/command.h"
 
@@ -16,9 +18,12 @@ std::string environment(const char* name, std::string otherwise) {
     return value && *value ? std::string(value) : std::move(otherwise);
 }
 
-std::string socket_path() {
-    const std::string directory = environment("PEBBLE", "/var/lib/pebble/default");
-    return environment("PEBBLE_SOCKET", directory + "/.pebble.socket");
+std::string socket_path(const std::string& fallback) {
+    const std::string directory = environment("PEBBLE", "");
+    const std::string usual = (directory.empty() ? "/var/lib/pebble/default" : directory) + "/.pebble.socket";
+    const auto is_there = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+    const bool falls_back = directory.empty() && !is_there(usual) && is_there(fallback);
+    return environment("PEBBLE_SOCKET", falls_back ? fallback : usual);
 }
 
 // Checks how many words were given. The API checks the words themselves.
@@ -59,10 +64,10 @@ Result<int> run(Context& context, const std::vector<std::string>& words) {
 
 }  // namespace
 
-int pebble_cli_main(int argc, char** argv) {
+int pebble_cli_main(int argc, char** argv, const std::string& fallback_socket) {
     try {
         EventLoop loop;
-        pebble::Client client(loop, {.socket = socket_path()});
+        pebble::Client client(loop, {.socket = socket_path(fallback_socket)});
         Context context(client, argv[0], "v" + std::string(program_version()));
         auto code = run(context, std::vector<std::string>(argv + 1, argv + argc));
         if (const Status printed = context.output_status(); code && !printed)
