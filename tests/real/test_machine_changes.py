@@ -35,6 +35,7 @@ def test_the_first_machine_is_replaced_and_the_cluster_grows_to_five_and_back():
         wait_for("their slots to be dropped", lambda: slots(cluster) == ["db1", "db5"])
         db2.reboot()
         assert db2.run("systemctl is-active pgherd", check=False).stdout == "inactive\n"
+        wait_for("the reason", lambda: "was removed from its cluster" in db2.run("systemctl status pgherd", check=False).stdout)
 
         # No etcd server is left of those that db4 and db5 were started with.
         cluster.switch_to(db1)

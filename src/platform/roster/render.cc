@@ -19,6 +19,16 @@ constexpr auto kEtcdHeartbeat = 50ms;
 constexpr auto kEtcdElection = 300ms;
 constexpr int kEtcdEntriesInMemory = 10'000;
 
+constexpr std::string_view kDropIn = R"([Unit]
+RequiresMountsFor={data_dir}
+
+[Service]
+# A machine that was removed from its cluster stays stopped, and `systemctl status` ends with the reason.
+ExecCondition=test ! -e {removed}
+ExecStopPost=sh -c 'test ! -e {removed} || \
+    echo "This machine was removed from its cluster. To use it again, run: pgherd machine reset"'
+)";
+
 supervise::Layer machine_layer(bool witness) {
     supervise::Service service{.summary = "etcd's membership, certificates and shared secrets",
                                .startup = "enabled",
@@ -74,10 +84,8 @@ MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const s
 std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSpec& member, bool witness) {
     std::vector<MemberFile> files =
         witness ? std::vector{witness_file(cluster, member)} : machine_files(cluster, member);
-    files.push_back(
-        {kUnitDropIn, fmt::format("[Unit]\n# A machine that was removed from its cluster stays stopped.\n"
-                                  "ConditionPathExists=!{}\nRequiresMountsFor={}\n",
-                                  kRemovedFile, member.data_dir)});
+    files.push_back({kUnitDropIn, fmt::format(kDropIn, fmt::arg("data_dir", member.data_dir),
+                                              fmt::arg("removed", kRemovedFile))});
     files.push_back({kMachineLayer, supervise::layer_yaml(machine_layer(witness))});
     return files;
 }
