@@ -221,11 +221,10 @@ class Site:
         on_each(machines, Machine.power_on)
         return machines
 
-    def start_etcd(self) -> Etcd:
-        """On the client, until the site closes."""
+    def make_etcd(self) -> Etcd:
+        """On the client. Once started, it runs until the site closes."""
         etcd = Etcd(self.client, str(self.folder / "etcd"))
         self._cleanup.callback(etcd.stop)
-        etcd.start()
         return etcd
 
     def start_writer(self, dsn: str, **options: str) -> Writer:

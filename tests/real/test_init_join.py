@@ -89,7 +89,7 @@ def test_init_adopts_the_database_that_is_there_and_uses_an_external_etcd():
         options = "--adopt 15/main --etcd 10.0.0.1:2379"
         assert "--adopt 15/main" in refusal(db1, "pgherd init")
         assert "10.0.0.1:2379" in refusal(db1, f"pgherd init {options}")
-        cluster.site.start_etcd()
+        cluster.site.make_etcd().start()
         db1.write("shop.yml", str(joined.SPEC))
         db1.run(f"pgherd init shop.yml {options} --check; test ! -e /etc/pgherd")
 

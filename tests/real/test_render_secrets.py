@@ -1,36 +1,19 @@
 """`pgherd render --for systemd` with an etcd that wants TLS and a login: the secrets work, and only their owner reads them."""
 import pathlib
 import shutil
-import subprocess
 import tempfile
 
 import pytest
 
 from herdtest import processes
 from herdtest.etcd import Etcd
+from herdtest.guarded_etcd import ETCD_PASSWORD, start_guarded
 from herdtest.local import pgherd
 from herdtest.machines import Machine
 from herdtest.net import Net
 from herdtest.waiting import wait_for
 
-ETCD_PASSWORD, SHOP_PASSWORD = "of-etcd", "of-shop"
-
-
-def start_guarded(etcd, folder):
-    """One certificate is the CA, the server's and the client's. etcd's gateway refuses clients with a common name."""
-    certificate, key = folder / "etcd.crt", folder / "etcd.key"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
-                    "-subj", "/O=test", "-addext", f"subjectAltName=IP:{etcd.host.address}", "-keyout", key, "-out", certificate],
-                   check=True, capture_output=True)
-    url = f"https://{etcd.host.address}:2479"
-    etcd.flags = ["--listen-client-urls", f"http://{etcd.endpoint},{url}", "--client-cert-auth", f"--cert-file={certificate}",
-                  f"--key-file={key}", f"--trusted-ca-file={certificate}"]
-    etcd.start()
-    etcd.ctl("user", "add", f"root:{ETCD_PASSWORD}")
-    etcd.ctl("auth", "enable")
-    (folder / "etcd-password").write_text(ETCD_PASSWORD + "\n")
-    return ["--etcd", url, "--etcd-cacert", "etcd.crt", "--etcd-cert", "etcd.crt", "--etcd-key", "etcd.key", "--etcd-user", "root",
-            "--etcd-password-file", "etcd-password"]
+SHOP_PASSWORD = "of-shop"
 
 
 @pytest.fixture(scope="module")

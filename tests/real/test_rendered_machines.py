@@ -30,7 +30,7 @@ def settled_leader(site):
 
 def test_a_reboot_of_the_leader_loses_no_commit():
     with booted.site() as site:
-        site.start_etcd()
+        site.make_etcd().start()
         machines = site.boot("db1", "db2", "db3")
         booted.on_each(machines, lambda machine: machine.run(PREPARE))
         first = machines[0]
