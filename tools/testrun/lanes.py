@@ -29,6 +29,7 @@ SLOW_FILES = ("real/test_machine_faults.py", "real/test_machine_changes.py", "re
               "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
 # Groups of tools/apt-packages.txt.
 COMPILERS = ("build", "libraries")
+SANITIZERS = (*COMPILERS, "sanitizers")
 CLUSTERS = (*COMPILERS, "run", "test", "package")
 EVERYTHING = (*CLUSTERS, "image", "registry", "monitoring")
 
@@ -175,19 +176,19 @@ LANES: Mapping[str, Lane] = {
                  _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks")]),
     "lint": Lane([_build("lint", "release", "pgherd_link_tests"), _compute("lint", "clang-tidy", "tools/check", "clang-tidy", needs=BUILD)],
                  (*COMPILERS, "lint")),
-    "fuzz": Lane([_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)]),
+    "fuzz": Lane([_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)], SANITIZERS),
 
     "soak": Lane(_soaks(), EVERYTHING),
     "install": Lane(_fresh_debian(), (*CLUSTERS, "image", "lintian")),
     "newest": Lane(_each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"), EVERYTHING),
-    "asan": Lane(_unit("asan", "asan"), CLUSTERS),
+    "asan": Lane(_unit("asan", "asan"), (*CLUSTERS, *SANITIZERS)),
     "sweep": Lane([_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
                    _sweep("sweep", 20000, "--lossy-disks"), _histories("orders of hooks", 10000, "platform_charm_test"),
                    _histories("the operator's histories", 1000, "platform_operator_test"),
                    _histories("the steward's histories", 20000, "steward_sim_test", "sim")]),
     "strict": Lane([_build("strict", "release", "pgherd_header_checks"),
                     _compute("strict", "clang-tidy", "tools/check", "clang-tidy", "--all", needs=BUILD)], (*COMPILERS, "lint")),
-    "hunt": Lane([_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)]),
+    "hunt": Lane([_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)], SANITIZERS),
 }
 # `real` includes the lane `journeys`, and `kube` the lane `pods`.
 SIZES: Mapping[str, Sequence[str]] = {
