@@ -13,7 +13,7 @@ from herdtest.local import pgherd
 from herdtest.paths import PGHERD
 from herdtest.waiting import wait_for
 
-NEW = 16  # This build has neither LZ4 nor LDAP.
+NEW = programs.WITHOUT_LZ4_AND_LDAP
 
 
 @pytest.fixture(scope="module")
