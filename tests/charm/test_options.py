@@ -84,7 +84,9 @@ def test_an_option_that_needs_a_restart_costs_one_switchover(charm):
     former, before = charm.primary(), timeline()
     configure(charm, {"memory_shared_buffers": 2048})
     charm.until("the restarts", lambda: all(settings(charm, unit).get("shared_buffers") == "2048" for unit in charm.containers) and charm.is_active(), 120)
-    assert charm.primary() != former and timeline() == before + 1
+    # Juju's statuses change only when hooks run, so they may still be those from before the switchover.
+    charm.until("the new statuses", lambda: charm.juju.status(former) == ("active", "Standby") and charm.is_active())
+    assert timeline() == before + 1
 
 
 def test_every_option_reaches_all_servers(charm):
