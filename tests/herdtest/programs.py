@@ -41,7 +41,7 @@ CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
 DEBIAN = {"oldest": "bookworm", "newest": "forky"}
 # Upgrades begin with this release of Debian's. Its security updates make tables that the releases of CONDA_POSTGRES do not know.
 UPGRADABLE = "15.18"
-WITHOUT_LZ4_AND_LDAP = 16
+WITHOUT_LZ4_AND_LDAP = 16  # conda-forge's build of this major version supports neither
 
 ENDS = ("oldest", "newest")
 POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES]))

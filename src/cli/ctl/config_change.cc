@@ -52,7 +52,7 @@ Status check_gateway_support(Context& context, const LiveConfig& live, const Jso
                     join(outdated, ", ")));
 }
 
-// Another file is not refused, because it may have the same passphrase, or correct a wrong one.
+// A different passphrase file is accepted, because it may hold the same passphrase or correct a wrong one.
 void warn_of_changed_passphrases(Context& context, const JsonObject& live, const JsonObject& wanted) {
     const auto before = read_care(live).value_or(Care{}).backup.repositories;
     const auto after = read_care(wanted).value_or(Care{}).backup.repositories;

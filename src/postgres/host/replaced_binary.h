@@ -15,7 +15,7 @@ namespace pgherd::postgres {
 // the place from which its binary was loaded counts instead. False if nothing is installed there, or if the
 // process is gone or cannot be inspected.
 bool runs_replaced_binary(pid_t pid, const std::string& program);
-// The same, for the program in its own command line.
+// Whether the process runs a replaced binary of the program that its command line names.
 bool is_outdated(pid_t pid);
 std::vector<pid_t> outdated_children_of(pid_t pid);
 
