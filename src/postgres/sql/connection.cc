@@ -46,9 +46,13 @@ SqlState sqlstate_in(std::string_view message) {
 // them only. A name that cannot be looked up is left out if other hosts are there.
 Async<void> name_addresses(ConnectionParameters& parameters, Instant deadline) {
     if (!parameters["hostaddr"].empty()) co_return Status{};
-    std::vector<std::string> hosts, addresses;
+    std::vector<std::string> hosts, addresses, ports;
+    const std::vector<std::string> named = split(parameters["host"], ',');
+    const std::vector<std::string> named_ports = split(parameters["port"], ',');
+    const bool own_ports = named_ports.size() == named.size();
     Status failure;
-    for (const std::string& host : split(parameters["host"], ',')) {
+    for (std::size_t at = 0; at < named.size(); ++at) {
+        const std::string& host = named[at];
         std::vector<std::string> found;
         if (!host.empty() && host[0] != '/' && host[0] != '@') {
             const auto answer = co_await resolve(host, 0, deadline);
@@ -62,10 +66,12 @@ Async<void> name_addresses(ConnectionParameters& parameters, Instant deadline) {
         }
         hosts.insert(hosts.end(), found.size(), host);
         addresses.insert(addresses.end(), found.begin(), found.end());
+        if (own_ports) ports.insert(ports.end(), found.size(), named_ports[at]);
     }
     if (hosts.empty()) co_return failure;
     parameters["host"] = join(hosts, ",");
     parameters["hostaddr"] = join(addresses, ",");
+    if (own_ports) parameters["port"] = join(ports, ",");
     co_return Status{};
 }
 

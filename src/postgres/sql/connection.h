@@ -93,6 +93,7 @@ class Connection {
     Result<std::string> encrypt_password(const std::string& user, const std::string& password);
 
   private:
+    friend class CopyRelay;
     friend class Wire;
     explicit Connection(PGconn* connection) : connection_(connection) {}
     Async<void> connect(Instant deadline);

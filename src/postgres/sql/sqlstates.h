@@ -12,6 +12,7 @@ inline constexpr SqlState kInsufficientPrivilege{"42501"};
 inline constexpr SqlState kTooManyConnections{"53300"};
 inline constexpr SqlState kObjectNotInPrerequisiteState{"55000"};
 inline constexpr SqlState kObjectInUse{"55006"};
+inline constexpr SqlState kLockNotAvailable{"55P03"};
 inline constexpr SqlState kQueryCanceled{"57014"};
 inline constexpr SqlState kCannotConnectNow{"57P03"};
 inline constexpr SqlState kUndefinedFile{"58P01"};
