@@ -69,6 +69,8 @@ class Commands {
     virtual void claim_timeline(Answer answer) = 0;
     // Something for the steward beside this agent to do.
     virtual void order(JsonObject order, Answer answer) = 0;
+    // The answer has the secret of that order as its text. The agent then forgets it.
+    virtual void take_order_secret(const std::string& id, Answer answer) = 0;
     // A candidate has asked for this member's state, and relies on the answer for a while.
     virtual void asked_by_candidate(Then answer) = 0;
     // Calls `answer` when the state of a standby is from after this call.

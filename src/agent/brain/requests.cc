@@ -14,6 +14,7 @@
 #include "cluster/spec/former_users.h"
 #include "lib/base/assert.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "lib/json/json.h"
 
 namespace pgherd::agent {
@@ -376,8 +377,21 @@ void Requests::order(JsonObject order, Answer answer) {
     if (state_.steward.report.duties.empty() || !on_order)
         return answer({503, "no steward has reported to this agent, so the request cannot be carried out",
                        Reason::no_steward});
+    // Everybody may read the events.
+    if (const Json* secret = order.if_contains(api::kOrderSecret)) {
+        constexpr std::size_t kMostSecrets = 16;
+        if (order_secrets_.size() == kMostSecrets) order_secrets_.erase(order_secrets_.begin());
+        order_secrets_[text_in(order, "id")] = to_text(*secret);
+        order.erase(api::kOrderSecret);
+    }
     on_order(std::move(order));
     answer({202, "request forwarded to the steward"});
+}
+
+void Requests::take_order_secret(const std::string& id, Answer answer) {
+    auto entry = order_secrets_.extract(id);
+    answer(entry ? CommandAnswer{200, std::move(entry.mapped())}
+                 : CommandAnswer{404, "no order with this ID has a secret"});
 }
 
 // The last look at PostgreSQL may be from before the last commits that it has confirmed.

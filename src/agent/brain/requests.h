@@ -72,6 +72,7 @@ class Requests : public Commands {
     Status take_gateway_report(api::GatewayReport report, std::string host) override;
     void claim_timeline(Answer answer) override;
     void order(JsonObject order, Answer answer) override;
+    void take_order_secret(const std::string& id, Answer answer) override;
     void asked_by_candidate(Then answer) override;
     void look_anew(Then answer) override;
 
@@ -108,7 +109,8 @@ class Requests : public Commands {
     ha::Asked asked_;
     std::optional<Restart> restart_;  // that was asked for
     std::optional<Restored> restored_;
-    std::map<MemberName, Instant> poolers_that_hold_;  // and since when
+    std::map<MemberName, Instant> poolers_that_hold_;   // and since when
+    std::map<std::string, std::string> order_secrets_;  // by id, until the steward takes them
     bool steward_has_left_ = false;
     bool led_ = false;  // no other member has led since this one did
     std::optional<MemberName> failsafe_leader_;

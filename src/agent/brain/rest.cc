@@ -112,6 +112,7 @@ constexpr std::array kWrites{
     WriteEndpoint{"PUT", "/steward", put_steward},
     WriteEndpoint{"DELETE", "/steward", delete_steward},
     WriteEndpoint{"POST", "/steward", post_steward},
+    WriteEndpoint{"POST", "/steward/secret", post_steward_secret},
     WriteEndpoint{"PUT", "/gateway", put_gateway, Caller::member},
     WriteEndpoint{"POST", "/timeline", post_timeline},
     WriteEndpoint{"POST", "/upgrade", post_upgrade},

@@ -8,6 +8,7 @@
 #include "agent/health/risky_steps.h"
 #include "cluster/patroni/peer.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "lib/json/section.h"
 
 namespace pgherd::agent {
@@ -274,6 +275,12 @@ void delete_steward(WriteCall call) {
 void post_steward(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
         call.commands.order(std::move(body), as_answer(std::move(reply)));
+    });
+}
+
+void post_steward_secret(WriteCall call) {
+    with_body(call, false, [&](const JsonObject& body, Reply reply) {
+        call.commands.take_order_secret(text_in(body, "id"), as_answer(std::move(reply)));
     });
 }
 

@@ -36,6 +36,7 @@ void post_failsafe(WriteCall call);
 void put_steward(WriteCall call);
 void delete_steward(WriteCall call);
 void post_steward(WriteCall call);
+void post_steward_secret(WriteCall call);
 void post_timeline(WriteCall call);
 
 // The checked input of two endpoints. An error is the answer to the caller.

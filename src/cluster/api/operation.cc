@@ -20,6 +20,9 @@ constexpr auto kKinds = std::to_array<KindRow>({
     {OperationKind::rolling_restart, "rolling-restart"},
     {OperationKind::rolling_update, "rolling-update"},
     {OperationKind::major_upgrade, "major-upgrade"},
+    {OperationKind::import, "import", kImportDuty},
+    {OperationKind::import_check, "import-check", kImportDuty},
+    {OperationKind::cutover, "cutover", kImportDuty},
 });
 
 struct Exclusion {
@@ -34,6 +37,9 @@ constexpr auto kExclusions = std::to_array<Exclusion>({
     // A switchover or a restart of the primary would end the restore.
     {OperationKind::restore, OperationKind::rolling_restart, Conflict::waits},
     {OperationKind::restore, OperationKind::rolling_update, Conflict::waits},
+    // A change of the primary would end the cut-over, and the application would have paused for nothing.
+    {OperationKind::cutover, OperationKind::rolling_restart, Conflict::waits},
+    {OperationKind::cutover, OperationKind::rolling_update, Conflict::waits},
     // The members are stopped on purpose, and must not be taken for broken ones.
     {OperationKind::major_upgrade, OperationKind::rolling_restart, Conflict::waits},
     {OperationKind::major_upgrade, OperationKind::rolling_update, Conflict::waits},
@@ -90,6 +96,8 @@ void fields(Codec& codec, Operation& operation) {
     codec.word("do", operation.kind, parse_operation_kind, OperationKind::unknown);
     codec.field("began", operation.began);
     codec.field("backup", operation.backup);
+    codec.field("ready", operation.ready);
+    codec.field("findings", operation.findings);
 }
 
 void fields(Codec& codec, Order& order) {
@@ -101,6 +109,9 @@ void fields(Codec& codec, Order& order) {
     codec.field("to", order.to);
     codec.field("remove_absent_users", order.remove_absent_users);
     codec.field("claim", order.claim);
+    codec.field("import", order.import);
+    codec.field(kOrderSecret, order.secret);
+    codec.field("forget", order.forget);
     if (!codec.reads()) return;
     order.cancels = verb == kCancel;
     order.kind = parse_operation_kind(verb).value_or(OperationKind::unknown);

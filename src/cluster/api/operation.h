@@ -8,7 +8,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "cluster/api/import.h"
 #include "lib/json/codec.h"
 
 namespace pgherd::api {
@@ -21,6 +23,9 @@ enum class OperationKind : std::uint8_t {
     rolling_restart,  // for changed parameters or a minor version
     rolling_update,   // of pods
     major_upgrade,
+    import,
+    import_check,
+    cutover,  // of the import
 };
 std::string_view to_string(OperationKind kind);
 // The steward's duty that takes orders of this kind. Empty if it is not started by an order.
@@ -47,9 +52,14 @@ struct Operation {
     std::string backup;      // the label of the backup that it has made
     std::string member;      // that runs it; empty = the whole cluster
     bool automatic = false;  // nobody has ordered it, so it can be neither followed nor cancelled
+    bool ready = false;      // an import that only waits for its cut-over
+    std::vector<ImportFinding> findings = {};
 
     bool open() const { return state == OperationState::waiting || state == OperationState::running; }
 };
+
+// An agent leaves this key of an order out of its events, and gives its value only to its steward.
+inline constexpr std::string_view kOrderSecret = "secret";
 
 // The body of POST /steward. A steward carries out each id once, so an order may be repeated.
 struct Order {
@@ -61,6 +71,9 @@ struct Order {
     std::string to;                    // the recovery target of a restore
     bool remove_absent_users = false;  // a restore need not keep the users of the cluster spec
     std::string claim;                 // the name of a repository that a backup may start anew or take over
+    std::optional<ImportOptions> import = {};
+    std::optional<ImportSource> secret = {};
+    bool forget = false;  // a cancelled import gives up cleaning its source
     bool operator==(const Order&) const = default;
 
     static Order of(OperationKind kind, std::string id);

@@ -1,6 +1,8 @@
 #include "cluster/api/operation_client.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -22,10 +24,17 @@ struct Watch {
     std::function<Status()> repeat = [] { return Status{}; };
     Duration patience;
     OperationState until = OperationState::done;
+    bool past_ready = false;
 };
+
+void show_new_findings(Caller& caller, const Operation& operation, std::vector<ImportFinding>& shown) {
+    for (const ImportFinding& finding : operation.findings)
+        if (std::ranges::count(shown, finding) == 0) caller.show(shown.emplace_back(finding).lines());
+}
 
 Result<Operation> watch_operation(Caller& caller, const Watch& watch) {
     std::string shown;
+    std::vector<ImportFinding> findings;
     Duration unseen{};
     bool cancelled = false;
     for (Duration waited = kBetweenLooks;; waited += kBetweenLooks) {
@@ -40,8 +49,9 @@ Result<Operation> watch_operation(Caller& caller, const Watch& watch) {
             return fail(ErrorCode::timeout,
                         fmt::format("lost track of the operation, which may still be running: {}",
                                     seen.error().message));
+        if (seen) show_new_findings(caller, *seen, findings);
         if (seen && seen->state == OperationState::failed) return fail(seen->text);
-        if (seen && seen->state >= watch.until) return seen;
+        if (seen && (seen->state >= watch.until || (seen->ready && !watch.past_ready))) return seen;
         if (seen && !seen->text.empty() && std::exchange(shown, seen->text) != seen->text) caller.show(shown);
         if (waited % kBetweenRepeats == Duration{}) PGHERD_CHECK(watch.repeat());
     }
@@ -54,14 +64,17 @@ class StewardWatch {
     StewardWatch(Caller& caller, std::string member, Order order, bool to_send)
         : caller_(caller), member_(std::move(member)), order_(std::move(order)), to_send_(to_send) {}
 
-    Result<Operation> run(OperationState until) {
+    Result<Operation> run(OperationState until, bool past_ready) {
+        // The agent of an earlier release would publish the secret in its events.
+        if (order_.secret) PGHERD_CHECK(ask_import_duty(caller_, member_));
         if (to_send_) PGHERD_CHECK(deliver());
         return watch_operation(
             caller_, {.look = [this] { return look(); },
                       .cancel = [this] { cancel(); },
                       .repeat = [this] { return to_send_ && steward_answers_ ? deliver() : Status{}; },
                       .patience = kStewardPatience,
-                      .until = until});
+                      .until = until,
+                      .past_ready = past_ready});
     }
 
   private:
@@ -82,6 +95,8 @@ class StewardWatch {
         steward_answers_ = report.has_value();
         if (!report) return std::unexpected(report.error());
         auto operation = find_operation(*report, member_, order_.id);
+        // The check of an import's source does not outlive its steward.
+        if (!operation && order_.secret) to_send_ = true;
         if (!operation) return fail(fmt::format("{} does not list it", member_));
         to_send_ = order_.cancels;
         return std::move(*operation);
@@ -112,6 +127,22 @@ Result<StewardReport> ask_steward(Caller& caller, const std::string& member) {
         fmt::format("{}: {}", member, report ? report->duty(kSilentSteward).text : report.error().message));
 }
 
+Result<DutyReport> ask_import_duty(Caller& caller, const std::string& member) {
+    for (Duration waited{};; waited += kBetweenLooks) {
+        const auto report = ask_steward(caller, member);
+        if (report && report->duty(kImportDuty).import) return report->duty(kImportDuty);
+        if (waited < kStewardPatience) {
+            caller.wait(kBetweenLooks);
+            continue;
+        }
+        if (!report) return std::unexpected(report.error());
+        return fail(ErrorCode::unavailable,
+                    member + (report->duty(kImportDuty).name.empty()
+                                  ? " cannot import; upgrade pgherd on all members first"
+                                  : " is not running as the primary"));
+    }
+}
+
 std::optional<Operation> find_operation(const StewardReport& report, const std::string& member,
                                         const std::string& id) {
     for (Operation& operation : report.operations(member))
@@ -121,12 +152,17 @@ std::optional<Operation> find_operation(const StewardReport& report, const std::
 
 Result<Operation> run_order(Caller& caller, const std::string& member, const Order& order,
                             OperationState until) {
-    return StewardWatch(caller, member, order, true).run(until);
+    return StewardWatch(caller, member, order, true).run(until, order.cancels);
 }
 
 Result<Operation> follow_order(Caller& caller, const Operation& operation) {
     return StewardWatch(caller, operation.member, Order::of(operation.kind, operation.id), false)
-        .run(OperationState::done);
+        .run(OperationState::done, true);
+}
+
+Result<Operation> follow_until_ready(Caller& caller, const Operation& import) {
+    return StewardWatch(caller, import.member, Order::of(import.kind, import.id), false)
+        .run(OperationState::done, false);
 }
 
 Result<Operation> follow_upgrade(Caller& caller, const std::function<std::optional<Operation>()>& look,

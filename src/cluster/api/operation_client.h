@@ -27,6 +27,9 @@ class Caller {
 
 // Error: unavailable, if no steward reports there.
 Result<StewardReport> ask_steward(Caller& caller, const std::string& member);
+// Waits until the steward has read the record of the import, as a new one must. Its `import` is then set,
+// with an empty id if there has never been one.
+Result<DutyReport> ask_import_duty(Caller& caller, const std::string& member);
 std::optional<Operation> find_operation(const StewardReport& report, const std::string& member,
                                         const std::string& id);
 
@@ -34,11 +37,14 @@ std::optional<Operation> find_operation(const StewardReport& report, const std::
 // and the operation's text. With any other code, the operation may still be running.
 
 // A steward that is restarting misses an order, so the order is repeated until the steward lists it.
-// `until`: `running` returns as soon as the operation has begun.
+// `until`: `running` returns as soon as the operation has begun. An import is also returned once it is
+// ready for its cut-over.
 Result<Operation> run_order(Caller& caller, const std::string& member, const Order& order,
                             OperationState until = OperationState::done);
 // Follows an operation that a steward runs already.
 Result<Operation> follow_order(Caller& caller, const Operation& operation);
+// The same for an import, but only until it is ready for its cut-over.
+Result<Operation> follow_until_ready(Caller& caller, const Operation& import);
 
 // `look` returns nothing while it does not see the attempt. `cancel` asks the agents to give it up,
 // and is called only after an interrupt.

@@ -76,6 +76,10 @@ Request post_order(const Order& order) {
     return {"POST", "steward", write_json(order)};
 }
 
+Request take_order_secret(const std::string& id) {
+    return {"POST", "steward/secret", to_text(JsonObject{{"id", id}})};
+}
+
 Request begin_upgrade(std::int64_t to, bool check_only, const std::string& bin_dir) {
     JsonObject body{{"to", to}, {"check", check_only}};
     if (!bin_dir.empty()) body["bin_dir"] = bin_dir;

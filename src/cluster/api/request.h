@@ -67,6 +67,8 @@ inline Request get(std::string path, Duration timeout = Request{}.timeout) {
 Request restart_if_pending();
 Request switchover(const std::string& leader, const std::string& candidate);
 Request post_order(const Order& order);
+// Gives the secret of the order with this id, once.
+Request take_order_secret(const std::string& id);
 Request begin_upgrade(std::int64_t to, bool check_only = false, const std::string& bin_dir = {});
 Request cancel_upgrade();
 

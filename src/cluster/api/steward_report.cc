@@ -38,6 +38,7 @@ void detail_fields(Codec& codec, DutyReport& duty) {
     codec.field("script", duty.script);
     codec.field("prepared_statements", duty.prepared_statements);
     codec.field("login", duty.login);
+    codec.field("import", duty.import);
 }
 
 }  // namespace

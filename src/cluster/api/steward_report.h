@@ -96,6 +96,8 @@ struct DutyReport {
     std::optional<bool> prepared_statements;
     // pooler_login
     std::string login;  // the role that has the current password
+    // import
+    std::optional<ImportStatus> import;
 
     bool fails() const { return state == DutyState::failing; }
 };

@@ -151,6 +151,7 @@ class NotedCommands : public Commands, public UpgradeCommands {
     }
     void claim_timeline(Answer answer) override { note("claim a timeline", answer); }
     void order(JsonObject order, Answer answer) override { note("order " + to_text(order), answer); }
+    void take_order_secret(const std::string& id, Answer answer) override { note("secret " + id, answer); }
     void look_anew(Then answer) override { answer(); }
     void asked_by_candidate(Then answer) override {
         calls.push_back("asked by a candidate");

@@ -58,6 +58,16 @@ TEST(OperationClient, RepeatsAnOrderUntilTheStewardListsIt) {
     EXPECT_EQ(steward.orders_sent, 3);
 }
 
+TEST(OperationClient, SendsNoSecretToAMemberThatCannotImport) {
+    SlowSteward steward;
+    Order order = Order::of(OperationKind::import, "i1");
+    order.secret = {"host=old", "password"};
+    EXPECT_FALSE(run_order(steward, "a", order));
+    EXPECT_EQ(steward.orders_sent, 0);
+    steward.duty = {.name = "import", .import = ImportStatus{}};
+    EXPECT_TRUE(run_order(steward, "a", order));
+}
+
 TEST(OperationClient, CancelsTheOperationAtAnInterrupt) {
     SlowSteward steward;
     steward.interrupt_at = 1s;
