@@ -7,7 +7,7 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   servers     Azurite, OpenSSH, OpenLDAP and a registry for images
   kube        Kubernetes, Helm, CoreDNS, containerd, runc and the CNI plugins; if the image's base is built, it is unpacked for the nodes
   pypi        Patroni, the libraries of the charm's partners, and the drivers for Python
-  newest      the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that tests of upgrades use
+  newest      the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that tests of upgrades and imports use
   postgres    every major version of PostgreSQL, and the newest of the other programs
   images      the workload image for each of them, and some more; pgherd must be built
   drivers     the drivers for Java, Go and Node.js
@@ -64,7 +64,7 @@ GROUPS = {
     "machines": [booted_root.root],
     "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE),
-               functools.partial(programs.postgres_bin, programs.WITHOUT_LZ4_AND_LDAP)],
+               functools.partial(programs.postgres_bin, programs.WITHOUT_LZ4_AND_LDAP), programs.oldest_source_bin],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]
                 + [functools.partial(programs.helpers, "newest")],
     "images": [*workload_images.BUILDS, *other_images.BUILDS],

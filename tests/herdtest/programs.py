@@ -41,6 +41,7 @@ CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
 DEBIAN = {"oldest": "bookworm", "newest": "forky"}
 # Upgrades begin with this release of Debian's. Its security updates make tables that the releases of CONDA_POSTGRES do not know.
 UPGRADABLE = "15.18"
+OLDEST_SOURCE = "12.3"  # of an import
 WITHOUT_LZ4_AND_LDAP = 16  # conda-forge's build of this major version supports neither
 
 ENDS = ("oldest", "newest")
@@ -93,6 +94,10 @@ def postgres_bin(wanted):
     if major == installed("postgres"):
         return place
     return _of_debian("postgres/oldest", DEBIAN["oldest"], {f"postgresql{part}-{major}": f"{place}/*" for part in ("", "-client")}) + place
+
+
+def oldest_source_bin():
+    return os.path.join(conda.environment("postgres/12", f"postgresql={OLDEST_SOURCE}", public=True), "bin")
 
 
 def _of_debian(kind, release, paths):

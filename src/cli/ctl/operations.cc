@@ -18,6 +18,19 @@ Result<api::Reply> Waiter::call(const std::string& member, const api::Request& r
     return context_.remote.call(*found, request);
 }
 
+// The reason `no_steward` makes the sender of an order wait and repeat it.
+Result<api::Reply> LeaderWaiter::call(const std::string& /*member*/, const api::Request& request) {
+    const auto absent = [](std::string why) {
+        return api::Reply{503, std::move(why), api::Reason::no_steward};
+    };
+    const auto loaded = context_.remote.load();
+    if (!loaded) return absent(loaded.error().message);
+    const Member* leader = loaded->view.leader_member();
+    if (!leader) return absent("the cluster currently has no leader");
+    auto reply = context_.remote.call(*leader, request);
+    return reply ? std::move(*reply) : absent(reply.error().message);
+}
+
 std::map<std::string, api::StewardReport> ask_stewards(Context& context, const ClusterView& view) {
     Waiter waiter(context, view);
     std::map<std::string, api::StewardReport> reports;

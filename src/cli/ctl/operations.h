@@ -27,6 +27,22 @@ class Waiter final : public api::Caller {
     ClusterView view_;
 };
 
+// The same for an import, which moves with the primary: it calls the current leader, whatever member is
+// named.
+inline constexpr const char* kTheLeader = "the leader";
+class LeaderWaiter final : public api::Caller {
+  public:
+    explicit LeaderWaiter(Context& context) : context_(context) {}
+
+    Result<api::Reply> call(const std::string& member, const api::Request& request) override;
+    void wait(Duration duration) override { context_.remote.sleep(duration); }
+    void show(const std::string& text) override { context_.say("{}", text); }
+    int interrupts() const override { return context_.remote.interrupts(); }
+
+  private:
+    Context& context_;
+};
+
 // By member. Those whose steward does not answer are left out.
 std::map<std::string, api::StewardReport> ask_stewards(Context& context, const ClusterView& view);
 // The oldest first.

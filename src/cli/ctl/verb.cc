@@ -132,13 +132,14 @@ Result<std::optional<WallTime>> parse_scheduled(const std::string& text) {
 }
 
 void add_verbs(CommandLine& line) {
-    for (auto add : {add_list,           add_topology,        add_status,      add_why,        add_history,
-                     add_logs,           add_switchover,      add_failover,    add_restart,    add_upgrade,
-                     add_reload,         add_reinit,          add_replace,     add_pause,      add_resume,
-                     add_show_config,    add_parameters,      add_edit_config, add_apply,      add_backup,
-                     add_backups,        add_verify,          add_restore,     add_operations, add_cancel,
-                     add_psql,           add_query,           add_dsn,         add_report,     add_adopt,
-                     add_demote_cluster, add_promote_cluster, add_flush,       add_remove,     add_version})
+    for (auto add : {add_list,        add_topology,       add_status,          add_why,     add_history,
+                     add_logs,        add_switchover,     add_failover,        add_restart, add_upgrade,
+                     add_reload,      add_reinit,         add_replace,         add_pause,   add_resume,
+                     add_show_config, add_parameters,     add_edit_config,     add_apply,   add_backup,
+                     add_backups,     add_verify,         add_restore,         add_import,  add_operations,
+                     add_cancel,      add_psql,           add_query,           add_dsn,     add_report,
+                     add_adopt,       add_demote_cluster, add_promote_cluster, add_flush,   add_remove,
+                     add_version})
         add(line);
 }
 

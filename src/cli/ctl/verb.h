@@ -90,6 +90,7 @@ void add_backup(CommandLine& line);
 void add_backups(CommandLine& line);
 void add_verify(CommandLine& line);
 void add_restore(CommandLine& line);
+void add_import(CommandLine& line);
 void add_operations(CommandLine& line);
 void add_cancel(CommandLine& line);
 void add_upgrade(CommandLine& line);

@@ -1,5 +1,6 @@
 // operations, cancel.
 #include <algorithm>
+#include <memory>
 
 #include "cli/ctl/operations.h"
 
@@ -16,12 +17,18 @@ Result<api::Operation> ordered_operation(Context& context, const ClusterView& vi
     return *found;
 }
 
+std::unique_ptr<api::Caller> caller_for(Context& context, const ClusterView& view,
+                                        const api::Operation& operation) {
+    if (api::duty_of(operation.kind) == api::kImportDuty) return std::make_unique<LeaderWaiter>(context);
+    return std::make_unique<Waiter>(context, view);
+}
+
 Status follow(Context& context, const ClusterView& view, const std::string& id) {
     PGHERD_TRY(const api::Operation operation, ordered_operation(context, view, id));
     if (operation.kind == api::OperationKind::major_upgrade)
         return follow_upgrade(context, view, std::nullopt);
-    Waiter waiter(context, view);
-    PGHERD_TRY(const api::Operation done, api::follow_order(waiter, operation));
+    PGHERD_TRY(const api::Operation done,
+               api::follow_order(*caller_for(context, view, operation), operation));
     context.say("{}", done.text);
     return {};
 }
@@ -52,16 +59,26 @@ Status cancel_one(Context& context, const ClusterView& view, const api::Operatio
         context.say("{}", text);
         return {};
     }
-    Waiter waiter(context, view);
-    const auto ended =
-        api::run_order(waiter, operation.member, api::Order::of(operation.kind, operation.id).cancellation());
+    const auto ended = api::run_order(*caller_for(context, view, operation), operation.member,
+                                      api::Order::of(operation.kind, operation.id).cancellation());
     if (ended) return fail(ErrorCode::conflict, "too late to cancel: " + ended->text);
     if (ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
     context.say("{} on {}: {}", to_string(operation.kind), operation.member, ended.error().message);
     return {};
 }
 
+// A steward that has just started, or has just become the primary's, does not list the import yet.
+void await_import_record(Context& context) {
+    LeaderWaiter leader(context);
+    const auto report = api::ask_steward(leader, kTheLeader);
+    if (!report || report->duty(api::kImportDuty).name.empty()) return;
+    if (const auto known = api::ask_import_duty(leader, kTheLeader); !known)
+        context.terminal.complain("warning: cannot tell whether an import is running: " +
+                                  known.error().message);
+}
+
 Status cancel(Context& context, const std::string& id) {
+    await_import_record(context);
     PGHERD_TRY(const Loaded loaded, context.remote.load());
     context.remote.catch_interrupts();
     if (!id.empty()) {
@@ -85,8 +102,8 @@ Status cancel(Context& context, const std::string& id) {
 
 void add_operations(CommandLine& line) {
     auto options = std::make_shared<OperationsOptions>();
-    VerbLine verb =
-        line.verb("operations", "Show running and recent backups, restores, verifications and upgrades");
+    VerbLine verb = line.verb(
+        "operations", "Show running and recent backups, restores, verifications, imports and upgrades");
     verb.format("-f,--format", options->format);
     verb.text("--follow", options->follow,
               "Show this operation's progress until it ends; Ctrl-C leaves it running", "ID");
@@ -99,7 +116,8 @@ void add_operations(CommandLine& line) {
 void add_cancel(CommandLine& line) {
     auto id = std::make_shared<std::string>();
     VerbLine verb = line.verb(
-        "cancel", "Cancel a backup, a verification, or a restore that has not yet replaced the data");
+        "cancel",
+        "Cancel a backup, a verification, an import, or a restore that has not yet replaced the data");
     verb.text("--id", *id, "Only this operation, which may also be a major upgrade", "ID");
     verb.examples(
         "  pgherd ctl cancel                         cancels all that were requested\n"

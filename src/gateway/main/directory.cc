@@ -4,10 +4,12 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <fmt/format.h>
 
 #include "gateway/protocol/batch.h"
 #include "lib/eventloop/call_on.h"
 #include "lib/json/codec.h"
+#include "postgres/sql/import_names.h"
 
 namespace pgherd::gateway {
 namespace {
@@ -15,9 +17,9 @@ namespace {
 constexpr Duration kReverseLookup = std::chrono::seconds(5);
 constexpr SqlState kCharacterNotInRepertoire{"22021"};
 
-constexpr const char* kRoleQuery =
+constexpr std::string_view kRoleQuery =
     "SELECT extract(epoch FROM pg_conf_load_time()) AS loaded, (SELECT rolpassword FROM pg_authid WHERE "
-    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password";
+    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password, $2::text = ANY ({}) AS importing";
 constexpr const char* kRulesQuery =
     "SELECT type, to_json(database) AS databases, to_json(user_name) AS users, address, netmask, "
     "auth_method, "
@@ -70,7 +72,7 @@ void Directory::look_up(Server server, Applicant applicant, std::function<void(O
 asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant applicant) {
     auto& [startup, origin] = applicant;
     const std::shared_ptr<Desk> desk = desk_for(server);
-    Result<Role> role = co_await read_role(*desk, startup.user);
+    Result<Role> role = co_await read_role(*desk, startup.user, startup.database);
     Result<Memberships> memberships =
         role ? co_await read_memberships(*desk, *role->rules, startup) : std::unexpected(role.error());
     if (!memberships && memberships.error().sqlstate == kCharacterNotInRepertoire)
@@ -89,14 +91,17 @@ asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant app
         admission = admit(*role->rules, from_, startup, *memberships, origin);
     }
     PGHERD_CO_CHECK(admission);
-    co_return Account{std::move(role->stored_password), admission == Admission::scram_or_md5};
+    co_return Account{std::move(role->stored_password), admission == Admission::scram_or_md5,
+                      role->being_imported};
 }
 
-Async<Directory::Role> Directory::read_role(Desk& desk, std::string user) {
-    PGHERD_CO_TRY(const sql::Table found, co_await desk.session.query(kRoleQuery, {std::move(user)}));
+Async<Directory::Role> Directory::read_role(Desk& desk, std::string user, std::string database) {
+    PGHERD_CO_TRY(const sql::Table found,
+                  co_await desk.session.query(fmt::format(kRoleQuery, sql::kNamesBeingImported),
+                                              {std::move(user), std::move(database)}));
     if (found.at(0, "loaded") != desk.loaded)
         PGHERD_CO_CHECK(co_await read_rules(desk, found.at(0, "loaded")));
-    co_return Role{found.at(0, "password"), desk.rules};
+    co_return Role{found.at(0, "password"), desk.rules, found.at(0, "importing") == "t"};
 }
 
 // The view shows the file, not the rules in effect. So it is read only when the server has reloaded, and a
@@ -138,7 +143,7 @@ Async<Memberships> Directory::read_memberships(Desk& desk, const HbaRules& rules
 
 Async<void> Directory::probe(Server server) {
     const std::shared_ptr<Desk> desk = desk_for(server);
-    const Result<Role> role = co_await read_role(*desk, "");
+    const Result<Role> role = co_await read_role(*desk, "", "");
     const Status outcome = role ? Status() : std::unexpected(role.error());
     note(outcome);
     co_return outcome;

@@ -45,11 +45,12 @@ class Directory : public Accounts {
     struct Role {
         std::string stored_password;
         std::shared_ptr<const HbaRules> rules;
+        bool being_imported = false;  // the database that it asks for
     };
 
     std::shared_ptr<Desk> desk_for(const Server& server);
     asio::awaitable<Outcome<Account>> decide(Server server, Applicant applicant);
-    Async<Role> read_role(Desk& desk, std::string user);
+    Async<Role> read_role(Desk& desk, std::string user, std::string database);
     Async<void> read_rules(Desk& desk, std::string loaded);
     static Async<Memberships> read_memberships(Desk& desk, const HbaRules& rules, const Startup& startup);
     void note(const Status& outcome);

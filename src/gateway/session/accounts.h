@@ -17,6 +17,7 @@ struct Applicant {
 struct Account {
     std::string stored_password;  // empty if there is no such user, or no valid password
     bool allows_md5 = false;
+    bool being_imported = false;  // the client's database
 };
 
 class Accounts {

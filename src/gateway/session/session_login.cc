@@ -68,6 +68,11 @@ Pending<void> Session::log_in(Startup startup) {
     applicant_.origin.tls = client_.encrypted();
     const Instant deadline = after(view().wish.hold);
     PGHERD_CO_TRY(Account account, co_await find_account(deadline));
+    // After any other error, libpq would not try its next host, which may be the import's source.
+    if (account.being_imported)
+        co_return refuse(errcode::kCannotConnectNow,
+                         fmt::format("database \"{}\" is being imported, and opens at the cut-over",
+                                     applicant_.startup.database));
     waker_->set_deadline(after(evicted_ ? Duration() : kLoginTime));
     PGHERD_CO_TRY(credentials_, co_await authenticate(client_, applicant_.startup.user, std::move(account),
                                                       view().mock_seed));

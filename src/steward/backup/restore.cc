@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "postgres/backups/former_versions.h"
 #include "postgres/host/datadir.h"
+#include "postgres/sql/import_names.h"
 #include "steward/backup/wal_queue.h"
 
 namespace pgherd::steward {
@@ -77,6 +78,18 @@ Async<std::string> warn_of_subscriptions(sql::Connection& session) {
     co_return "these subscriptions miss all changes since the target, and must be re-created: " + names;
 }
 
+// The restore would take the import's record with it, and leave its slots on the source. A server that cannot
+// be asked may be the very reason for the restore.
+Async<void> refuse_during_import(const Tools& tools) {
+    const Instant deadline = after(std::chrono::seconds(10));
+    const auto session = co_await tools.connect("postgres", deadline);
+    if (!session) co_return Status{};
+    const auto names =
+        co_await (*session)->query(fmt::format("SELECT unnest({})", sql::kNamesBeingImported), deadline);
+    if (!names || names->rows.empty()) co_return Status{};
+    co_return fail("an import is in progress; end it with `pgherd ctl cancel` first");
+}
+
 }  // namespace
 
 Restore::Restore(const Tools& tools, const PgBackRest& pgbackrest, const News& news, Progress progress)
@@ -105,6 +118,7 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
     PGHERD_CO_TRY(identity_, postgres::find_identity(tools_.settings.agent.postgres.run_as));
     const WallTime now = tools_.loop.clock().wall();
     PGHERD_CO_TRY(const care::Target target, co_await read_target(order.to, now));
+    PGHERD_CO_CHECK(co_await refuse_during_import(tools_));
     PGHERD_CO_TRY(const WalPosition present, co_await archive_the_present(repositories));
     PGHERD_CO_CHECK(co_await repositories.renew({Survey::Depth::whole}));
     const auto explained = [&](Error why) {

@@ -23,6 +23,21 @@ Result<sql::ConnectionParameters> address_of_server(const AgentConfig& agent) {
         {"port", std::string(trim(lines[kPort]))}};
 }
 
+Result<sql::ConnectionParameters> login_at_server(const AgentConfig& agent, std::string database,
+                                                  std::string application_name) {
+    const PostgresConfig& server = agent.postgres;
+    PGHERD_TRY(sql::ConnectionParameters parameters, address_of_server(agent));
+    for (const auto& [name, value] : server.superuser.options) parameters.emplace(name, value);
+    parameters["user"] = server.superuser.username;
+    // The agent keeps the password there that counts now.
+    parameters["passfile"] = postgres::password_file_path(agent);
+    parameters["dbname"] = std::move(database);
+    parameters["application_name"] = std::move(application_name);
+    parameters["gssencmode"] = "disable";
+    parameters["options"] = sql::superuser_settings();
+    return parameters;
+}
+
 }  // namespace
 
 int Tools::data_major() const {
@@ -33,6 +48,11 @@ Result<sql::ConnectionParameters> Tools::server_address() const {
     return address_of_server(settings.agent);
 }
 
+Result<sql::ConnectionParameters> Tools::superuser_login(std::string database,
+                                                         std::string application_name) const {
+    return login_at_server(settings.agent, std::move(database), std::move(application_name));
+}
+
 Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Instant deadline,
                                                        std::string application_name) const {
     return connect_as_superuser(settings.agent, std::move(database), deadline, std::move(application_name));
@@ -40,16 +60,7 @@ Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Ins
 
 Async<std::unique_ptr<sql::Connection>> connect_as_superuser(const AgentConfig& agent, std::string database,
                                                              Instant deadline, std::string application_name) {
-    const PostgresConfig& server = agent.postgres;
-    PGHERD_CO_TRY(sql::ConnectionParameters parameters, address_of_server(agent));
-    for (const auto& [name, value] : server.superuser.options) parameters.emplace(name, value);
-    parameters["user"] = server.superuser.username;
-    // The agent keeps the password there that counts now.
-    parameters["passfile"] = postgres::password_file_path(agent);
-    parameters["dbname"] = std::move(database);
-    parameters["application_name"] = std::move(application_name);
-    parameters["gssencmode"] = "disable";
-    parameters["options"] = sql::superuser_settings();
+    PGHERD_CO_TRY(auto parameters, login_at_server(agent, std::move(database), std::move(application_name)));
     co_return co_await sql::Connection::open(std::move(parameters), deadline);
 }
 

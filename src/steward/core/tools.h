@@ -22,6 +22,9 @@ struct Tools {
     // Where this member's own server listens: `host`, which may be a directory, and `port`. Error:
     // unavailable, while it does not run.
     Result<sql::ConnectionParameters> server_address() const;
+    // What libpq needs for connect(). It has no password, so a child process may get it as an argument.
+    Result<sql::ConnectionParameters> superuser_login(std::string database,
+                                                      std::string application_name) const;
     // A session of the superuser on this member's own server. It does not matter here whether that is the
     // primary.
     Async<std::unique_ptr<sql::Connection>> connect(std::string database, Instant deadline,

@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "postgres/scram/scram.h"
+#include "postgres/sql/import_names.h"
 #include "steward/duties/accounts_facts.h"
 #include "steward/policy/pgbouncer_charm.h"
 
@@ -28,8 +29,27 @@ Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const s
     co_return session;
 }
 
-bool asks_for(const Situation& now, const care::AccountWishes& wishes) {
-    return now.beside_primary() && now.care.databases == wishes.databases && now.care.users == wishes.users;
+Async<std::set<std::string>> read_importing(const Tools& tools) {
+    PGHERD_CO_TRY(const auto session, co_await open_session(tools, std::string(care::kHomeDatabase)));
+    PGHERD_CO_TRY(const sql::Table found,
+                  co_await session->query(fmt::format("SELECT unnest({}) AS name", sql::kNamesBeingImported),
+                                          after(kStatementTime)));
+    std::set<std::string> names;
+    for (std::size_t row = 0; row < found.rows.size(); ++row) names.insert(found.at(row, "name"));
+    co_return names;
+}
+
+// An import replaces its databases as a whole, so they get their owners and privileges after the cut-over.
+care::AccountWishes wishes_of(const Situation& now, const std::set<std::string>& importing) {
+    care::AccountWishes wishes{now.care.databases, now.care.users};
+    for (const std::string& database : importing) {
+        wishes.databases.erase(database);
+        for (auto& [name, user] : wishes.users) {
+            std::erase(user.reads, database);
+            std::erase(user.writes, database);
+        }
+    }
+    return wishes;
 }
 
 std::string count_of(std::size_t count, std::string_view one) {
@@ -41,7 +61,7 @@ std::string count_of(std::size_t count, std::string_view one) {
 Async<Report> AccountsDuty::attend(News& news) {
     news_ = &news;
     const SituationPtr now = news.latest();
-    const care::AccountWishes wishes{now->care.databases, now->care.users};
+    care::AccountWishes wishes = wishes_of(*now, {});
     if (!now->beside_primary() || wishes.empty()) {
         forget();
         visited_.clear();
@@ -49,6 +69,10 @@ Async<Report> AccountsDuty::attend(News& news) {
         co_return Report{.text = wishes.empty() ? "no databases or users are configured"
                                                 : "managed by the primary's steward",
                          .elsewhere = !wishes.empty()};
+    }
+    if (settled_ != wishes || boottime_now() >= look_again_ || !importing_.empty()) {
+        PGHERD_CO_TRY(importing_, co_await read_importing(tools_));
+        wishes = wishes_of(*now, importing_);
     }
     const bool anew = settled_ != wishes;
     if (const bool due = boottime_now() >= look_again_; anew || due) {
@@ -141,7 +165,8 @@ Async<bool> AccountsDuty::settle(News& news, const care::AccountWishes& wishes, 
     SituationPtr compared;
     for (const Urgency urgency : {Urgency::now, Urgency::soon, Urgency::in_time}) {
         for (const std::string& database : due[urgency]) {
-            if (std::exchange(compared, news.latest()) != news.latest() && !asks_for(*compared, wishes))
+            if (std::exchange(compared, news.latest()) != news.latest() &&
+                (!compared->beside_primary() || wishes_of(*compared, importing_) != wishes))
                 co_return false;
             PGHERD_CO_CHECK(co_await visit(database, visits.at(database)));
         }

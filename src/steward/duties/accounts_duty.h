@@ -52,6 +52,7 @@ class AccountsDuty : public Duty {
     std::vector<std::string> users_;                // who can log in by now, so that others need not try
     std::map<std::string, std::string> passwords_;  // of these: "none", "own", or the salt of the wished one
     std::map<std::string, care::Visit> visited_;    // the databases that had no problem
+    std::set<std::string> importing_;               // databases that are left to an import
     Instant look_again_;
     News* news_ = nullptr;
     NewRelations new_relations_{tools_.loop, [this] { news_->look_again(); }};

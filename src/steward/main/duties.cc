@@ -17,6 +17,7 @@
 #include "steward/duties/restart_duty.h"
 #include "steward/duties/server_log_duty.h"
 #include "steward/gateway/gateway_duty.h"
+#include "steward/import/import_duty.h"
 #include "steward/pooler/pooler_duty.h"
 #include "steward/upgrade/upgrade_duty.h"
 
@@ -47,6 +48,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(std::make_unique<BinariesDuty>(tools));
     duties.push_back(std::make_unique<ServerLogDuty>(tools));
     duties.push_back(std::make_unique<UpgradeDuty>(tools));
+    duties.push_back(make_import_duty(tools));
     for (auto& check : make_check_duties(tools)) duties.push_back(std::move(check));
     return duties;
 }

@@ -1,0 +1,190 @@
+// import: from another PostgreSQL server. The primary's steward does the work, so it continues without ctl.
+#include <cstdlib>
+
+#include "cli/ctl/operations.h"
+#include "lib/base/secret_file.h"
+#include "lib/base/text.h"
+#include "postgres/sql/connection.h"
+
+namespace pgherd::ctl {
+namespace {
+
+constexpr const char* kSourcePassword = "PGHERD_SOURCE_PASSWORD";
+
+struct ImportArguments {
+    std::vector<std::string> source;
+    std::string password_file;
+    std::string jobs;
+    api::ImportOptions options;
+    bool check = false;
+    bool cutover = false;
+    bool forget = false;
+    bool force = false;
+};
+
+Result<api::ImportSource> read_source(Context& context, const ImportArguments& arguments) {
+    api::ImportSource source{.connection = join(arguments.source, " ")};
+    if (const auto parameters = sql::parse_connection_string(source.connection);
+        parameters && parameters->contains("password"))
+        context.terminal.complain(
+            fmt::format("warning: other users of this machine can see a password in an argument; use "
+                        "--password-file or {}",
+                        kSourcePassword));
+    else if (const char* password = std::getenv(kSourcePassword))
+        source.password = password;
+    else if (const char* usual = std::getenv("PGPASSWORD"))
+        source.password = usual;
+    if (arguments.password_file.empty()) return source;
+    auto file = read_secret_file(arguments.password_file, "password file");
+    if (!file) return invalid(file.error().message);
+    if (!file->warning.empty()) context.terminal.complain("warning: " + file->warning);
+    source.password = std::move(file->secret);
+    return source;
+}
+
+struct CurrentImport {
+    api::ImportStatus status;
+    api::Operation operation;
+};
+Result<CurrentImport> current_import(LeaderWaiter& leader) {
+    PGHERD_TRY(api::DutyReport duty, api::ask_import_duty(leader, kTheLeader));
+    if (duty.import->id.empty())
+        return invalid("this cluster has no import; start one with `pgherd ctl import SOURCE`");
+    CurrentImport current{*duty.import, duty.orders[duty.import->id]};
+    current.operation.id = current.status.id;
+    current.operation.member = kTheLeader;
+    return current;
+}
+
+void tell_outcome(Context& context, const api::Operation& operation) {
+    context.say("{}", operation.text);
+    if (operation.ready)
+        context.say(
+            "The cluster keeps following the source. To move over, run `pgherd ctl import --cutover`.");
+}
+
+Status begin_import(Context& context, const ImportArguments& arguments) {
+    api::Order order =
+        new_order(arguments.check ? api::OperationKind::import_check : api::OperationKind::import);
+    order.import = arguments.options;
+    if (!arguments.jobs.empty()) {
+        const auto jobs = parse_int(arguments.jobs);
+        if (!jobs || *jobs < 1 || !std::in_range<int>(*jobs))
+            return invalid(fmt::format("--jobs takes a positive number, not \"{}\"", arguments.jobs));
+        order.import->jobs = static_cast<int>(*jobs);
+    }
+    PGHERD_TRY(order.secret, read_source(context, arguments));
+    if (!arguments.check)
+        context.say("The import continues if you press Ctrl-C. `pgherd ctl cancel` ends it.");
+    LeaderWaiter leader(context);
+    PGHERD_TRY(const api::Operation operation, api::run_order(leader, kTheLeader, order));
+    tell_outcome(context, operation);
+    return {};
+}
+
+Status follow_import(Context& context) {
+    LeaderWaiter leader(context);
+    PGHERD_TRY(const CurrentImport current, current_import(leader));
+    PGHERD_TRY(const api::Operation operation, api::follow_until_ready(leader, current.operation));
+    tell_outcome(context, operation);
+    return {};
+}
+
+// What the import has noted during the cut-over, such as something that it could not remove.
+void show_later_findings(Context& context, LeaderWaiter& leader, const api::Operation& before) {
+    const auto after = current_import(leader);
+    if (!after) return;
+    for (const api::ImportFinding& finding : after->operation.findings)
+        if (!finding.obstacle && std::ranges::count(before.findings, finding) == 0)
+            context.say("{}", finding.lines());
+}
+
+Status cut_over(Context& context, bool force) {
+    LeaderWaiter leader(context);
+    PGHERD_TRY(const CurrentImport current, current_import(leader));
+    if (!current.operation.open())
+        return fail(ErrorCode::conflict, "the import has already ended: " + current.operation.text);
+    if (!current.status.reopen.empty()) {
+        context.say("The cut-over closes {} on {}, and ends all sessions there.",
+                    join(current.status.databases, ", "), current.status.source);
+        context.say("To open the source by hand, connect to another database there and run:\n  {}",
+                    current.status.reopen);
+        if (!force)
+            PGHERD_CHECK(confirm(context.terminal, fmt::format("Cut over to cluster {} now?", context.scope),
+                                 "cut-over"));
+    }
+    const auto done = api::run_order(leader, kTheLeader, new_order(api::OperationKind::cutover));
+    if (!done) return std::unexpected(done.error());
+    show_later_findings(context, leader, current.operation);
+    context.say("{}", done->text);
+    return {};
+}
+
+Status forget_source(Context& context, bool force) {
+    LeaderWaiter leader(context);
+    PGHERD_TRY(const CurrentImport current, current_import(leader));
+    if (!force)
+        PGHERD_CHECK(confirm(context.terminal,
+                             fmt::format("End the import without cleaning up {}? Its replication slots would "
+                                         "retain WAL until you drop them.",
+                                         current.status.source),
+                             "change"));
+    api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
+    order.forget = true;
+    PGHERD_CHECK(api::accepted(leader.call(kTheLeader, api::post_order(order))));
+    const auto ended = api::run_order(leader, kTheLeader, order);
+    if (!ended && ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+    context.say("pgherd no longer connects to {}", current.status.source);
+    return {};
+}
+
+Status import_verb(Context& context, const ImportArguments& arguments) {
+    const bool begins = !arguments.source.empty();
+    if (int{begins} + int{arguments.cutover} + int{arguments.forget} > 1)
+        return invalid("a source, --cutover and --forget cannot be used together");
+    if (begins) return begin_import(context, arguments);
+    if (arguments.check || arguments.options != api::ImportOptions{} || !arguments.jobs.empty() ||
+        !arguments.password_file.empty())
+        return invalid("these options need a source, such as \"host=db.example.com user=admin dbname=shop\"");
+    if (arguments.cutover) return cut_over(context, arguments.force);
+    return arguments.forget ? forget_source(context, arguments.force) : follow_import(context);
+}
+
+}  // namespace
+
+void add_import(CommandLine& line) {
+    auto arguments = std::make_shared<ImportArguments>();
+    api::ImportOptions& options = arguments->options;
+    VerbLine verb =
+        line.bare_verb("import", "Import databases from another PostgreSQL server, and cut over to them");
+    verb.words("SOURCE", arguments->source,
+               "Connection string or URI of the source; omit it to watch the current import");
+    verb.text("--password-file", arguments->password_file,
+              "File with the password for the source; default: PGHERD_SOURCE_PASSWORD, or else PGPASSWORD",
+              "FILE");
+    verb.texts("--database", options.databases,
+               "Database to import, optionally under a new name; repeatable; default: the one in SOURCE, or "
+               "else all",
+               "NAME[=NEW]");
+    verb.flag("--check", arguments->check, "Only list the obstacles; nothing is changed");
+    verb.flag("--offline", options.offline, "Copy one snapshot and open it, without logical replication");
+    verb.text("--jobs", arguments->jobs, "Number of tables to copy at a time; default: 4", "N");
+    verb.text("--max-wal", options.max_wal,
+              "Abandon the import if the source retains more WAL for it; default: 8GB", "SIZE");
+    verb.text("--max-pause-data", options.max_pause_data,
+              "Limit for the unlogged tables and large objects of a database, which are copied while writes "
+              "are stopped; default: 16MB",
+              "SIZE");
+    verb.flag("--cutover", arguments->cutover, "Close the source, and open the imported databases");
+    verb.flag("--forget", arguments->forget, "End the import without cleaning up a source that is gone");
+    verb.flag("--force", arguments->force, "Do not ask for confirmation");
+    verb.examples(
+        "  pgherd ctl import postgresql://admin@old.example.com/shop --check   lists the obstacles\n"
+        "  pgherd ctl import postgresql://admin@old.example.com/shop           copies, and follows the "
+        "source\n"
+        "  pgherd ctl import --cutover                                         stops writes there, and opens "
+        "them here\n");
+    verb.runs([arguments](Context& context) { return import_verb(context, *arguments); });
+}
+
+}  // namespace pgherd::ctl

@@ -1,0 +1,14 @@
+// Finds all that stands in the way of an import, and all that it would not carry over as it is. It changes
+// nothing on either side.
+#pragma once
+
+#include "steward/core/tools.h"
+#include "steward/import_plan/record.h"
+
+namespace pgherd::importing {
+
+// Gives the record with which the import would begin; its operation has the findings. An error means that the
+// order is wrong, or that the source cannot be read at all.
+Async<Record> check_import(const steward::Tools& tools, api::ImportSource source, api::ImportOptions options);
+
+}  // namespace pgherd::importing

@@ -1,0 +1,209 @@
+#include "steward/import/import_orders.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "steward/import/check.h"
+#include "steward/import/session.h"
+
+namespace pgherd::importing {
+namespace {
+
+using api::OperationKind;
+using api::OperationState;
+
+constexpr std::size_t kKeptOperations = 8;
+constexpr Duration kWaitForPrimary = std::chrono::seconds(20);
+
+}  // namespace
+
+void ImportOrders::take(const steward::Situation& now) {
+    for (const api::Order& order : now.orders)
+        if (order.duty == api::kImportDuty && !order.id.empty() && std::ranges::count(taken_, order) == 0)
+            waiting_.push_back({order, boottime_now()});
+    taken_ = now.orders;
+}
+
+api::Operation& ImportOrders::operation(const api::Order& order) {
+    const auto found = std::ranges::find(operations_, order.id, &api::Operation::id);
+    if (found != operations_.end()) return *found;
+    if (operations_.size() == kKeptOperations) operations_.pop_front();
+    return operations_.emplace_back(
+        api::Operation{.id = order.id, .kind = order.kind, .began = to_iso(wall_now())});
+}
+
+void ImportOrders::update(const api::Order& order, OperationState state, std::string text) {
+    operation(order).state = state;
+    operation(order).text = std::move(text);
+    changed_();
+}
+
+Async<void> ImportOrders::refuse(std::string why, bool patiently) {
+    checks_.cancel();
+    static_cast<void>(co_await checks_.join());
+    for (api::Operation& open : operations_)
+        if (open.open())
+            open = {.id = open.id,
+                    .kind = open.kind,
+                    .state = OperationState::failed,
+                    .text = why,
+                    .began = open.began};
+    for (; !waiting_.empty() && (!patiently || boottime_now() > waiting_.front().since + kWaitForPrimary);
+         waiting_.pop_front())
+        if (!waiting_.front().order.cancels) update(waiting_.front().order, OperationState::failed, why);
+    co_return Status{};
+}
+
+Async<void> ImportOrders::carry_out() {
+    for (std::size_t at = 0; at < waiting_.size();) {
+        const api::Order order = waiting_[at].order;
+        PGHERD_CO_TRY(const bool done, co_await carry_out(order));
+        if (done)
+            waiting_.erase(waiting_.begin() + static_cast<std::ptrdiff_t>(at));
+        else
+            ++at;
+    }
+    co_return Status{};
+}
+
+// False if it has to wait.
+Async<bool> ImportOrders::carry_out(const api::Order& order) {
+    if (order.cancels) co_return co_await cancel(order);
+    // A client repeats its order at a new primary until that one lists it.
+    if (order.id == ledger_.record().operation.id || order.id == ledger_.record().cutover.id) co_return true;
+    if (order.kind == OperationKind::cutover) {
+        PGHERD_CO_CHECK(co_await request_cutover(order));
+        co_return true;
+    }
+    if (!operation(order).open()) co_return true;
+    if (checks_.busy()) co_return false;
+    checked_ = order.id;
+    checks_.add(admit(order));
+    co_return true;
+}
+
+// Once writes are stopped, a cut-over ends by itself within seconds.
+Async<bool> ImportOrders::cancel(const api::Order& order) {
+    const Record& record = ledger_.record();
+    if (order.id != record.operation.id && order.id != record.cutover.id) {
+        if (order.id == checked_ && checks_.busy()) {
+            checks_.cancel();
+            static_cast<void>(co_await checks_.join());
+            PGHERD_CO_CHECK(co_await ledger_.load());
+            co_return false;
+        }
+        if (operation(order).open()) update(order, OperationState::failed, "cancelled; nothing was changed");
+        co_return true;
+    }
+    if (record.phase == Phase::ended) co_return true;
+    bool done = true;
+    PGHERD_CO_CHECK(co_await ledger_.change([&](Record& stored) {
+        stored.forgets_source = stored.forgets_source || order.forget;
+        if (stored.phase == Phase::pausing && !order.forget)
+            done = false;
+        else if (order.id == stored.operation.id)
+            stored.abandon(kCancelledImport);
+        else if (stored.phase == Phase::following)
+            stored.fail_cutover("cancelled; the source was not touched");
+    }));
+    co_return done;
+}
+
+// A cut-over is never postponed: the pause must come when somebody expects it.
+Async<void> ImportOrders::request_cutover(const api::Order& order) {
+    const auto refusal = [](const Record& record) -> Status {
+        if (!record.keeps_databases_closed()) return invalid("no import is in progress");
+        if (record.offline)
+            return invalid(
+                "an offline import has no cut-over; it opens the databases when it has copied them");
+        if (record.wants_cutover()) return invalid("a cut-over is already in progress");
+        if (!std::ranges::all_of(record.databases, &Database::copied))
+            return invalid("the import is still copying; `pgherd ctl import` waits until it is ready");
+        return {};
+    };
+    Status accepted = refusal(ledger_.record());
+    if (accepted)
+        accepted = co_await ledger_.try_change([&](Record& record) {
+            const Status allowed = refusal(record);
+            record.cutover = {.id = order.id,
+                              .kind = order.kind,
+                              .state = OperationState::running,
+                              .began = to_iso(wall_now())};
+            return allowed;
+        });
+    if (accepted) co_return accepted;
+    if (accepted.error().code != ErrorCode::invalid &&
+        boottime_now() < waiting_.front().since + kWaitForPrimary)
+        co_return accepted;
+    update(order, OperationState::failed, accepted.error().message);
+    co_return Status{};
+}
+
+Async<void> ImportOrders::admit(api::Order order) {
+    update(order, OperationState::waiting, "checking the source");
+    if (const Status admitted = co_await check_and_begin(order); !admitted)
+        update(order, OperationState::failed, admitted.error().message);
+    if (ledger_.record().operation.id == order.id)
+        std::erase_if(operations_, [&](const api::Operation& one) { return one.id == order.id; });
+    changed_();
+    co_return Status{};
+}
+
+Async<void> ImportOrders::check_and_begin(const api::Order& order) {
+    if (order.kind != OperationKind::import && order.kind != OperationKind::import_check)
+        co_return invalid("this steward does not know that kind of operation");
+    auto source =
+        api::accepted_as<api::ImportSource>(co_await tools_.agent.call(api::take_order_secret(order.id)));
+    if (!source)
+        co_return std::unexpected(
+            with_context(source.error(), "cannot get the source from the agent; try again"));
+    if (order.kind == OperationKind::import && ledger_.record().phase != Phase::ended)
+        co_return co_await adjust(order, std::move(*source));
+
+    PGHERD_CO_TRY(Record record, co_await check_import(tools_, std::move(*source),
+                                                       order.import.value_or(api::ImportOptions{})));
+    operation(order).findings = record.operation.findings;
+    const std::string what = record.operation.text;
+    if (const auto count = std::ranges::count(record.operation.findings, true, &api::ImportFinding::obstacle);
+        count > 0)
+        co_return fail(fmt::format("cannot import {}: {} obstacle{}; nothing was changed", what, count,
+                                   count == 1 ? "" : "s"));
+    if (order.kind == OperationKind::import_check) {
+        update(order, OperationState::done, "nothing prevents the import of " + what);
+        co_return Status{};
+    }
+    record.operation = operation(order);
+    record.operation.state = OperationState::running;
+    tools_.log.info("import", "importing " + what);
+    co_return co_await ledger_.begin(std::move(record));
+}
+
+// The same import, ordered again: it gets the password and the limits of this order.
+Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource source) {
+    const api::ImportOptions options = order.import.value_or(api::ImportOptions{});
+    const Record running = ledger_.record();
+    if (!running.keeps_databases_closed())
+        co_return fail(
+            fmt::format("the import from {} is still cleaning up; if that source is gone, run `pgherd ctl "
+                        "import --forget`",
+                        running.address));
+    PGHERD_CO_TRY(auto parameters, source_parameters(source));
+    PGHERD_CO_TRY(auto former, source_parameters(running.source));
+    if (address_of(parameters) != running.address || parameters["dbname"] != former["dbname"] ||
+        parameters["user"] != former["user"] || options.databases != running.chosen ||
+        options.offline != running.offline)
+        co_return fail(fmt::format(
+            "another import from {} is in progress; finish it, or end it with `pgherd ctl cancel`",
+            running.address));
+    PGHERD_CO_TRY(const Limits limits, read_limits(options, running.limits));
+    const Sides sides(tools_, source, "pgherd import check");
+    PGHERD_CO_CHECK(co_await sides.source(running.offline ? running.databases.front().name : running.home));
+    co_return co_await ledger_.change([&](Record& record) {
+        record.operation.id = order.id;
+        record.source = source;
+        record.limits = limits;
+    });
+}
+
+}  // namespace pgherd::importing

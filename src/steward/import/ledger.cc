@@ -1,0 +1,101 @@
+#include "steward/import/ledger.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "steward/import/session.h"
+
+namespace pgherd::importing {
+namespace {
+
+// In the database postgres. It has one row.
+constexpr const char* kImportState = "pgherd_import.state";
+
+// A table that somebody else has created must not give orders to the steward.
+Async<bool> has_state(Session& session) {
+    PGHERD_CO_TRY(const std::string trusted,
+                  co_await session.value(fmt::format("SELECT rolsuper FROM pg_class c JOIN pg_roles r ON "
+                                                     "r.oid = relowner WHERE c.oid = to_regclass('{}')",
+                                                     kImportState)));
+    co_return trusted == "t";
+}
+
+// For postgres/sql/import_names.h.
+std::string announcement(const Record& record) {
+    std::string text =
+        "pgherd keeps the state of its import here. The databases that it has not opened yet follow.";
+    if (record.keeps_databases_closed())
+        for (const Database& database : record.databases) text += "\n" + database.target;
+    return fmt::format("COMMENT ON SCHEMA {} IS {}", kPrefix, quote_literal(text));
+}
+
+Async<Session> open_ledger(const steward::Tools& tools) {
+    const Sides sides(tools, {}, "pgherd steward");
+    co_return co_await sides.cluster();
+}
+
+Async<Record> read_record(Session& session, std::string_view lock) {
+    PGHERD_CO_TRY(const bool exists, co_await has_state(session));
+    if (!exists) co_return Record{};
+    PGHERD_CO_TRY(const std::string text,
+                  co_await session.value(fmt::format("SELECT record FROM {} {}", kImportState, lock)));
+    co_return parse_as<Record>(text).value_or(Record{});
+}
+
+}  // namespace
+
+Async<void> Ledger::load() {
+    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
+    PGHERD_CO_TRY(record_, co_await read_record(session, ""));
+    co_return Status{};
+}
+
+Async<void> Ledger::begin(Record record) {
+    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
+    PGHERD_CO_TRY(const bool exists, co_await has_state(session));
+    if (!exists)
+        PGHERD_CO_CHECK(co_await session.run(fmt::format(
+            "CREATE SCHEMA {0}; CREATE TABLE {1} (record text NOT NULL); INSERT INTO {1} VALUES ('{{}}')",
+            kPrefix, kImportState)));
+    co_return co_await try_change([&](Record& stored) -> Status {
+        if (stored.phase != Phase::ended) return fail(ErrorCode::conflict, "another import is in progress");
+        stored = record;
+        return {};
+    });
+}
+
+Async<void> Ledger::try_change(std::function<Status(Record&)> edit, std::string statements) {
+    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
+    PGHERD_CO_CHECK(co_await session.run("BEGIN; SET LOCAL synchronous_commit = on"));
+    PGHERD_CO_TRY(Record next, co_await read_record(session, "FOR UPDATE"));
+    if (next.tag != record_.tag)
+        co_return fail(ErrorCode::not_found, "the record of the import is no longer in the cluster");
+    const std::uint64_t write = ++writes_;
+    PGHERD_CO_CHECK(edit(next));
+    if (next.phase == Phase::ended) next.source = {};
+    PGHERD_CO_CHECK(
+        co_await session.run(fmt::format("{}; UPDATE {} SET record = {}; {}; COMMIT", statements,
+                                         kImportState, quote_literal(write_json(next)), announcement(next))));
+    if (write > shown_) {
+        shown_ = write;
+        record_ = std::move(next);
+    }
+    co_return Status{};
+}
+
+Async<void> Ledger::change(std::function<void(Record&)> edit, std::string statements) {
+    return try_change(
+        [edit = std::move(edit)](Record& record) {
+            edit(record);
+            return Status{};
+        },
+        std::move(statements));
+}
+
+Async<void> Ledger::change_database(std::string staging, std::function<void(Database&)> edit) {
+    return change([staging = std::move(staging), edit = std::move(edit)](Record& record) {
+        edit(record.database(staging));
+    });
+}
+
+}  // namespace pgherd::importing

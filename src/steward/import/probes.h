@@ -1,0 +1,99 @@
+// Queries for the things in a source database that an import refuses or warns of. Each gives their names.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+namespace pgherd::importing {
+
+struct Probe {
+    enum Kind : std::uint8_t { obstacle, warning };
+    enum When : std::uint8_t { always, online };
+
+    Kind kind;
+    When when;
+    std::string_view text;    // the names follow it
+    std::string_view remedy;  // {user} is the importing role
+    std::string_view query;   // may use `relations` (catalog.h)
+    // If set, it runs in the cluster, and the names that it gives are no finding.
+    std::string_view available = {};
+};
+
+// clang-format off
+inline constexpr auto kProbes = std::to_array<Probe>({
+    {Probe::obstacle, Probe::always, "the importing role cannot read",
+     "Make it a member of their owners: GRANT owner TO {user}.",
+     R"(SELECT name FROM relations WHERE relkind <> 'm' AND NOT (has_schema_privilege(relnamespace, 'USAGE') AND
+          CASE relkind WHEN 'S' THEN has_sequence_privilege(oid, 'SELECT') ELSE has_table_privilege(oid, 'SELECT') END)
+        UNION ALL SELECT 'large object ' || oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE')
+          AND NOT EXISTS (SELECT FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT'
+                          AND CASE grantee WHEN 0 THEN true ELSE pg_has_role(grantee, 'USAGE') END))"},
+    {Probe::obstacle, Probe::online, "the importing role must have the privileges of these owners, to publish their tables and to close the database",
+     "For each of them, run GRANT owner TO {user}.",
+     R"(SELECT owner::regrole::text FROM (
+          SELECT relowner FROM relations WHERE relkind = 'r' AND relpersistence = 'p' AND NOT of_extension
+          UNION SELECT datdba FROM pg_database WHERE datname = current_database()) owners(owner)
+        WHERE NOT pg_has_role(owner, 'USAGE'))"},
+    {Probe::obstacle, Probe::online, "the importing role cannot create a publication in",
+     "Run GRANT CREATE ON DATABASE name TO {user}.",
+     "SELECT current_database() WHERE NOT has_database_privilege(current_database(), 'CREATE')"},
+    {Probe::obstacle, Probe::always, "row security would hide rows of these tables from the importing role",
+     "Run ALTER ROLE {user} BYPASSRLS, or ALTER TABLE name NO FORCE ROW LEVEL SECURITY until the import has ended.",
+     "SELECT name FROM relations WHERE relkind = 'r' AND row_security_active(oid)"},
+    {Probe::obstacle, Probe::always, "a standby does not have the rows of these unlogged tables",
+     "Import from the primary.",
+     "SELECT name FROM relations WHERE relkind = 'r' AND relpersistence = 'u' AND pg_is_in_recovery()"},
+    {Probe::obstacle, Probe::online, "another import has these publications",
+     "Cancel that import. If its cluster is gone, remove them as the guide to importing describes.",
+     "SELECT pubname FROM pg_publication WHERE pubname ~ '^pgherd_import_'"},
+    {Probe::obstacle, Probe::online, "these subscriptions would go on writing after the cut-over",
+     "Disable them, and create them in the cluster after the cut-over.",
+     "SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database() AND subenabled"},
+    {Probe::obstacle, Probe::always, "the cluster lacks these extensions",
+     "Install them on all members, or drop them on the source.",
+     "SELECT extname FROM pg_extension",
+     "SELECT name FROM pg_available_extensions"},
+    {Probe::obstacle, Probe::always, "these extensions cannot be restored into a database that has another name or is still being written",
+     "Drop pg_cron on the source and create its jobs again after the cut-over. For the others, use their own tools.",
+     "SELECT extname FROM pg_extension WHERE extname IN ('pg_cron', 'timescaledb', 'citus', 'pglogical')"},
+    {Probe::obstacle, Probe::always, "the cluster lacks these collations",
+     "Generate their locales on all members, and then create the cluster again.",
+     R"(SELECT collname FROM pg_collation WHERE collnamespace = 'pg_catalog'::regnamespace AND oid IN (
+          SELECT attcollation FROM pg_attribute UNION SELECT typcollation FROM pg_type))",
+     "SELECT collname FROM pg_collation"},
+    {Probe::obstacle, Probe::always, "these tables are partitioned by the hash of an enum, which differs between servers",
+     "Move this database with pg_dump --load-via-partition-root.",
+     R"(SELECT name FROM relations r JOIN pg_partitioned_table ON partrelid = r.oid WHERE partstrat = 'h'
+          AND EXISTS (SELECT FROM pg_opclass c WHERE c.oid = ANY (partclass) AND opcintype = 'anyenum'::regtype))"},
+    {Probe::obstacle, Probe::always, "it has columns of type money, which the cluster does not print as",
+     "Set lc_monetary in the parameters of the cluster spec to the source's value.",
+     "SELECT (-1234.5)::money::text WHERE EXISTS (SELECT FROM pg_attribute WHERE atttypid IN ('money'::regtype, 'money[]'::regtype))",
+     "SELECT (-1234.5)::money::text"},
+
+    {Probe::warning, Probe::always, "these extensions get the cluster's version instead",
+     "",
+     "SELECT extname || ' ' || extversion FROM pg_extension",
+     "SELECT name || ' ' || default_version FROM pg_available_extensions"},
+    {Probe::warning, Probe::always, "functions need these libraries, which belong to no extension",
+     "Install them on all members.",
+     R"(SELECT DISTINCT probin FROM pg_proc p WHERE p.oid >= 16384 AND probin IS NOT NULL AND NOT EXISTS (
+          SELECT FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e'))"},
+    {Probe::warning, Probe::always, "these materialized views are computed anew from the imported tables",
+     "",
+     "SELECT name FROM relations WHERE relkind = 'm' AND relispopulated"},
+    {Probe::warning, Probe::always, "these indexes are invalid, and are left out",
+     "",
+     "SELECT indexrelid::regclass::text FROM pg_index JOIN relations r ON r.oid = indrelid WHERE NOT indisvalid AND relkind <> 'p'"},
+    {Probe::warning, Probe::always, "these user mappings arrive without their options, which the importing role cannot read",
+     "Set them with ALTER USER MAPPING after the cut-over.",
+     "SELECT usename || ' on ' || srvname FROM pg_user_mappings WHERE umoptions IS NULL AND current_setting('is_superuser') = 'off'"},
+    {Probe::warning, Probe::always, "these subscriptions are left out",
+     "Create them in the cluster after the cut-over.",
+     "SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"},
+    {Probe::warning, Probe::always, "these replication slots are left out",
+     "Their consumers must start again from the cluster.",
+     "SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND slot_name !~ '^pgherd_import_'"},
+});
+// clang-format on
+
+}  // namespace pgherd::importing

@@ -1,0 +1,192 @@
+#include "steward/import/run.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "steward/import/accounts.h"
+#include "steward/import/crew.h"
+#include "steward/import/cutover.h"
+#include "steward/import/follow.h"
+#include "steward/import/guard.h"
+#include "steward/import/publication.h"
+#include "steward/import/staging.h"
+
+namespace pgherd::importing {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kFirstRetry = 250ms;
+constexpr Duration kLongestRetry = 10s;
+
+}  // namespace
+
+Async<void> ImportRun::run() {
+    if (import_.record().keeps_databases_closed()) {
+        Crew crew(import_.tools.loop.context());
+        crew.add(keep_trying(/*while_closed=*/true));
+        if (!import_.record().offline) crew.add(guard_source(import_));
+        const Status ended = co_await crew.join();
+        if (!ended && ended.error().code == ErrorCode::not_found) co_return ended;
+    }
+    co_return co_await keep_trying(/*while_closed=*/false);
+}
+
+Async<void> ImportRun::keep_trying(bool while_closed) {
+    Duration pause = kFirstRetry;
+    while (import_.record().phase != Phase::ended &&
+           import_.record().keeps_databases_closed() == while_closed) {
+        const Instant began = boottime_now();
+        // This also settles a change whose outcome is unknown, and one that a standby may lack.
+        Status done = co_await import_.ledger.change([this](Record& record) {
+            if (record.phase != Phase::following || cutover_failure_.empty()) return;
+            record.fail_cutover("the source was not touched: " + cutover_failure_);
+        });
+        if (!done && done.error().code == ErrorCode::not_found) co_return done;
+        if (done && import_.record().keeps_databases_closed() == while_closed) done = co_await step();
+        import_.trouble = done ? "" : done.error().message;
+        if (boottime_now() - began > kLongestRetry || done) pause = kFirstRetry;
+        if (done) continue;
+        co_await ordered_.wait(after(pause));
+        pause = std::min(2 * pause, import_.record().phase == Phase::pausing ? 1s : kLongestRetry);
+    }
+    co_return Status{};
+}
+
+Async<void> ImportRun::step() {
+    const Record& record = import_.record();
+    if (record.cluster != import_.tools.settings.agent.scope && !record.forgets_source)
+        co_return co_await import_.ledger.change([](Record& stored) {
+            stored.forgets_source = true;
+            stored.abandon(fmt::format(
+                "abandoned because it belongs to the cluster \"{}\", from whose backups this one was created",
+                stored.cluster));
+        });
+    switch (record.phase) {
+        case Phase::following: co_return co_await follow();
+        case Phase::pausing: {
+            const std::string by_hand = record.allow_connections(true);
+            const Status reopened = co_await reopen_source(
+                import_,
+                cutover_failure_.empty() ? "the steward or the primary was restarted" : cutover_failure_);
+            if (reopened) cutover_failure_.clear();
+            if (reopened) co_return reopened;
+            co_return fail(
+                fmt::format("the cut-over failed, and the source may still be closed: {}. To open it by "
+                            "hand, run there: {}",
+                            reopened.error().message, by_hand));
+        }
+        case Phase::opened:
+        case Phase::abandoned: co_return co_await finish();
+        case Phase::ended: break;
+    }
+    co_return Status{};
+}
+
+Async<void> ImportRun::follow() {
+    cutover_failure_.clear();
+    import_.cutting_over = false;
+    const Status followed = co_await follow_source(import_, ordered_);
+    if (followed) co_return followed;
+    if (!import_.record().wants_cutover()) {
+        import_.ready = false;
+        co_return followed;
+    }
+    // The sessions may have broken long before the cut-over was ordered.
+    const bool first_failure =
+        std::exchange(retried_cutover_, import_.record().cutover.id) != import_.record().cutover.id;
+    if (import_.cutting_over || !first_failure) cutover_failure_ = followed.error().message;
+    // It is no trouble of the import, and a closed source must not wait for a pause between attempts.
+    co_return Status{};
+}
+
+// The operation ends even if the source is unreachable. The import remains as a failing duty until that is
+// clean.
+Async<void> ImportRun::finish() {
+    import_.ready = false;
+    import_.obstacles.clear();
+    import_.lag = import_.held_wal = std::nullopt;
+    import_.progress = "cleaning up";
+    news_.look_again();  // The accounts duty has left these databases alone so far.
+    const Status source =
+        import_.record().offline || import_.record().forgets_source ? Status{} : co_await tidy_source();
+    if (import_.record().operation.open()) PGHERD_CO_CHECK(co_await tidy_cluster());
+    PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& record) {
+        const bool opened = record.phase == Phase::opened;
+        record.operation.state = opened ? api::OperationState::done : api::OperationState::failed;
+        if (opened && record.wants_cutover()) {
+            record.cutover.state = api::OperationState::done;
+            record.cutover.text = record.operation.text;
+        }
+        if (source) record.phase = Phase::ended;
+        if (source && !record.forgets_source) return;
+        for (const Database& database : record.databases)
+            if (database.published)
+                record.note(
+                    {false,
+                     fmt::format("the source may still have the replication slot {}, which retains WAL, and "
+                                 "its publications",
+                                 database.staging),
+                     fmt::format(
+                         "{}To remove them by hand, run \"SELECT pg_drop_replication_slot('{}')\". {}",
+                         source ? "" : "pgherd keeps trying. ", database.staging, manual_removal(database))});
+    }));
+    if (!source)
+        co_return std::unexpected(
+            with_context(source.error(), "cannot remove the import's slots and publications"));
+    co_return Status{};
+}
+
+Async<void> ImportRun::tidy_source() {
+    const Record record = import_.record();
+    PGHERD_CO_TRY(Session home, co_await import_.source(record.home));
+    PGHERD_CO_CHECK(co_await home.terminate("application_name = " + quote_literal(import_.application())));
+    PGHERD_CO_CHECK(co_await drop_slots(home, record.databases));
+    for (const Database& database : record.databases) {
+        if (!database.published) continue;
+        PGHERD_CO_TRY(const std::string open,
+                      co_await home.value("SELECT datallowconn FROM pg_database WHERE datname = " +
+                                          quote_literal(database.name)));
+        if (open == "t") {
+            PGHERD_CO_TRY(Session source, co_await import_.source(database.name));
+            PGHERD_CO_CHECK(co_await unpublish(import_, source, database));
+        }
+        PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& stored) {
+            stored.database(database.staging).published = false;
+            if (open == "f")
+                stored.note({false,
+                             fmt::format("the closed database \"{}\" on the source still has the import's "
+                                         "publications, which retain no WAL",
+                                         database.name),
+                             manual_removal(database)});
+        }));
+    }
+    co_return Status{};
+}
+
+Async<void> ImportRun::tidy_cluster() {
+    const Record record = import_.record();
+    const steward::SituationPtr now = news_.latest();
+    PGHERD_CO_TRY(Session cluster, co_await import_.cluster());
+    PGHERD_CO_CHECK(co_await cluster.terminate("application_name = " + quote_literal(import_.application())));
+    if (record.phase == Phase::opened) {
+        for (const Database& database : record.databases)
+            PGHERD_CO_CHECK(co_await tidy_opened(import_, database));
+        if (now->care.backup.repositories.empty()) co_return Status{};
+        api::Order backup = api::Order::of(api::OperationKind::backup, "after-import-" + record.tag);
+        backup.type = "full";
+        PGHERD_CO_CHECK(co_await import_.tools.agent.demand(api::post_order(backup)));
+        co_return Status{};
+    }
+    for (const Database& database : record.databases) {
+        PGHERD_CO_CHECK(co_await drop_staging(import_, database));
+        PGHERD_CO_CHECK(co_await release_name(cluster, database));
+    }
+    std::set<std::string> wished;
+    for (const auto& [name, user] : now->care.users) wished.insert(name);
+    co_return co_await drop_imported_roles(import_, cluster, std::move(wished));
+}
+
+}  // namespace pgherd::importing

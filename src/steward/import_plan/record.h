@@ -1,0 +1,97 @@
+// All that an import must remember. It is stored in the cluster's own PostgreSQL, so it is replicated
+// together with the imported data, and the steward of the next primary continues from it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/api/operation.h"
+
+namespace pgherd::importing {
+
+// Begins the name of everything that an import creates, on both sides.
+inline constexpr std::string_view kPrefix = "pgherd_import";
+
+inline constexpr const char* kCancelledImport = "cancelled";
+
+// The source accepts writes only while following, and the cluster only once opened. A steward that finds
+// `pausing` goes back to `following`, and never on.
+enum class Phase : std::uint8_t {
+    following,  // this includes the copy
+    pausing,    // the source may be closed
+    opened,     // what the import has created remains to be removed
+    abandoned,  // the same, with the copied data
+    ended,
+};
+std::string_view to_string(Phase phase);
+
+struct Database {
+    std::string name;    // on the source
+    std::string target;  // in the cluster, after the cut-over
+    // The name of its slot, its publication, its subscription, and of the database before the cut-over.
+    std::string staging = {};
+    bool copied = false;
+    bool analyzed = false;
+    bool published = false;  // the source may have its publication
+    // Copies that were discarded since one was last found equal: for DDL, and for other reasons.
+    int outdated_copies = 0;
+    int failed_copies = 0;
+    // The apply worker that ran when both sides were found equal. No change can be lost while it runs.
+    std::string compared_with = {};
+    std::string views = {};        // changes when the source refreshes a materialized view
+    std::string placeholder = {};  // the OID of the empty database `target`, which the import has closed
+};
+
+// One that the import has created.
+struct Role {
+    std::string digest;            // of its definition on the source
+    bool awaits_password = false;  // the source's could not be read, or is an MD5 hash
+    bool operator==(const Role&) const = default;
+};
+
+struct Limits {
+    std::int64_t max_wal = std::int64_t{8} << 30U;
+    std::int64_t max_pause_data = std::int64_t{16} << 20U;
+    int jobs = 4;
+};
+// What `options` leaves open is as in `limits`.
+Result<Limits> read_limits(const api::ImportOptions& options, Limits limits = {});
+
+struct Record {
+    std::string tag;      // random; tells this import's objects from those of any other
+    std::string cluster;  // a cluster that was created from this one's backups must leave the source alone
+    Phase phase = Phase::ended;
+    api::ImportSource source;
+    std::string address;  // of the source, for people
+    std::string home;     // a database of the source that is not imported, from which the others are closed
+    std::vector<std::string> chosen;  // as in the order
+    bool offline = false;
+    bool forgets_source = false;
+    Limits limits;
+    std::vector<Database> databases;
+    std::map<std::string, Role> roles;
+    api::Operation operation;
+    api::Operation cutover;  // the latest; without an id if there was none
+
+    bool keeps_databases_closed() const { return phase == Phase::following || phase == Phase::pausing; }
+    bool wants_cutover() const { return !cutover.id.empty() && cutover.open(); }
+    Database& database(const std::string& staging);
+    std::vector<std::string> source_names() const;
+    // Lets clients into the source's databases, or keeps them out.
+    std::string allow_connections(bool allowed) const;
+
+    // Each is shown once. The oldest give way.
+    void note(const api::ImportFinding& finding);
+    void fail_cutover(std::string why);
+    // Does nothing once the cluster's databases are open.
+    void abandon(std::string why);
+};
+
+void fields(Codec& codec, Database& database);
+void fields(Codec& codec, Role& role);
+void fields(Codec& codec, Record& record);
+
+}  // namespace pgherd::importing

@@ -1,0 +1,193 @@
+#include "steward/import_plan/roles.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "lib/base/hash.h"
+#include "lib/base/text.h"
+#include "steward/import_plan/texts.h"
+
+namespace pgherd::importing {
+namespace {
+
+// The stored values of these are lists of identifiers, and each must become a literal of its own.
+constexpr auto kQuotedLists = std::to_array<std::string_view>(
+    {"search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"});
+
+// The roles with which a managed service, or another pgherd, runs the source.
+constexpr auto kServiceRoles = std::to_array<std::string_view>(
+    {"rds_", "rdsadmin", "rdsproxyadmin", "rdsrepladmin", "rdstopmgr", "rdswriteforwarduser", "cloudsql",
+     "azure_", "azuresu", "cloud_admin", "pgherd_"});
+
+bool is_service_role(const std::string& name) {
+    return std::ranges::any_of(kServiceRoles,
+                               [&](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
+bool is_md5(const std::string& stored) {
+    return stored.starts_with("md5");
+}
+
+std::vector<std::string> list_items(std::string_view list) {
+    std::vector<std::string> items(1);
+    bool quoted = false;
+    for (std::size_t at = 0; at < list.size(); ++at) {
+        const char c = list[at];
+        if (quoted && list.substr(at).starts_with("\"\""))
+            items.back() += list[at++];
+        else if (c == '"')
+            quoted = !quoted;
+        else if (!quoted && c == ',')
+            items.emplace_back();
+        else if (quoted || c != ' ')
+            items.back() += c;
+    }
+    return items;
+}
+
+class RolePlanner {
+  public:
+    explicit RolePlanner(const RoleFacts& facts) : facts_(facts) { plan_.created = facts.created; }
+
+    RolePlan plan() {
+        std::vector<std::string> changed;
+        for (const auto& [name, role] : facts_.source)
+            if (!existed(name) && define(name, role)) changed.push_back(name);
+        for (const std::string& name : changed) take_back(name);
+        for (const std::string& name : changed) equip(name, plan_.statements);
+        for (const auto& [name, role] : facts_.source) {
+            if (!existed(name) || is_service_role(name)) continue;
+            kept_.push_back(name);
+            if (!facts_.reserved.contains(name)) equip(name, plan_.at_cutover);
+        }
+        lock_dropped_roles();
+        report();
+        return std::move(plan_);
+    }
+
+  private:
+    bool existed(const std::string& name) const {
+        return facts_.reserved.contains(name) ||
+               (facts_.cluster.contains(name) && !facts_.created.contains(name));
+    }
+
+    // Empty if the cluster's password is to stay.
+    std::string password_option(const std::string& name, const SourceRole& role) const {
+        const auto present = facts_.cluster.find(name);
+        const std::string now = present == facts_.cluster.end() ? "" : present->second.password;
+        std::string stored = role.password.value_or("");
+        if (!role.known_password.empty() && (!role.password || is_md5(stored))) stored = role.known_password;
+        if (stored.empty() || (is_md5(stored) && !now.empty() && !is_md5(now))) return {};
+        return " PASSWORD " + quote_literal(stored);
+    }
+
+    // False if nothing has changed on the source.
+    bool define(const std::string& name, const SourceRole& role) {
+        const bool service = is_service_role(name);
+        const std::string definition =
+            fmt::format("{} {} {} {} {}", role.attributes, role.password.value_or(""), role.groups,
+                        role.settings, role.comment);
+        const Role next{.digest = fmt::format("{:016x}", hash_of(definition)),
+                        .awaits_password = role.login && !service && role.known_password.empty() &&
+                                           (!role.password || is_md5(*role.password))};
+        const bool is_new = !facts_.cluster.contains(name);
+        if (service && role.login) demoted_.push_back(name);
+        if (std::exchange(plan_.created[name], next) == next && !is_new) return false;
+        plan_.statements.push_back(
+            fmt::format("{} ROLE {} {}", is_new ? "CREATE" : "ALTER", quote_identifier(name),
+                        service ? "NOLOGIN" : role.attributes + password_option(name, role)));
+        plan_.statements.push_back(
+            fmt::format("COMMENT ON ROLE {} IS {}", quote_identifier(name), quote_literal(role.comment)));
+        return true;
+    }
+
+    void take_back(const std::string& name) {
+        const auto present = facts_.cluster.find(name);
+        if (present == facts_.cluster.end()) return;
+        plan_.statements.push_back(fmt::format("ALTER ROLE {} RESET ALL", quote_identifier(name)));
+        for (const std::string& group : present->second.groups)
+            plan_.statements.push_back(
+                fmt::format("REVOKE {} FROM {}", quote_identifier(group), quote_identifier(name)));
+    }
+
+    bool may_join(const std::string& group) const {
+        if (!existed(group)) return plan_.created.contains(group);
+        return !facts_.reserved.contains(group) && !is_service_role(group) &&
+               !facts_.cluster.at(group).superuser;
+    }
+
+    void equip(const std::string& name, std::vector<std::string>& statements) {
+        const SourceRole& role = facts_.source.at(name);
+        for (const auto& [group, options] : role.groups) {
+            if (may_join(group))
+                statements.push_back(fmt::format("GRANT {} TO {}{}", quote_identifier(group),
+                                                 quote_identifier(name),
+                                                 options.empty() ? "" : " WITH " + options));
+            else if (!group.starts_with("pgherd_"))
+                refused_.push_back(fmt::format("{} in {}", name, group));
+        }
+        for (const std::string& setting : role.settings)
+            statements.push_back(
+                fmt::format("ALTER ROLE {} {}", quote_identifier(name), set_clause(setting)));
+    }
+
+    // The copy may still have objects of theirs.
+    void lock_dropped_roles() {
+        for (auto& [name, role] : plan_.created)
+            if (!facts_.source.contains(name) && std::exchange(role, {}) != Role{} &&
+                facts_.cluster.contains(name))
+                plan_.statements.push_back(fmt::format("ALTER ROLE {} NOLOGIN", quote_identifier(name)));
+    }
+
+    void report() {
+        const auto warn = [&](const std::vector<std::string>& names, std::string_view text,
+                              std::string remedy) {
+            if (!names.empty())
+                plan_.findings.push_back(
+                    {false, fmt::format("{}: {}", text, name_list(names)), std::move(remedy)});
+        };
+        std::vector<std::string> unreadable;
+        std::vector<std::string> hashed;
+        for (const auto& [name, role] : plan_.created)
+            if (role.awaits_password) (facts_.source.at(name).password ? hashed : unreadable).push_back(name);
+        const std::string set_password =
+            "Set their passwords in the cluster once the import has begun, or make them NOLOGIN there.";
+        warn(unreadable, "only a superuser can read the passwords of these roles", set_password);
+        warn(hashed, "these roles have MD5 passwords, which the cluster does not accept by default",
+             set_password);
+        warn(kept_,
+             "these roles exist in the cluster, and keep the attributes and passwords that they have there",
+             "");
+        warn(demoted_,
+             "these roles belong to the source's service, and are created without login or attributes", "");
+        warn(refused_, "these memberships are left out, because the cluster lacks the role or reserves it",
+             "Grant the privileges that the application needs after the cut-over.");
+    }
+
+    const RoleFacts& facts_;
+    RolePlan plan_;
+    std::vector<std::string> kept_;
+    std::vector<std::string> demoted_;
+    std::vector<std::string> refused_;
+};
+
+}  // namespace
+
+std::string set_clause(const std::string& entry) {
+    const std::size_t sign = entry.find('=');
+    const std::string name = entry.substr(0, sign);
+    const std::string value = entry.substr(sign + 1);
+    std::vector<std::string> values =
+        std::ranges::count(kQuotedLists, name) > 0 ? list_items(value) : std::vector{value};
+    for (std::string& one : values) one = quote_literal(one);
+    return fmt::format("SET {} = {}", quote_identifier(name), join(values, ", "));
+}
+
+RolePlan plan_roles(const RoleFacts& facts) {
+    return RolePlanner(facts).plan();
+}
+
+}  // namespace pgherd::importing

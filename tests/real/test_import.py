@@ -1,0 +1,331 @@
+"""`pgherd ctl import` from a plain PostgreSQL server into a cluster of `pgherd up`."""
+import contextlib
+import itertools
+import json
+import pathlib
+import re
+import time
+import urllib.request
+
+import pytest
+
+from herdtest import backed_up, imports, paths, programs
+from herdtest.imports import APP_PASSWORD, PASSWORD, Source, app_dsn, application, import_words
+from herdtest.libpq import Connection, Refused
+from herdtest.waiting import meanwhile, wait_for
+
+SMALL = ("create table notes (id serial primary key, note text)", "insert into notes (note) select n from generate_series(1, 100) n",
+         "create table log (line text)", "insert into log values ('a')")
+
+
+@pytest.fixture(scope="module")
+def server():
+    with contextlib.closing(Source(paths.postgres_bin())) as source:
+        yield source
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with backed_up.cluster() as herd:
+        yield herd
+
+
+@pytest.fixture
+def both(server, cluster):
+    server.create(*SMALL)
+    yield server, cluster
+    imports.reset(server, cluster)
+
+
+def superuser_import(source, herd, *more):
+    return herd.ctl(*import_words(source, *more, user="postgres"))
+
+
+def staging(herd):
+    return herd.sql("select datname from pg_database where datname like 'pgherd_import%'")
+
+
+def refusal(herd, *words):
+    done = herd.try_ctl(*words)
+    assert done.returncode != 0, done.stdout
+    return done.stdout + done.stderr
+
+
+def server_reached(herd, source):
+    """By libpq itself, which tries the hosts in turn."""
+    with Connection(app_dsn(herd.ports["member-1"]["gateway_port"], source.port)) as session:
+        return int(session.value("show port"))
+
+
+def move_the_shop(source, herd, user):
+    """Gives what the import has said."""
+    source.create_shop()
+    writer = herd.writes(app_dsn(source.port, herd.ports["member-1"]["gateway_port"]), patience="2s")
+    with application(source) as errors, imports.never_both_open(source, herd):
+        said = herd.ctl(*import_words(source, user=user))
+        assert "lag" in said and "of WAL (limit 8.0 GB)" in said
+        assert server_reached(herd, source) == source.port
+        source.sql("set role app", "select lo_unlink(7003), lo_from_bytea(7004, 'comes')", "truncate child")
+        if user != "postgres":
+            assert "an import is in progress" in refusal(herd, "restore", "--to", "latest", "--force")
+            assert re.search(r"no password .*: app, reader\.", refusal(herd, "import", "--cutover", "--force"))
+            herd.sql(f"alter role app password '{APP_PASSWORD}'", "alter role reader password 'reader-password'")
+        assert 'ALTER DATABASE "shop" ALLOW_CONNECTIONS true;' in herd.ctl("import", "--cutover", "--force")
+        writer.wait_for_a_write()
+        assert server_reached(herd, source) in [member["port"] for member in herd.ports.values()]
+    report = writer.finish()
+    assert (report["lost"], report["duplicated"], errors, source.slots()) == (0, 0, [], [])
+    assert set(report["errors"]) <= {"57", "08"} and report["connects"] == 2, report
+    imports.assert_same_contents(source, herd)
+    roles = """select rolname, rolcreatedb, rolbypassrls, rolconnlimit, rolconfig, array(select roleid::regrole::text from pg_auth_members
+               where member = r.oid and roleid::regrole::text !~ '^pgherd' order by 1)
+               from pg_roles r where rolname ~ '^(a|reader)' order by 1"""
+    assert herd.sql(roles) == source.sql(roles)
+    assert herd.sql("select count(*) > 0 from pg_stats where tablename = 'orders'", database="shop") == "t"
+    assert herd.sql("select pairs > 5000 from all_busy", database="shop") == "t"
+    return said
+
+
+@pytest.mark.journey
+def test_a_busy_database_moves_without_a_superuser(repository):
+    with contextlib.closing(Source(paths.postgres_bin())) as source, \
+            backed_up.cluster(members=2, backup=backed_up.into(repository), databases={"shop": {}},
+                              users={"analyst": {"reads": ["shop"]}}) as herd:
+        herd.wait_backed_up()
+        said = move_the_shop(source, herd, "admin")
+        for name in ("public.events", "public.deferred", "public.anonymous", "public.derived", "public.sessions", "public.busy",
+                     "large objects"):
+            assert re.search(rf"WARNING: .*{name}", said), said
+        wait_for("the spec's reader",
+                 lambda: herd.sql("select has_table_privilege('analyst', 'customers', 'select')", database="shop") == "t")
+        wait_for("a backup", lambda: [row["State"] for row in json.loads(herd.ctl("operations", "-f", "json"))
+                                      if row["ID"].startswith("after-import")] == ["done"])
+        wait_for("a healthy cluster", lambda: herd.ctl("status"))
+        assert staging(herd) == "" and herd.sql("select count(*) from pg_subscription") == "0"
+
+
+@pytest.mark.programs(postgres="newest", pgbackrest="newest")
+@pytest.mark.parametrize("version", ["12", "18"])
+def test_a_busy_database_moves_to_the_newest_version(version):
+    binaries = programs.oldest_source_bin() if version == "12" else paths.postgres_bin()
+    with contextlib.closing(Source(binaries)) as source, backed_up.cluster() as herd:
+        move_the_shop(source, herd, "postgres")
+
+
+def test_a_check_names_every_obstacle_and_changes_nothing(both):
+    source, herd = both
+    source.sql("create role stranger", "create role weak login password $$" + PASSWORD + "$$", "create table foreign_one (n int)",
+               "alter table foreign_one owner to stranger", "alter table notes enable row level security", "grant select on notes to weak",
+               "create unlogged table cache as select repeat('x', 100) from generate_series(1, 20000)",
+               "create type color as enum ('red')", "create table hashed (c color) partition by hash (c)", "select lo_create(9)",
+               "update pg_extension set extname = 'only_there' where extname = 'plpgsql'")
+    herd.sql("create database shop")
+    herd.sql("create table mine (n int)", database="shop")
+    before = source.sql("select pg_current_xact_id()"), herd.sql("select count(*) from pg_roles")
+    said = refusal(herd, *import_words(source, "--check", "--max-pause-data", "1MB", user="weak"))
+    assert (source.sql("select pg_current_xact_id()::text::int - 1"), herd.sql("select count(*) from pg_roles")) == before
+    obstacles = "\n".join(re.findall(r"OBSTACLE: .*\n  HINT: .*", said))
+    for words in ("cannot read: large object 9, public.cache, public.foreign_one", "owners.*: app, stranger", "row security.*notes",
+                  "ALTER ROLE weak REPLICATION", "not empty: it has table public.mine", "lacks these extensions: only_there",
+                  "hash of an enum.*hashed", r"limit is 1.0 MB: .*public.cache \("):
+        assert re.search(words, obstacles), said
+    assert "nothing was changed" in refusal(herd, *import_words(source, user="weak"))
+    source.create()
+    source.sql("drop role stranger, weak")
+
+
+@pytest.mark.parametrize(("words", "message"), [
+    (("nonsense",), "not a connection string"), (("postgresql://admin:hunter2%zz@db/shop",), "not a connection string"),
+    (("dbname=shop",), "must name a host and a user"), (("host=127.0.0.1 port=1 user=a",), "on the source: cannot connect"),
+    (("host=a user=b", "--max-wal", "lots"), "size with a unit"), (("host=a user=b", "--jobs", "99"), "between 1 and 32"),
+    (("--check",), "need a source"), (("host=a user=b", "--cutover"), "cannot be used together")])
+def test_a_mistake_is_named(cluster, words, message):
+    said = refusal(cluster, "import", *words)
+    assert message in said and "hunter2" not in said
+
+
+def test_each_of_several_hosts_keeps_its_port(both):
+    source, herd = both
+    hosts = f"host=gone.invalid,localhost port=1,{source.port} user=admin dbname=shop"
+    assert "nothing prevents" in herd.ctl("import", hosts, "--password-file", str(source.password_file), "--check")
+
+
+def test_cancelling_leaves_both_sides_as_they_were(both):
+    source, herd = both
+    herd.sql("create database shop")
+    before = imports.sorted_dump(source.dsn())
+    herd.ctl(*import_words(source))
+    with pytest.raises(ValueError, match="not currently accepting connections"):
+        herd.sql("select 1", database="shop")
+    assert source.sql("select relreplident from pg_class where relname = 'log'") == "f"
+    assert "cancelled" in herd.ctl("cancel")
+    assert (source.slots(), imports.sorted_dump(source.dsn())) == ([], before)
+    assert (staging(herd), herd.sql("select count(*) from pg_roles where rolname = 'app'", database="shop")) == ("", "0")
+
+
+def test_the_password_is_in_no_event_report_or_file(both):
+    source, herd = both
+    with urllib.request.urlopen(f"http://127.0.0.1:{herd.ports['member-1']['rest_port']}/events") as events:
+        herd.ctl(*import_words(source))
+        order = next(line for line in events if b'"order"' in line)
+    seen = order.decode() + herd.get("steward") + herd.ctl("logs", "-n", "1000")
+    seen += "".join(path.read_text(errors="replace") for path in pathlib.Path(herd.directory).rglob("*")
+                    if path.is_file() and not {"base", "global", "pg_wal"} & set(path.parts))
+    assert "import" in order.decode() and "s3cret" not in seen
+    herd.ctl("cancel")
+    assert "s3cret" not in herd.sql("table pgherd_import.state")
+
+
+@pytest.mark.parametrize(("change", "name"), [
+    (("alter table notes add column n int default 5", "insert into notes (note, n) values ('x', 6)"), "TABLE public.notes"),
+    (("create table later as select 1 as n",), "TABLE public.later"),
+    (("begin", "drop table log", "create table log (line text)", "insert into log values ('b')", "commit"), "TABLE public.log"),
+    (("alter table notes alter note type text using note || '!'",), "TABLE public.notes"),
+    (("create function one() returns int language sql as 'select 1'", ), "FUNCTION public.one()")])
+def test_ddl_just_before_the_cutover_is_named_and_carried_over(both, change, name):
+    source, herd = both
+    superuser_import(source, herd)
+    source.sql("set role app", *change)
+    if herd.try_ctl("import", "--cutover", "--force").returncode != 0:
+        assert source.databases()["shop"]
+        herd.ctl("import")
+        herd.ctl("import", "--cutover", "--force")
+    assert any(name in finding["text"] for finding in herd.duty("import")["orders"][herd.duty("import")["import"]["id"]]["findings"])
+    imports.assert_same_contents(source, herd)
+
+
+def test_a_long_migration_costs_one_more_copy(both):
+    source, herd = both
+    superuser_import(source, herd)
+    numbers = itertools.count()
+
+    def migrate(ended):
+        while not ended.wait(0.3):
+            source.sql(f"alter table notes add column c{next(numbers)} int")
+    with meanwhile(migrate):
+        herd.wait_report("import", "waiting for the DDL")
+    assert herd.ctl("import").count('copying "shop" again') == 1
+    herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both):
+    source, herd = both
+    source.sql("set role app", "create materialized view counted as select count(*) from notes")
+    superuser_import(source, herd)
+    copy = herd.sql("select oid from pg_database where datname like 'pgherd_import%'")
+    source.sql("reindex table concurrently notes", "vacuum full notes", "delete from notes where id > 7",
+               "refresh materialized view counted", "create role newcomer login password 'x'", "alter role reader connection limit 9")
+
+    def churn(ended):
+        with Connection(source.dsn()) as session, contextlib.suppress(Refused):
+            while not ended.wait(0.02):
+                session.command("create temp table t (id serial primary key, x text); drop table t")
+                session.command("truncate log; insert into log values ('c')")
+    with meanwhile(churn):
+        herd.ctl("import", "--cutover", "--force")
+    assert herd.sql("select oid from pg_database where datname = 'shop'") == copy
+    assert herd.sql("select count, rolconnlimit from counted, pg_roles where rolname = 'reader'", database="shop") == "7|9"
+    imports.assert_same_contents(source, herd)
+    herd.sql("drop role newcomer")
+    source.sql("drop role newcomer")
+
+
+def test_a_row_that_was_lost_is_found_before_the_pause(both):
+    source, herd = both
+    superuser_import(source, herd)
+    herd.sql("delete from notes where id = 42", "select pg_terminate_backend(pid) from pg_stat_subscription", database=staging(herd))
+    assert re.search("not touched.*rows of these tables differ: public.notes", refusal(herd, "import", "--cutover", "--force"))
+    herd.ctl("import")
+    herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def test_a_dropped_key_does_not_keep_the_source_from_updating(both):
+    source, herd = both
+    with contextlib.closing(imports.Link(source)) as link, link.holding("of_row") as comparing:
+        client = herd.begin_ctl(*import_words(source, port=link.port))
+        comparing()
+        source.sql("alter table notes drop constraint notes_pkey")
+        wait_for("an update", lambda: source.sql("update notes set note = 'x'") == "", 10)
+        herd.ctl("cancel")
+    client.communicate()
+
+
+def test_an_open_transaction_holds_up_the_import_and_not_the_sources_writers(both):
+    source, herd = both
+    with Connection(app_dsn(source.port)) as idler, Connection(app_dsn(source.port)) as writer:
+        idler.command("begin; lock table log in access share mode")
+        client = herd.begin_ctl(*import_words(source))
+        herd.wait_report("import", "waiting for a lock on table public.log")
+        writer.command("set lock_timeout = '2s'")
+        for _ in range(20):
+            writer.command("insert into log values ('b')")
+            time.sleep(0.05)
+    assert "--cutover" in client.communicate()[0]
+
+
+def test_the_import_is_abandoned_when_the_source_retains_too_much_wal(both):
+    source, herd = both
+    herd.ctl(*import_words(source, "--max-wal", "1GB"))
+    assert "pgherd_steward_import_held_wal_bytes" in herd.get("metrics")
+    herd.ctl(*import_words(source, "--max-wal", "20MB"))
+    with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
+        blocker.command("begin; lock table notes")
+        source.sql("insert into notes (note) values ('waits')", "select pg_logical_emit_message(true, 'x', repeat('x', 30000000))")
+        wait_for("the slot to go", lambda: not source.slots())
+    herd.wait_report("import", "the last import was abandoned because the source retained")
+    assert source.sql("select count(*) from pg_publication") == "0"
+
+
+def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both):
+    source, herd = both
+    herd.ctl(*import_words(source))
+    herd.sql(f"alter role app password '{APP_PASSWORD}'", "alter role reader nologin")
+    with Connection(source.dsn()):
+        assert "could not end the sessions of these roles on the source: postgres" in refusal(herd, "import", "--cutover", "--force")
+    source.sql("begin", "insert into notes (note) values ('prepared')", "prepare transaction 'half'")
+    assert re.search("source is open again.*transaction 'half' is prepared", refusal(herd, "import", "--cutover", "--force"))
+    source.sql("commit prepared 'half'")
+    assert "--force" in refusal(herd, "import", "--cutover") and source.databases()["shop"]
+    herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def test_a_source_that_is_gone_can_be_forgotten(both):
+    source, herd = both
+    with contextlib.closing(imports.Link(source)) as link:
+        herd.ctl(*import_words(source, port=link.port))
+        with link.cut():
+            assert "pg_drop_replication_slot" in herd.ctl("cancel")
+            assert "--forget" in refusal(herd, "status")
+            herd.ctl("import", "--forget", "--force")
+            wait_for("a healthy cluster", lambda: herd.ctl("status"))
+    assert "another import has these publications" in refusal(herd, *import_words(source, "--check"))
+    source.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
+
+
+def test_all_databases_move_together_with_their_encodings(both):
+    source, herd = both
+    source.sql("create database latin encoding 'LATIN1' locale 'C' template template0",
+               "create table here as select 1 as n", database="postgres")
+    source.sql("set client_encoding = 'UTF8'", 'create table "größe" ("ä" text)', """insert into "größe" values ('ß')""", database="latin")
+    assert "postgres=app" in refusal(herd, *import_words(source, user="postgres", database="postgres"))
+    herd.ctl(*import_words(source, "--database", "postgres=Old One", "--database", "latin", "--database", "shop", user="postgres"))
+    source.sql("set client_encoding = 'UTF8'", """update "größe" set "ä" = 'ü'""", database="latin")
+    herd.ctl("import", "--cutover", "--force")
+    source.sql("alter database postgres allow_connections true", "drop database latin", database="template1")
+    source.sql("drop table here", database="postgres")
+    assert herd.sql('table "größe"', database="latin client_encoding=UTF8") == "ü"
+    assert (herd.sql("table here", database="'Old One'"), herd.sql("select count(*) from notes", database="shop")) == ("1", "100")
+
+
+def test_an_offline_import_needs_no_replication_and_leaves_the_source_open(cluster):
+    with contextlib.closing(Source(paths.postgres_bin(), wal_level="replica")) as source:
+        source.create_shop()
+        assert "wal_level = replica" in refusal(cluster, *import_words(source))
+        assert "the source is still open" in cluster.ctl(*import_words(source, "--offline"))
+        assert source.databases()["shop"]
+        imports.assert_same_contents(source, cluster)
+        assert "is not empty" in refusal(cluster, *import_words(source, "--offline"))
+        imports.reset(source, cluster)

@@ -1,0 +1,111 @@
+"""One import under writes suffers the same fault at each of its steps. The link holds a statement of the step meanwhile, and
+delivers it afterwards, as a slow network could."""
+import contextlib
+import json
+import pathlib
+import re
+
+import pytest
+
+from herdtest import backed_up, imports, paths
+from herdtest.imports import Link, Source, app_dsn, application, import_words
+from herdtest.local import kill
+from herdtest.waiting import wait_for
+
+# Words of a statement, and how many with these words come before it.
+COPYING = (("pg_database_size", 0), ("REPLICA IDENTITY FULL", 1), ("CREATE_REPLICATION_SLOT", 0), ("TO STDOUT", 3), ("is_called", 0), ("of_row", 2))
+CUTTING_OVER = (("is_called", 0), ("ALLOW_CONNECTIONS false", 0), ("pg_prepared_xacts", 0), ("is_called", 1), ("pg_prepared_xacts", 1))
+OPENED = ("DROP PUBLICATION", 0)
+
+
+@pytest.fixture
+def cluster():
+    with backed_up.cluster(members=3) as herd:
+        herd.configure(primary_start_timeout=0)
+        yield herd
+        print(herd.ctl("logs", "-s", "steward", "-n", "25"))
+
+
+@pytest.fixture
+def link():
+    with contextlib.closing(Source(paths.postgres_bin())) as source, contextlib.closing(Link(source)) as relay:
+        source.create_shop()
+        yield relay
+
+
+def kill_steward(herd, _):
+    former = herd.stewards()
+    kill(former)
+    wait_for("new stewards", lambda: len(set(herd.stewards()) - set(former)) == 3)
+
+
+def cut_link(herd, link):
+    with link.cut():
+        wait_for("a failed import", lambda: herd.duty("import")["state"] == "failing")
+
+
+def restart_source(_, link):
+    link.source.control("restart", "-m", "immediate")
+
+
+def fail_over(herd, _):
+    leader = herd.wait_healthy()
+    wait_for("a quorum of two", lambda: [row["Role"] for row in herd.members().values()].count("Quorum Standby") == 2)
+    kill([herd.postmaster(leader)])
+    wait_for("another leader", lambda: any(row["Role"] == "Leader" and name != leader for name, row in herd.members().items()))
+
+
+def operations(herd, kind):
+    return [row for row in json.loads(herd.ctl("operations", "-f", "json")) if row["Kind"] == kind]
+
+
+def strike(herd, link, fault, step, command):
+    """Kills the command, too."""
+    with link.holding(*step) as reached:
+        client = herd.begin_ctl(*command)
+        try:
+            reached()
+        finally:
+            client.kill()
+            print(step, client.communicate()[0].splitlines()[-2:])
+        fault(herd, link)
+
+
+@pytest.mark.parametrize("fault", [kill_steward, cut_link, restart_source, fail_over], ids=lambda fault: fault.__name__)
+def test_a_fault_at_each_step_loses_nothing(cluster, link, fault):
+    herd, source = cluster, link.source
+    writer = herd.writes(app_dsn(source.port, *(member["port"] for member in herd.ports.values())), patience="2s")
+    words = import_words(source, user="postgres", port=link.port)
+    with application(source) as errors, imports.never_both_open(source, herd):
+        for step in COPYING:
+            strike(herd, link, fault, step, words)
+        herd.ctl("import")
+        fault(herd, link)
+        for step in CUTTING_OVER:
+            herd.ctl("import")
+            strike(herd, link, fault, step, ("import", "--cutover", "--force"))
+            wait_for("the cut-over to fail", lambda: [row["State"] for row in operations(herd, "cutover")] == ["failed"])
+            writer.wait_for_a_write()
+            assert source.databases()["shop"]
+        herd.ctl("import")
+        strike(herd, link, fault, OPENED, ("import", "--cutover", "--force"))
+        wait_for("the end of the import", lambda: operations(herd, "import")[-1]["State"] == "done" and not source.slots())
+        writer.wait_for_a_write()
+    report = writer.finish()
+    assert (report["lost"], report["duplicated"], errors) == (0, 0, [])
+    remove_publications_as_advised(source, herd)
+    # The last fault came after the cut-over. A crash empties unlogged tables, and advances the sequences that were in use.
+    crashed = fault in (restart_source, fail_over)
+    if crashed:
+        source.sql("truncate sessions")
+        herd.sql("truncate sessions", database="shop")
+        assert herd.sql("select nextval('orders_id_seq') > max(id) from orders", database="shop") == "t"
+    imports.assert_same_contents(source, herd, but=("SELECT pg_catalog.setval",) if crashed else ())
+
+
+def remove_publications_as_advised(source, herd):
+    source.reopen()
+    duty = herd.duty("import")
+    if any("still has the import's publications" in finding["text"] for finding in duty["orders"][duty["import"]["id"]]["findings"]):
+        guide = pathlib.Path(paths.ROOT, "docs/install/import.md").read_text()
+        source.sql(re.search(r"```sql\n(SELECT pg_drop_replication_slot.*?)```", guide, re.DOTALL)[1])
