@@ -122,7 +122,8 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 
 def _kube() -> list[Job]:
     """The files of a job share a Kubernetes. The store is tested against an API server without nodes."""
-    named = {"operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py"), "survival": ("test_survival.py",),
+    named = {"operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py", "test_operator_import.py"),
+             "survival": ("test_survival.py",),
              "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py",
                                         "test_release_options.py"),
              "production": ("test_production.py",)}

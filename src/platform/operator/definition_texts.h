@@ -112,6 +112,14 @@ cluster:
           warnings: {type: array, items: {type: string}, description: What the spec allows but is probably a mistake.}
           storageSize: {type: string, maxLength: 30, description: The size that the largest data volume claim requests.}
           walStorageSize: {type: string, maxLength: 30}
+          import:
+            type: object
+            description: The progress of spec.import, once it has started.
+            properties:
+              id: {type: string}
+              phase: {type: string, description: 'Running, Following, Completed or Failed.'}
+              message: {type: string}
+              reopenSource: {type: string, description: The SQL that opens the source again after a cut-over.}
           upgradeOrder:
             type: object
             description: The operator requests at most one major upgrade for each generation.

@@ -11,6 +11,7 @@
 #include "platform/operator/configuration.h"
 #include "platform/operator/gateway.h"
 #include "platform/operator/gateway_secret.h"
+#include "platform/operator/import.h"
 #include "platform/operator/maintenance.h"
 #include "platform/operator/members.h"
 #include "platform/operator/ownership.h"
@@ -210,6 +211,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     // Their findings are added after plan_maintenance(), which restarts nothing while any is pending.
     plan.append(std::move(*secrets));
     plan.append(std::move(aside));
+    if (!resource.hibernated) plan_import(observed, resource.import, plan);
     return plan;
 }
 
@@ -241,7 +243,8 @@ std::set<std::pair<Kind, std::string>> objects_to_read(const JsonObject& resourc
     if (!read) return ids;
     for (const auto& [user, wish] : read->document.care.users)
         ids.emplace(Kind::secret, kubernetes::user_secret_name(name, user));
-    if (!read->superuser_password.secret.empty()) ids.emplace(Kind::secret, read->superuser_password.secret);
+    for (const SecretKey* password : {&read->superuser_password, &read->import.password})
+        if (!password->secret.empty()) ids.emplace(Kind::secret, password->secret);
     for (const auto* sources : {&read->passwords, &read->backup_files})
         for (const auto& [purpose, source] : *sources) ids.emplace(Kind::secret, source.secret);
     return ids;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "cluster/api/import.h"
 #include "platform/kubernetes/shape.h"
 #include "platform/operator/document_keys.h"
 
@@ -12,9 +13,17 @@ namespace pgherd::kube_operator {
 // What the user has written, if `kubectl apply` has brought the resource. read_resource() depends on it.
 inline constexpr const char* kLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
 
+struct ImportWish {
+    std::string source;  // empty = there is no import
+    SecretKey password;
+    api::ImportOptions options;
+    bool cutover = false;
+};
+
 struct Resource : DocumentInResource {
     kubernetes::Shape shape;       // its image is empty unless the resource names one
     SecretKey superuser_password;  // empty = it is generated
+    ImportWish import;
     int allow_upgrade_to = 0;
     bool hibernated = false;
     bool deletes_data = false;

@@ -178,6 +178,40 @@ std::vector<ResourceKey> life_cycle_keys(Resource& resource) {
     };
 }
 
+std::vector<ResourceKey> import_keys(ImportWish& wish) {
+    return {
+        {"import", Nested{},
+         "Imports databases from another PostgreSQL server, and follows them until the cut-over. Removing "
+         "this "
+         "key before the cut-over cancels the import.",
+         "required: [source]"},
+        {"import.source", &wish.source,
+         "A connection string or URI with host and user, but without the password.",
+         "{minLength: 1, maxLength: 2000}"},
+        {"import.passwordSecretRef", Nested{}, "Your Secret with the password for the source.",
+         "required: [name]"},
+        {"import.passwordSecretRef.name", &wish.password.secret, "The name of the Secret.",
+         "pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'"},
+        {"import.passwordSecretRef.key", &wish.password.key, "The key with the password.",
+         "default: password"},
+        {"import.databases", &wish.options.databases,
+         "The databases, each as NAME or NAME=NEW_NAME. If omitted, the one in the source is imported, or "
+         "else all."},
+        {"import.offline", &wish.options.offline,
+         "Copies one snapshot and opens it, without logical replication."},
+        {"import.jobs", &wish.options.jobs,
+         "The number of tables that are copied at a time. If omitted, it is 4.", "{minimum: 1, maximum: 32}"},
+        {"import.maxWal", &wish.options.max_wal,
+         "The import is abandoned if the source retains more WAL for it. If omitted, the limit is 8Gi."},
+        {"import.maxPauseData", &wish.options.max_pause_data,
+         "The limit for the unlogged tables and large objects of a database, which are copied while writes "
+         "are "
+         "stopped. If omitted, it is 16Mi."},
+        {"import.cutover", &wish.cutover,
+         "Closes the source and opens the imported databases, as soon as the import is ready."},
+    };
+}
+
 }  // namespace
 
 std::vector<ResourceKey> resource_keys(Resource& resource) {
@@ -188,7 +222,7 @@ std::vector<ResourceKey> resource_keys(Resource& resource) {
           placement_keys("placement", shape.placement, Pods::members), pod_keys(shape),
           gateway_keys(shape.gateway),
           placement_keys("gateway.placement", shape.gateway.placement, Pods::gateways), network_keys(shape),
-          life_cycle_keys(resource)})
+          life_cycle_keys(resource), import_keys(resource.import)})
         all.insert(all.end(), part.begin(), part.end());
     return all;
 }

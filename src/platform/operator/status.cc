@@ -9,6 +9,7 @@
 #include "platform/operator/events.h"
 #include "platform/operator/gateway_secret.h"
 #include "platform/operator/health.h"
+#include "platform/operator/import.h"
 #include "platform/operator/quantity.h"
 
 namespace pgherd::kube_operator {
@@ -123,6 +124,7 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         status["readyGateways"] = number_in(object_or_empty(gateway, "status"), "readyReplicas");
         status["gatewayImage"] = gateway_image_of(template_of(gateway));
     }
+    if (JsonObject import = import_status(observed); !import.empty()) status["import"] = std::move(import);
     const JsonObject& order =
         plan.upgrade_order.empty() ? object_or_empty(observed.status(), "upgradeOrder") : plan.upgrade_order;
     if (!order.empty()) status["upgradeOrder"] = order;

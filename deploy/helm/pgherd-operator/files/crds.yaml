@@ -1134,6 +1134,53 @@ spec:
                 - Retain
                 - Delete
                 description: "With Delete, the volumes, the cluster state and the generated Secrets are deleted with the resource, and so are the volumes of a removed member. Backups are always retained. Default: Retain."
+              import:
+                type: object
+                description: Imports databases from another PostgreSQL server, and follows them until the cut-over. Removing this key before the cut-over cancels the import.
+                required:
+                - source
+                properties:
+                  source:
+                    type: string
+                    description: A connection string or URI with host and user, but without the password.
+                    minLength: 1
+                    maxLength: 2000
+                  passwordSecretRef:
+                    type: object
+                    description: Your Secret with the password for the source.
+                    required:
+                    - name
+                    properties:
+                      name:
+                        type: string
+                        description: The name of the Secret.
+                        pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                      key:
+                        type: string
+                        description: The key with the password.
+                        default: password
+                  databases:
+                    type: array
+                    items:
+                      type: string
+                    description: The databases, each as NAME or NAME=NEW_NAME. If omitted, the one in the source is imported, or else all.
+                  offline:
+                    type: boolean
+                    description: "Copies one snapshot and opens it, without logical replication. Default: false."
+                  jobs:
+                    type: integer
+                    description: The number of tables that are copied at a time. If omitted, it is 4.
+                    minimum: 1
+                    maximum: 32
+                  maxWal:
+                    type: string
+                    description: The import is abandoned if the source retains more WAL for it. If omitted, the limit is 8Gi.
+                  maxPauseData:
+                    type: string
+                    description: The limit for the unlogged tables and large objects of a database, which are copied while writes are stopped. If omitted, it is 16Mi.
+                  cutover:
+                    type: boolean
+                    description: "Closes the source and opens the imported databases, as soon as the import is ready. Default: false."
           status:
             type: object
             properties:
@@ -1214,6 +1261,20 @@ spec:
               walStorageSize:
                 type: string
                 maxLength: 30
+              import:
+                type: object
+                description: The progress of spec.import, once it has started.
+                properties:
+                  id:
+                    type: string
+                  phase:
+                    type: string
+                    description: Running, Following, Completed or Failed.
+                  message:
+                    type: string
+                  reopenSource:
+                    type: string
+                    description: The SQL that opens the source again after a cut-over.
               upgradeOrder:
                 type: object
                 description: The operator requests at most one major upgrade for each generation.
