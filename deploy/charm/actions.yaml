@@ -81,3 +81,48 @@ resume-refresh:
 
 resume-upgrade:
   description: Alias for resume-refresh.
+
+import:
+  description: Starts importing databases from another PostgreSQL server, and keeps following them until the cut-over.
+  params:
+    source:
+      type: string
+      description: A connection string or URI with host and user, but without the password
+    password-secret:
+      type: string
+      description: The URI of a Juju secret with the key "password". Grant it to this application first.
+    databases:
+      type: string
+      description: Comma-separated databases, each NAME or NAME=NEW_NAME. Defaults to the one in the source, or else to all.
+    check:
+      type: boolean
+      default: false
+      description: Only list the obstacles, and change nothing.
+    offline:
+      type: boolean
+      default: false
+      description: Copy one snapshot and open it, without logical replication.
+    jobs:
+      type: integer
+      description: The number of tables to copy at a time. Defaults to 4.
+    max-wal:
+      type: string
+      description: Abandon the import if the source retains more WAL for it. Defaults to 8GB.
+    max-pause-data:
+      type: string
+      description: The limit for the unlogged tables and large objects of a database, which are copied while writes are stopped. Defaults to 16MB.
+  required: [source]
+
+import-status:
+  description: Shows the progress, the lag and the warnings of the import.
+
+cutover:
+  description: Closes the import's source, and opens the imported databases. If it fails, the source is opened again.
+
+cancel-import:
+  description: Ends the import, and removes its copy, its replication slots and its publications.
+  params:
+    forget:
+      type: boolean
+      default: false
+      description: Do not clean up the source, because it is gone.

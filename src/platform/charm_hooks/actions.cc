@@ -4,7 +4,6 @@
 #include <array>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "cluster/api/operation_client.h"
 #include "cluster/api/upgrade_status.h"
@@ -18,61 +17,12 @@
 #include "platform/charm/own_repository.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
+#include "platform/charm_hooks/action_call.h"
+#include "platform/charm_hooks/import_actions.h"
 #include "platform/rollout/pause.h"
 
 namespace pgherd::juju {
 namespace {
-
-// What one action has at hand. Each action gives its results, or an error whose text people get.
-struct Call {
-    HookWorld& world;
-    HookTools& tools;
-    JsonObject parameters;
-
-    std::string text(std::string_view name) const { return text_in(parameters, name); }
-};
-using Results = charm::Bag;
-
-std::string unit_name(std::string member) {
-    if (const auto dash = member.rfind('-'); dash != std::string::npos) member[dash] = '/';
-    return member;
-}
-
-Result<api::ClusterMember> primary_of(Call& call) {
-    PGHERD_TRY(const auto cluster, call.world.agent().get<api::ClusterStatus>("cluster"));
-    if (!cluster.leader()) return fail("the cluster currently has no primary");
-    return *cluster.leader();
-}
-
-// Waits for an operation at one agent. Its progress goes to the action's log.
-class ActionCaller : public api::Caller {
-  public:
-    ActionCaller(Call& call, std::string agent, std::string password = {})
-        : call_(call), agent_(std::move(agent)), password_(std::move(password)) {}
-
-    Result<api::Reply> call(const std::string& /*member*/, const api::Request& request) override {
-        return call_.world.agent().call(agent_, request, password_);
-    }
-    void wait(Duration duration) override { call_.world.wait(duration); }
-    void show(const std::string& text) override {
-        static_cast<void>(call_.tools.run({"action-log", "--", text}));
-    }
-
-  private:
-    Call& call_;
-    std::string agent_;
-    std::string password_;
-};
-
-// This unit's own agent is called without TLS.
-std::string agent_of(Call& call, const api::ClusterMember& member) {
-    return unit_name(member.name) == call.world.variable("JUJU_UNIT_NAME") ? kAgent : address_of(member);
-}
-
-Result<std::string> agents_password(Call& call) {
-    PGHERD_TRY(const std::string text, call.world.container().read(kAgentPassword));
-    return std::string(trim(text));
-}
 
 Result<Results> get_primary(Call& call) {
     PGHERD_TRY(const auto primary, primary_of(call));
@@ -157,19 +107,6 @@ Result<Results> promote(Call& call) {
     return Results{};
 }
 
-api::Order new_order(api::OperationKind kind) {
-    return api::Order::of(kind,
-                          fmt::format("action-{}-{}", boottime_now().time_since_epoch().count(), ::getpid()));
-}
-
-Status order_at_primary(Call& call, const api::Order& order, api::OperationState until) {
-    PGHERD_TRY(const auto primary, primary_of(call));
-    PGHERD_TRY(std::string password, agents_password(call));
-    ActionCaller caller(call, agent_of(call, primary), std::move(password));
-    PGHERD_CHECK(api::run_order(caller, primary.name, order, until));
-    return {};
-}
-
 Result<Results> create_backup(Call& call) {
     constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kTypes{
         {{"full", "full"}, {"differential", "diff"}, {"incremental", "incr"}}};
@@ -185,14 +122,6 @@ Result<Results> create_backup(Call& call) {
     return Results{{"backup-status", "backup created"}};
 }
 
-// What the steward beside the primary says of backups.
-Result<api::DutyReport> backup_duty(Call& call) {
-    PGHERD_TRY(const auto primary, primary_of(call));
-    ActionCaller caller(call, agent_of(call, primary));
-    PGHERD_TRY(const api::StewardReport report, api::ask_steward(caller, primary.name));
-    return report.duty("backup");
-}
-
 // The backups that the steward beside the primary knows, and the S3 relation's data.
 struct Repository {
     charm::Bag s3;
@@ -204,7 +133,7 @@ Result<Repository> look_at_backups(Call& call) {
     const bool has_own = !charm::repository_secret(facts).empty();
     if (s3 == facts.relations.end() && !has_own)
         return fail("Relation with s3-integrator charm missing, cannot create/restore backup.");
-    PGHERD_TRY(const api::DutyReport duty, backup_duty(call));
+    PGHERD_TRY(const api::DutyReport duty, primary_duty(call, "backup"));
     Care care = read_care(facts.cluster ? facts.cluster->configuration : JsonObject()).value_or(Care{});
     const RepositoryWish& own = care.backup.repositories["own"];
     return Repository{has_own ? charm::Bag{{"bucket", own.bucket}, {"path", own.path}} : s3->remote,
@@ -244,7 +173,7 @@ Result<Results> check_before_refresh(Call& call) {
             return fail(fmt::format("PostgreSQL is not running on unit {}", unit_name(member.name)));
     if (static_cast<int>(facts.cluster->members.size()) < facts.units)
         return fail("not all members are ready yet");
-    PGHERD_TRY(const api::DutyReport duty, backup_duty(call));
+    PGHERD_TRY(const api::DutyReport duty, primary_duty(call, "backup"));
     if (!duty.work.empty()) return fail("a backup is being created");
     return Results{{"result", "Charm is ready for refresh"}};
 }
@@ -323,7 +252,7 @@ struct Action {
     std::string_view name;
     Result<Results> (*run)(Call& call);
 };
-constexpr std::array<Action, 13> kActions{{{"get-primary", get_primary},
+constexpr std::array<Action, 17> kActions{{{"get-primary", get_primary},
                                            {"get-password", get_password},
                                            {"set-password", set_password},
                                            {"promote-to-primary", promote},
@@ -332,6 +261,10 @@ constexpr std::array<Action, 13> kActions{{{"get-primary", get_primary},
                                            {"list-backups", list_backups},
                                            {"restore", restore},
                                            {"upgrade", upgrade},
+                                           {"import", start_import},
+                                           {"import-status", import_status},
+                                           {"cutover", cut_over},
+                                           {"cancel-import", cancel_import},
                                            {"resume-refresh", resume_refresh},
                                            {"resume-upgrade", resume_refresh},
                                            {"pre-refresh-check", check_before_refresh},

@@ -1,0 +1,53 @@
+#include "platform/charm_hooks/action_call.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::juju {
+namespace {
+
+// This unit's own agent is called without TLS.
+std::string agent_of(Call& call, const api::ClusterMember& member) {
+    return unit_name(member.name) == call.world.variable("JUJU_UNIT_NAME") ? kAgent : address_of(member);
+}
+
+}  // namespace
+
+std::string unit_name(std::string member) {
+    if (const auto dash = member.rfind('-'); dash != std::string::npos) member[dash] = '/';
+    return member;
+}
+
+Result<api::ClusterMember> primary_of(Call& call) {
+    PGHERD_TRY(const auto cluster, call.world.agent().get<api::ClusterStatus>("cluster"));
+    if (!cluster.leader()) return fail("the cluster currently has no primary");
+    return *cluster.leader();
+}
+
+Result<std::string> agents_password(Call& call) {
+    PGHERD_TRY(const std::string text, call.world.container().read(kAgentPassword));
+    return std::string(trim(text));
+}
+
+api::Order new_order(api::OperationKind kind) {
+    return api::Order::of(kind,
+                          fmt::format("action-{}-{}", boottime_now().time_since_epoch().count(), ::getpid()));
+}
+
+Result<api::Operation> order_at_primary(Call& call, const api::Order& order, api::OperationState until) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    PGHERD_TRY(std::string password, agents_password(call));
+    ActionCaller caller(call, agent_of(call, primary), std::move(password));
+    return api::run_order(caller, primary.name, order, until);
+}
+
+Result<api::DutyReport> primary_duty(Call& call, std::string_view name) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    ActionCaller caller(call, agent_of(call, primary));
+    PGHERD_TRY(const api::StewardReport report, api::ask_steward(caller, primary.name));
+    return report.duty(name);
+}
+
+}  // namespace pgherd::juju

@@ -1,0 +1,41 @@
+"""The actions of an import. The unit has a network of its own, so it reaches the source through a Unix socket."""
+import contextlib
+
+from alone import Alone
+
+from herdtest import paths
+from herdtest.imports import PASSWORD, Source
+
+UNIT = "pgherd/0"
+
+
+def test_a_database_is_checked_imported_cancelled_and_moved():
+    with contextlib.closing(Source(paths.postgres_bin())) as source, contextlib.closing(Alone()) as charm:
+        source.create("create table notes as select generate_series(1, 100) as n")
+        source.sql("alter role app nologin", "alter role reader nologin")
+        charm.until("an active unit", charm.is_active, 120)
+
+        def action(name, **parameters):
+            results, failure = charm.juju.action(UNIT, name, **parameters)
+            assert failure is None
+            return results
+
+        def start_and_wait():
+            assert "has started" in action("import", **order)["result"]
+            charm.until("a ready import", lambda: action("import-status")["state"] == "ready")
+
+        order = {"source": f"host={source.folder} port={source.port} user=admin", "databases": "shop=store",
+                 "password-secret": charm.juju.put_secret("hidden", {"password": PASSWORD}, granted=False)}
+        assert "granted to this application" in charm.juju.action(UNIT, "import", **order)[1]
+        assert "no import" in charm.juju.action(UNIT, "cutover")[1]
+        order["password-secret"] = charm.juju.put_secret("old", {"password": PASSWORD})
+        assert "nothing prevents" in action("import", check=True, **order)["result"]
+        start_and_wait()
+        assert "public.notes" in action("import-status")["findings"]
+        assert (action("cancel-import")["result"], source.slots()) == ("cancelled", [])
+
+        start_and_wait()
+        source.sql("delete from notes where n > 10")
+        assert "ALLOW_CONNECTIONS true" in action("cutover")["reopen-source"]
+        moved = charm.psql(f"postgresql://operator:{action('get-password')['password']}@x/store", "select count(*) from notes", unit=UNIT)
+        assert (moved.stdout.strip(), source.databases()["shop"]) == ("10", False), moved.stderr
