@@ -131,7 +131,6 @@ Status forget_source(Context& context, bool force) {
                              "change"));
     api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
     order.forget = true;
-    PGHERD_CHECK(api::accepted(leader.call(kTheLeader, api::post_order(order))));
     const auto ended = api::run_order(leader, kTheLeader, order);
     if (!ended && ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
     context.say("pgherd no longer connects to {}", current.status.source);

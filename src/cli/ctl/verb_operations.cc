@@ -68,7 +68,8 @@ Status cancel_one(Context& context, const ClusterView& view, const api::Operatio
 }
 
 // A steward that has just started, or has just become the primary's, does not list the import yet.
-void await_import_record(Context& context) {
+void await_import_record(Context& context, const ClusterView& view) {
+    if (!view.leader_member() || !view.leader_member()->takes_writes()) return;
     LeaderWaiter leader(context);
     const auto report = api::ask_steward(leader, kTheLeader);
     if (!report || report->duty(api::kImportDuty).name.empty()) return;
@@ -78,8 +79,8 @@ void await_import_record(Context& context) {
 }
 
 Status cancel(Context& context, const std::string& id) {
-    await_import_record(context);
     PGHERD_TRY(const Loaded loaded, context.remote.load());
+    if (id.empty()) await_import_record(context, loaded.view);
     context.remote.catch_interrupts();
     if (!id.empty()) {
         PGHERD_TRY(const api::Operation operation, ordered_operation(context, loaded.view, id));

@@ -38,6 +38,7 @@ class Follower {
 
     Async<void> run() {
         PGHERD_CO_CHECK(co_await take_over());
+        if (import_.trouble_is_outage) import_.trouble.clear();
         while (import_.record().phase == Phase::following) {
             const Instant began = boottime_now();
             const bool for_cutover = import_.record().wants_cutover();

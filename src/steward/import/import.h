@@ -27,7 +27,8 @@ struct Import {
 
     // What people are told.
     std::string progress = "connecting";
-    std::string trouble = {};  // why the last attempt failed
+    std::string trouble = {};        // why the last attempt failed
+    bool trouble_is_outage = false;  // so it is over once both sides answer
     bool ready = false;
     bool cutting_over = false;                       // this attempt to follow the source has got that far
     std::vector<api::ImportFinding> obstacles = {};  // to the cut-over

@@ -47,6 +47,8 @@ Async<void> ImportRun::keep_trying(bool while_closed) {
         if (!done && done.error().code == ErrorCode::not_found) co_return done;
         if (done && import_.record().keeps_databases_closed() == while_closed) done = co_await step();
         import_.trouble = done ? "" : done.error().message;
+        import_.trouble_is_outage =
+            !done && done.error().code != ErrorCode::failed && done.error().code != ErrorCode::conflict;
         if (boottime_now() - began > kLongestRetry || done) pause = kFirstRetry;
         if (done) continue;
         co_await ordered_.wait(after(pause));
