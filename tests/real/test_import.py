@@ -114,7 +114,8 @@ def test_a_busy_database_moves_to_the_newest_version(version):
 
 def test_a_check_names_every_obstacle_and_changes_nothing(both):
     source, herd = both
-    source.sql("create role stranger", "create role weak login password $$" + PASSWORD + "$$", "create table foreign_one (n int)",
+    source.sql("create role stranger", f"create role weak login connection limit 5 password $${PASSWORD}$$",
+               "create table foreign_one (n int)",
                "alter table foreign_one owner to stranger", "alter table notes enable row level security", "grant select on notes to weak",
                "create unlogged table cache as select repeat('x', 100) from generate_series(1, 20000)",
                "create type color as enum ('red')", "create table hashed (c color) partition by hash (c)", "select lo_create(9)",
@@ -127,7 +128,7 @@ def test_a_check_names_every_obstacle_and_changes_nothing(both):
     obstacles = "\n".join(re.findall(r"OBSTACLE: .*\n  HINT: .*", said))
     for words in ("cannot read: large object 9, public.cache, public.foreign_one", "owners.*: app, stranger", "row security.*notes",
                   "ALTER ROLE weak REPLICATION", "not empty: it has table public.mine", "lacks these extensions: only_there",
-                  "hash of an enum.*hashed", r"limit is 1.0 MB: .*public.cache \("):
+                  "needs 8 connections to the source", "hash of an enum.*hashed", r"limit is 1.0 MB: .*public.cache \("):
         assert re.search(words, obstacles), said
     assert "nothing was changed" in refusal(herd, *import_words(source, user="weak"))
     source.create()
@@ -290,6 +291,22 @@ def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both):
     assert "--force" in refusal(herd, "import", "--cutover") and source.databases()["shop"]
     herd.ctl("import", "--cutover", "--force")
     imports.assert_same_contents(source, herd)
+
+
+def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both):
+    source, herd = both
+    with contextlib.closing(imports.Link(source)) as link:
+        herd.ctl(*import_words(source, user="postgres", port=link.port))
+        with Connection(herd.dsn()) as blocker:
+            with link.holding("pg_prepared_xacts", 1) as last_check:
+                client = herd.begin_ctl("import", "--cutover", "--force")
+                last_check()
+                blocker.command("begin; lock table pgherd_import.state")
+            time.sleep(15)  # longer than a pause may be
+            source.reopen()
+        assert "the source is open again: the pause took too long" in client.communicate()[0]
+        assert herd.sql("select count(*) from pg_database where datname = 'shop'") == "0"
+        herd.ctl("cancel")
 
 
 def test_a_source_that_is_gone_can_be_forgotten(both):

@@ -178,11 +178,9 @@ void add_import(CommandLine& line) {
     verb.flag("--forget", arguments->forget, "End the import without cleaning up a source that is gone");
     verb.flag("--force", arguments->force, "Do not ask for confirmation");
     verb.examples(
-        "  pgherd ctl import postgresql://admin@old.example.com/shop --check   lists the obstacles\n"
-        "  pgherd ctl import postgresql://admin@old.example.com/shop           copies, and follows the "
-        "source\n"
-        "  pgherd ctl import --cutover                                         stops writes there, and opens "
-        "them here\n");
+        "  pgherd ctl import postgresql://admin@old/shop --check   lists the obstacles\n"
+        "  pgherd ctl import postgresql://admin@old/shop           copies, and follows the source\n"
+        "  pgherd ctl import --cutover                             moves the writes to the cluster\n");
     verb.runs([arguments](Context& context) { return import_verb(context, *arguments); });
 }
 

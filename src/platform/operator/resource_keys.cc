@@ -182,8 +182,7 @@ std::vector<ResourceKey> import_keys(ImportWish& wish) {
     return {
         {"import", Nested{},
          "Imports databases from another PostgreSQL server, and follows them until the cut-over. Removing "
-         "this "
-         "key before the cut-over cancels the import.",
+         "this key before the cut-over cancels the import.",
          "required: [source]"},
         {"import.source", &wish.source,
          "A connection string or URI with host and user, but without the password.",
@@ -205,8 +204,7 @@ std::vector<ResourceKey> import_keys(ImportWish& wish) {
          "The import is abandoned if the source retains more WAL for it. If omitted, the limit is 8Gi."},
         {"import.maxPauseData", &wish.options.max_pause_data,
          "The limit for the unlogged tables and large objects of a database, which are copied while writes "
-         "are "
-         "stopped. If omitted, it is 16Mi."},
+         "are stopped. If omitted, it is 16Mi."},
         {"import.cutover", &wish.cutover,
          "Closes the source and opens the imported databases, as soon as the import is ready."},
     };

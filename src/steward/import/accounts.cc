@@ -29,8 +29,8 @@ FROM pg_auth_members m, to_json(m) columns GROUP BY 1, 2)";
 std::string settings_query(std::string_view database) {
     return fmt::format(
         "SELECT rolname, setting FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, "
-        "unnest(setconfig) "
-        "WITH ORDINALITY entries(setting, place) WHERE setdatabase = {} ORDER BY rolname, place",
+        "unnest(setconfig) WITH ORDINALITY entries(setting, place) WHERE setdatabase = {} ORDER BY rolname, "
+        "place",
         database);
 }
 
@@ -98,9 +98,9 @@ Async<void> read_source_roles(Session& source, std::string password, RoleFacts& 
 Async<void> read_cluster_roles(Session& cluster, RoleFacts& facts) {
     PGHERD_CO_TRY(
         const sql::Table roles,
-        co_await cluster.query("SELECT rolname, rolsuper, rolpassword, pg_get_userbyid(roleid) AS role "
-                               "FROM pg_authid a LEFT JOIN pg_auth_members ON member = a.oid "
-                               "AND pg_get_userbyid(grantor) <> 'pgherd_steward'"));
+        co_await cluster.query(
+            "SELECT rolname, rolsuper, rolpassword, pg_get_userbyid(roleid) AS role FROM pg_authid a LEFT "
+            "JOIN pg_auth_members ON member = a.oid AND pg_get_userbyid(grantor) <> 'pgherd_steward'"));
     for (std::size_t row = 0; row < roles.rows.size(); ++row) {
         ClusterRole& role = facts.cluster[roles.at(row, "rolname")];
         role.superuser = roles.at(row, "rolsuper") == "t";
@@ -143,9 +143,9 @@ Async<DatabaseProperties> read_database_properties(const steward::Tools& tools, 
     PGHERD_CO_TRY(
         properties.statements,
         co_await source.column(fmt::format(
-            "SELECT format('ALTER DATABASE {0} OWNER TO %s; ALTER DATABASE {0} CONNECTION LIMIT %s; "
-            "COMMENT ON DATABASE {0} IS %L; ', datdba::regrole, datconnlimit, shobj_description(oid, "
-            "'pg_database')) || ({1}) FROM pg_database WHERE datname = current_database()",
+            "SELECT format('ALTER DATABASE {0} OWNER TO %s; ALTER DATABASE {0} CONNECTION LIMIT %s; COMMENT "
+            "ON DATABASE {0} IS %L; ', datdba::regrole, datconnlimit, shobj_description(oid, 'pg_database')) "
+            "|| ({1}) FROM pg_database WHERE datname = current_database()",
             database.staging,
             grants_query(fmt::format("'DATABASE {}'", database.staging), "datdba",
                          "coalesce(datacl, acldefault('d', datdba))"))));
@@ -186,11 +186,11 @@ Async<std::vector<std::string>> roles_without_password(Import& import, Session& 
     for (const auto& [name, role] : import.record().roles)
         if (role.awaits_password) awaited.push_back(name);
     if (awaited.empty()) co_return awaited;
-    co_return co_await cluster.column(fmt::format(
-        "SELECT rolname FROM pg_authid WHERE rolname = ANY ({}) AND rolcanlogin AND (rolpassword IS NULL OR "
-        "rolpassword LIKE 'md5%' AND NOT EXISTS (SELECT FROM pg_hba_file_rules WHERE auth_method = 'md5')) "
-        "ORDER BY 1",
-        name_array(awaited)));
+    co_return co_await cluster.column(
+        fmt::format("SELECT rolname FROM pg_authid WHERE rolname = ANY ({}) AND rolcanlogin AND (rolpassword "
+                    "IS NULL OR rolpassword LIKE 'md5%' AND NOT EXISTS (SELECT FROM pg_hba_file_rules WHERE "
+                    "auth_method = 'md5')) ORDER BY 1",
+                    name_array(awaited)));
 }
 
 Async<void> drop_imported_roles(Import& import, Session& cluster, std::set<std::string> wished) {

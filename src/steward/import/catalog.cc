@@ -154,10 +154,10 @@ Async<std::string> find_user_object(Session& session) {
 
 std::string grants_query(std::string_view object, std::string_view owner, std::string_view acl) {
     return fmt::format(
-        "SELECT format('REVOKE ALL ON %s FROM PUBLIC, %s', {0}, {1}::regrole) || coalesce(string_agg(format("
-        "'; GRANT %s ON %s TO %s%s', privilege_type, {0}, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE "
-        "grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), ''), '') "
-        "FROM aclexplode({2})",
+        "SELECT format('REVOKE ALL ON %s FROM PUBLIC, %s', {0}, {1}::regrole) || "
+        "coalesce(string_agg(format('; GRANT %s ON %s TO %s%s', privilege_type, {0}, CASE grantee WHEN 0 "
+        "THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' "
+        "END), ''), '') FROM aclexplode({2})",
         object, owner, acl);
 }
 

@@ -29,6 +29,16 @@ SELECT current_setting('server_version_num')::int / 10000 AS major, quote_ident(
   current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication) AS senders,
   coalesce(current_setting('max_slot_wal_keep_size', true), '-1') AS slot_limit)";
 
+// A superuser is exempt from the limits of roles and databases.
+constexpr std::string_view kFreeConnections = R"(
+SELECT min(free) FROM (
+  SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int - count(*)
+    FROM pg_stat_activity WHERE datname IS NOT NULL AND usesysid IS NOT NULL
+  UNION ALL SELECT rolconnlimit - (SELECT count(*) FROM pg_stat_activity WHERE usesysid = r.oid) FROM pg_roles r
+    WHERE rolname = session_user AND rolconnlimit >= 0 AND NOT rolsuper
+  UNION ALL SELECT datconnlimit - (SELECT count(*) FROM pg_stat_activity WHERE datid = d.oid) FROM pg_database d
+    WHERE datname = ANY ({}) AND datconnlimit >= 0 AND current_setting('is_superuser') = 'off') limits(free))";
+
 // The launcher is one of the worker processes.
 constexpr const char* kRoomForSubscriptions = R"(
 SELECT name, needed FROM (VALUES
@@ -53,6 +63,7 @@ class Checker {
         PGHERD_CO_TRY(server_, co_await source_.query(kSourceServer));
         PGHERD_CO_CHECK(check_version());
         PGHERD_CO_CHECK(co_await choose(chosen.empty() && first != "postgres" ? std::vector{first} : chosen));
+        PGHERD_CO_CHECK(co_await check_connections());
         if (!record_.offline) {
             PGHERD_CO_CHECK(co_await check_replication());
             PGHERD_CO_CHECK(co_await check_cutover());
@@ -91,9 +102,8 @@ class Checker {
 
     Async<void> choose(std::vector<std::string> wanted) {
         PGHERD_CO_TRY(existing_,
-                      co_await source_.column(
-                          "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate "
-                          "AND datconnlimit <> -2 ORDER BY 1"));
+                      co_await source_.column("SELECT datname FROM pg_database WHERE datallowconn AND NOT "
+                                              "datistemplate AND datconnlimit <> -2 ORDER BY 1"));
         std::string in_postgres;
         if (wanted.empty()) {
             PGHERD_CO_TRY(in_postgres, co_await find_user_object(source_));
@@ -108,6 +118,19 @@ class Checker {
         std::vector<std::string> others = existing_;
         std::erase(others, "postgres");
         if (!others.empty()) warn("these databases of the source are not imported: " + name_list(others));
+        co_return Status{};
+    }
+
+    // Beside the jobs, one session holds the snapshot, one dumps the schema, and two stay in each database.
+    Async<void> check_connections() {
+        const std::int64_t needed = record_.limits.jobs + 2 + 2 * std::ssize(record_.databases);
+        PGHERD_CO_TRY(const std::string free, co_await source_.value(fmt::format(
+                                                  kFreeConnections, name_array(record_.source_names()))));
+        if (const std::int64_t count = parse_int(free).value_or(0) + 1; count < needed)
+            refuse(
+                fmt::format("the import needs {} connections to the source, and {} are free", needed, count),
+                "Lower --jobs, or raise max_connections or the CONNECTION LIMIT of the role or the "
+                "database.");
         co_return Status{};
     }
 
@@ -213,12 +236,11 @@ class Checker {
 
     // lc_time accepts exactly the locales that the operating system has.
     Async<void> check_locales(Session& source, const Database& database) {
-        PGHERD_CO_TRY(
-            const auto locales,
-            co_await source.column("SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database "
-                                   "WHERE datname = current_database() "
-                                   "UNION SELECT collcollate::text FROM pg_collation WHERE collprovider = "
-                                   "'c' AND collnamespace <> 'pg_catalog'::regnamespace"));
+        PGHERD_CO_TRY(const auto locales,
+                      co_await source.column(
+                          "SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database WHERE "
+                          "datname = current_database() UNION SELECT collcollate::text FROM pg_collation "
+                          "WHERE collprovider = 'c' AND collnamespace <> 'pg_catalog'::regnamespace"));
         for (const std::string& locale : locales) {
             const Status known = co_await cluster_.run(
                 fmt::format("SELECT set_config('lc_time', {}, true)", quote_literal(locale)));

@@ -44,11 +44,13 @@ Async<void> add_renamings(Import& import, Session& cluster, std::vector<Link>& l
     co_return Status{};
 }
 
-Async<void> commit_opening(Import& import, Phase from, std::string outcome,
+Async<void> commit_opening(Import& import, Phase from, Instant deadline, std::string outcome,
                            std::vector<std::string> statements) {
     co_return co_await import.ledger.try_change(
         [&](Record& record) -> Status {
             if (record.phase != from) return fail(ErrorCode::conflict, "the import was cancelled");
+            // After a long wait, an administrator may have opened the source.
+            if (boottime_now() > deadline) return fail(ErrorCode::timeout, "the pause took too long");
             record.phase = Phase::opened;
             record.operation.text = outcome;
             return {};
@@ -80,14 +82,15 @@ class Cutover {
         }));
         import_.progress = "writes are stopped";
         const Instant stopped = boottime_now();
-        if (const Status paused = co_await pause(fence, home); !paused) {
+        const Instant deadline = stopped + kLongestPause + 3 * rehearsal_;
+        if (const Status paused = co_await pause(fence, home, deadline); !paused) {
             // The opening was never sent, so this need not wait for a cluster that may be unable to commit.
             home.limit_to(Instant::max());
             if (home.ok()) static_cast<void>(co_await fence.open());
             co_return paused;
         }
         PGHERD_CO_CHECK(co_await commit_opening(
-            import_, Phase::pausing,
+            import_, Phase::pausing, deadline,
             fmt::format("imported {}; writes were stopped for about {:.1f} s, and the source stays closed",
                         target_names(import_.record()),
                         std::chrono::duration<double>(boottime_now() - stopped).count()),
@@ -171,8 +174,7 @@ class Cutover {
         co_return co_await copy_large_objects(link);
     }
 
-    Async<void> pause(Fence& fence, Session& home) {
-        const Instant deadline = after(kLongestPause + 3 * rehearsal_);
+    Async<void> pause(Fence& fence, Session& home, Instant deadline) {
         home.limit_to(deadline);
         PGHERD_CO_CHECK(co_await fence.close());
         Crew crew(import_.tools.loop.context());
@@ -226,7 +228,7 @@ Async<void> cut_over(Import& import, Session& cluster, std::vector<Link>& links)
 Async<void> open_offline_copy(Import& import, Session& cluster, std::vector<Link>& links) {
     PGHERD_CO_TRY(auto statements, co_await read_properties(import, cluster, links));
     PGHERD_CO_CHECK(co_await add_renamings(import, cluster, links, statements));
-    co_return co_await commit_opening(import, Phase::following,
+    co_return co_await commit_opening(import, Phase::following, Instant::max(),
                                       fmt::format("imported {}; the source is still open, and what was "
                                                   "written there since the copy began is not in the cluster",
                                                   target_names(import.record())),

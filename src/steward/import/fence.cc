@@ -23,11 +23,10 @@ constexpr std::string_view kMayEnd =
 Fence::Fence(Session& session, const Record& record, const std::string& application)
     : session_(session),
       databases_(name_array(record.source_names())),
-      sessions_(
-          fmt::format("pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ANY ({}) AND NOT "
-                      "starts_with(application_name, {}) AND NOT EXISTS (SELECT FROM pg_replication_slots "
-                      "WHERE active_pid = pid)",
-                      databases_, quote_literal(application))),
+      sessions_(fmt::format("pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ANY ({}) "
+                            "AND NOT starts_with(application_name, {}) AND NOT EXISTS (SELECT FROM "
+                            "pg_replication_slots WHERE active_pid = pid)",
+                            databases_, quote_literal(application))),
       close_(std::string(kDurably) + record.allow_connections(false)),
       open_(record.allow_connections(true)) {}
 
@@ -38,8 +37,8 @@ Async<std::optional<api::ImportFinding>> Fence::find_obstacle() {
     if (roles.empty()) co_return std::nullopt;
     co_return api::ImportFinding{
         true, "the cut-over could not end the sessions of these roles on the source: " + name_list(roles),
-        "Grant pg_signal_backend to the importing role. Only a superuser can end a "
-        "superuser's session, so disconnect those yourself."};
+        "Grant pg_signal_backend to the importing role. Only a superuser can end a superuser's session, so "
+        "disconnect those yourself."};
 }
 
 Async<void> Fence::close() {
@@ -54,8 +53,8 @@ Async<void> Fence::close() {
 Async<void> Fence::await_logins() {
     const std::string holders = fmt::format(
         "SELECT DISTINCT pid FROM pg_locks JOIN pg_database d ON d.oid = objid WHERE classid = "
-        "'pg_database'::regclass "
-        "AND datname = ANY ({}) AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE datname IS NOT NULL)",
+        "'pg_database'::regclass AND datname = ANY ({}) AND pid NOT IN (SELECT pid FROM pg_stat_activity "
+        "WHERE datname IS NOT NULL)",
         databases_);
     PGHERD_CO_TRY(auto logins, co_await session_.column(holders));
     for (const Instant deadline = after(kTimeToEnd); !logins.empty();) {
@@ -70,10 +69,10 @@ Async<void> Fence::await_logins() {
 
 Async<void> Fence::end_sessions() {
     for (const Instant deadline = after(kTimeToEnd);; co_await pause_for(2ms)) {
-        PGHERD_CO_TRY(const auto left, co_await session_.column(fmt::format(
-                                           "SELECT rolname || ' (process ' || pid || ')', CASE WHEN {} THEN "
-                                           "pg_terminate_backend(pid) END FROM {}",
-                                           kMayEnd, sessions_)));
+        PGHERD_CO_TRY(const auto left, co_await session_.column(
+                                           fmt::format("SELECT rolname || ' (process ' || pid || ')', CASE "
+                                                       "WHEN {} THEN pg_terminate_backend(pid) END FROM {}",
+                                                       kMayEnd, sessions_)));
         if (left.empty()) co_return Status{};
         if (boottime_now() > deadline)
             co_return fail(ErrorCode::timeout, "cannot end these sessions on the source: " + name_list(left));
@@ -81,13 +80,13 @@ Async<void> Fence::end_sessions() {
 }
 
 Async<void> Fence::check_closed() {
-    PGHERD_CO_TRY(const auto ways, co_await session_.column(fmt::format(
-                                       "SELECT format('database %I accepts connections', datname) FROM "
-                                       "pg_database WHERE datname = ANY ({0}) AND datallowconn "
-                                       "UNION ALL SELECT format('role %I has a session', rolname) FROM {1} "
-                                       "UNION ALL SELECT format('transaction %L is prepared', gid) FROM "
-                                       "pg_prepared_xacts WHERE database = ANY ({0})",
-                                       databases_, sessions_)));
+    PGHERD_CO_TRY(const auto ways,
+                  co_await session_.column(fmt::format(
+                      "SELECT format('database %I accepts connections', datname) FROM pg_database WHERE "
+                      "datname = ANY ({0}) AND datallowconn UNION ALL SELECT format('role %I has a session', "
+                      "rolname) FROM {1} UNION ALL SELECT format('transaction %L is prepared', gid) FROM "
+                      "pg_prepared_xacts WHERE database = ANY ({0})",
+                      databases_, sessions_)));
     if (ways.empty()) co_return Status{};
     co_return fail(ErrorCode::conflict, "the source could still commit: " + name_list(ways));
 }

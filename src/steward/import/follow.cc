@@ -185,8 +185,7 @@ class Follower {
         if (slot.empty())
             co_return Break{
                 "the source has lost the replication slot, by a failover, by max_slot_wal_keep_size, or "
-                "because Patroni "
-                "dropped it (see its ignore_slots)"};
+                "because Patroni dropped it (see its ignore_slots)"};
         PGHERD_CO_TRY(const std::string stamp, co_await read_stamp(link.source));
         if (stamp != link.stamp) {
             PGHERD_CO_TRY(const SchemaDigest now, co_await current_schema(import_, link));

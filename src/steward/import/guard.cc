@@ -66,12 +66,11 @@ class SourceGuard {
     }
 
     Async<void> limit_wal(Session& source, const std::vector<Database>& databases) {
-        PGHERD_CO_TRY(slots_,
-                      co_await source.query(fmt::format(
-                          "SELECT slot_name, active_pid, confirmed_flush_lsn, pg_current_wal_lsn() AS now, "
-                          "(pg_current_wal_lsn() - restart_lsn)::bigint AS held FROM pg_replication_slots "
-                          "WHERE slot_name = ANY ({})",
-                          slot_names(databases))));
+        PGHERD_CO_TRY(slots_, co_await source.query(fmt::format(
+                                  "SELECT slot_name, active_pid, confirmed_flush_lsn, pg_current_wal_lsn() "
+                                  "AS now, (pg_current_wal_lsn() - restart_lsn)::bigint AS held FROM "
+                                  "pg_replication_slots WHERE slot_name = ANY ({})",
+                                  slot_names(databases))));
         std::int64_t held = 0;
         for (std::size_t row = 0; row < slots_.rows.size(); ++row)
             held = std::max(held, parse_int(slots_.at(row, "held")).value_or(0));

@@ -166,10 +166,9 @@ Async<void> copy_database(Import& import, Database database) {
 // Autovacuum never analyzes a partitioned table. Analyzing one also analyzes its partitions.
 Async<void> analyze_database(Import& import, Link& link) {
     PGHERD_CO_TRY(const auto names,
-                  co_await link.target.column(
-                      std::string(kWithRelations) +
-                      "SELECT name FROM relations WHERE relkind IN ('r', 'p') AND NOT relispartition "
-                      "ORDER BY relpages DESC"));
+                  co_await link.target.column(std::string(kWithRelations) +
+                                              "SELECT name FROM relations WHERE relkind IN ('r', 'p') AND "
+                                              "NOT relispartition ORDER BY relpages DESC"));
     co_return co_await import.in_parallel(link.database, names.size(), [&](Link& own, std::size_t number) {
         import.progress =
             fmt::format("analyzing \"{}\": {} of {} tables", link.database.name, number, names.size());

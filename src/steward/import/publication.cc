@@ -113,8 +113,8 @@ Async<void> unpublish(Import& import, Session& source, Database database) {
 
 std::string manual_removal(const Database& database) {
     return fmt::format(
-        "In database \"{0}\", note the tables of the publications {1}_default and {1}_nothing, run "
-        "\"DROP PUBLICATION {2}\", and then set their REPLICA IDENTITY back to DEFAULT or NOTHING.",
+        "In database \"{0}\", note the tables of the publications {1}_default and {1}_nothing, run \"DROP "
+        "PUBLICATION {2}\", and then set their REPLICA IDENTITY back to DEFAULT or NOTHING.",
         database.name, database.staging, publication_list(database));
 }
 

@@ -45,6 +45,10 @@ Async<void> ImportRun::keep_trying(bool while_closed) {
             record.fail_cutover("the source was not touched: " + cutover_failure_);
         });
         if (!done && done.error().code == ErrorCode::not_found) co_return done;
+        if (!done && import_.record().phase == Phase::pausing)
+            done.error() = with_context(
+                done.error(),
+                "the cut-over may still succeed once the cluster can commit, so leave the source closed");
         if (done && import_.record().keeps_databases_closed() == while_closed) done = co_await step();
         import_.trouble = done ? "" : done.error().message;
         import_.trouble_is_outage =
@@ -147,17 +151,20 @@ Async<void> ImportRun::tidy_source() {
     PGHERD_CO_CHECK(co_await home.terminate("application_name = " + quote_literal(import_.application())));
     PGHERD_CO_CHECK(co_await drop_slots(home, record.databases));
     for (const Database& database : record.databases) {
-        if (!database.published) continue;
         PGHERD_CO_TRY(const std::string open,
                       co_await home.value("SELECT datallowconn FROM pg_database WHERE datname = " +
                                           quote_literal(database.name)));
-        if (open == "t") {
+        if (open == "t" && database.published) {
             PGHERD_CO_TRY(Session source, co_await import_.source(database.name));
             PGHERD_CO_CHECK(co_await unpublish(import_, source, database));
         }
         PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& stored) {
             stored.database(database.staging).published = false;
-            if (open == "f")
+            if (open == "t" && record.phase == Phase::opened)
+                stored.note({false, fmt::format("database \"{}\" was opened again on the source, and what is "
+                                                "written there does not reach the cluster",
+                                                database.name)});
+            if (open == "f" && database.published)
                 stored.note({false,
                              fmt::format("the closed database \"{}\" on the source still has the import's "
                                          "publications, which retain no WAL",

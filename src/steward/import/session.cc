@@ -79,11 +79,10 @@ Async<void> Session::copy_from(Session& source, std::string copy_out, std::strin
 Async<void> Session::terminate(std::string condition) {
     const Instant deadline = after(std::chrono::seconds(10));
     while (true) {
-        PGHERD_CO_TRY(
-            const auto left,
-            co_await column(fmt::format("SELECT pid, pg_terminate_backend(pid) FROM pg_stat_activity WHERE "
-                                        "pid <> pg_backend_pid() AND ({})",
-                                        condition)));
+        PGHERD_CO_TRY(const auto left,
+                      co_await column(fmt::format("SELECT pid, pg_terminate_backend(pid) FROM "
+                                                  "pg_stat_activity WHERE pid <> pg_backend_pid() AND ({})",
+                                                  condition)));
         if (left.empty()) co_return Status{};
         if (boottime_now() > deadline)
             co_return fail(ErrorCode::timeout,
@@ -94,8 +93,7 @@ Async<void> Session::terminate(std::string condition) {
 
 Result<sql::ConnectionParameters> source_parameters(const api::ImportSource& source) {
     constexpr std::string_view kExample =
-        "\"host=db.example.com user=admin dbname=shop\" or "
-        "\"postgresql://admin@db.example.com/shop\"";
+        "\"host=db.example.com user=admin dbname=shop\" or \"postgresql://admin@db.example.com/shop\"";
     // libpq's message can quote a password.
     auto parameters = sql::parse_connection_string(std::string(trim(source.connection)));
     if (!parameters)

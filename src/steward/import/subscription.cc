@@ -69,8 +69,7 @@ Async<void> subscribe(Import& import, Link& link, SchemaDigest copied) {
     PGHERD_CO_TRY(const std::string login, subscription_login(import, link.database));
     co_return co_await link.target.run(
         fmt::format("CREATE SUBSCRIPTION {} CONNECTION {} PUBLICATION {} WITH (create_slot = false, "
-                    "copy_data = false, "
-                    "enabled = false, streaming = off, synchronous_commit = on{})",
+                    "copy_data = false, enabled = false, streaming = off, synchronous_commit = on{})",
                     link.database.staging, login, publication_list(link.database),
                     import.tools.data_major() >= 16 ? ", run_as_owner = true" : ""),
         kNoLimit);

@@ -11,8 +11,7 @@ namespace pgherd::importing {
 // An expression on pg_stat_subscription that identifies a worker, even after a restart or on another member.
 inline constexpr std::string_view kWorker =
     "(SELECT a.pid || ' ' || extract(epoch FROM backend_start) FROM pg_stat_get_activity(pid) a WHERE a.pid "
-    "= "
-    "pg_stat_subscription.pid)";
+    "= pg_stat_subscription.pid)";
 
 // Creates it disabled. `copied` is kept for copied_schema().
 Async<void> subscribe(Import& import, Link& link, SchemaDigest copied);

@@ -41,8 +41,8 @@ FROM pg_largeobject_metadata m) TO STDOUT)";
 // Each statement takes a lock, and the lock table is limited.
 std::string execute_each(std::string_view query) {
     return fmt::format(
-        "DO $$ DECLARE one text; done bigint = 0; BEGIN FOR one IN {} LOOP EXECUTE one; done = done + 1; "
-        "IF done % 500 = 0 THEN COMMIT; END IF; END LOOP; END $$",
+        "DO $$ DECLARE one text; done bigint = 0; BEGIN FOR one IN {} LOOP EXECUTE one; done = done + 1; IF "
+        "done % 500 = 0 THEN COMMIT; END IF; END LOOP; END $$",
         query);
 }
 
@@ -141,10 +141,10 @@ Async<void> copy_sequences(Link& link) {
             reads.push_back(fmt::format("SELECT format('(%L, %s, %L)', {}, last_value, is_called) FROM {}",
                                         quote_literal(names[at]), names[at]));
         PGHERD_CO_TRY(const auto states, co_await link.source.column(join(reads, " UNION ALL ")));
-        PGHERD_CO_CHECK(co_await link.target.run(fmt::format(
-            "SELECT count(setval(name::regclass, value::bigint, called::boolean)) FROM (VALUES {}) "
-            "states(name, value, called)",
-            join(states, ", "))));
+        PGHERD_CO_CHECK(co_await link.target.run(
+            fmt::format("SELECT count(setval(name::regclass, value::bigint, called::boolean)) FROM (VALUES "
+                        "{}) states(name, value, called)",
+                        join(states, ", "))));
     }
     co_return Status{};
 }
@@ -159,10 +159,9 @@ Async<void> refresh_views(Import& import, Link& link) {
             fmt::format("refreshing materialized view {} of \"{}\"", to_utf8(name), link.database.name);
         // The view's query runs as its owner, and its functions may rely on the usual settings.
         const Status refreshed = co_await link.target.run(
-            fmt::format(
-                "SET LOCAL search_path = public; SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT; "
-                "REFRESH MATERIALIZED VIEW {0} {1}",
-                name, views.at(row, "relispopulated") == "t" ? "; ANALYZE " + name : "WITH NO DATA"),
+            fmt::format("SET LOCAL search_path = public; SET LOCAL row_security = on; SET LOCAL TimeZone TO "
+                        "DEFAULT; REFRESH MATERIALIZED VIEW {0} {1}",
+                        name, views.at(row, "relispopulated") == "t" ? "; ANALYZE " + name : "WITH NO DATA"),
             kNoLimit);
         if (!refreshed)
             co_return std::unexpected(

@@ -13,9 +13,9 @@ std::string TableComparison::query(const std::string& table, const std::string& 
         return fmt::format("hashtextextended(ROW({})::text, 0)", list);
     };
     return fmt::format(
-        "SELECT base + (hash & {}) AS bucket, count(*) || ' ' || sum(hash) AS sum"
-        " FROM (SELECT {} AS of_row, {} AS of_key FROM ONLY {} OFFSET 0) hashes,"
-        " LATERAL (VALUES (0, of_row), ({}, of_key)) pair(base, hash) WHERE hash IS NOT NULL GROUP BY 1",
+        "SELECT base + (hash & {}) AS bucket, count(*) || ' ' || sum(hash) AS sum FROM (SELECT {} AS of_row, "
+        "{} AS of_key FROM ONLY {} OFFSET 0) hashes, LATERAL (VALUES (0, of_row), ({}, of_key)) pair(base, "
+        "hash) WHERE hash IS NOT NULL GROUP BY 1",
         coarse_ ? 0 : kBuckets - 1, hash(columns), key.empty() ? "NULL::bigint" : hash(key), table, kBuckets);
 }
 
