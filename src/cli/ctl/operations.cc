@@ -31,6 +31,10 @@ Result<api::Reply> LeaderWaiter::call(const std::string& /*member*/, const api::
     return reply ? std::move(*reply) : absent(reply.error().message);
 }
 
+void LeaderWaiter::show(const std::string& text) {
+    if (std::ranges::count(known_, text, &api::ImportFinding::lines) == 0) context_.say("{}", text);
+}
+
 std::map<std::string, api::StewardReport> ask_stewards(Context& context, const ClusterView& view) {
     Waiter waiter(context, view);
     std::map<std::string, api::StewardReport> reports;

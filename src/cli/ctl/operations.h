@@ -32,15 +32,18 @@ class Waiter final : public api::Caller {
 inline constexpr const char* kTheLeader = "the leader";
 class LeaderWaiter final : public api::Caller {
   public:
-    explicit LeaderWaiter(Context& context) : context_(context) {}
+    // `known` are not shown again.
+    explicit LeaderWaiter(Context& context, std::vector<api::ImportFinding> known = {})
+        : context_(context), known_(std::move(known)) {}
 
     Result<api::Reply> call(const std::string& member, const api::Request& request) override;
     void wait(Duration duration) override { context_.remote.sleep(duration); }
-    void show(const std::string& text) override { context_.say("{}", text); }
+    void show(const std::string& text) override;
     int interrupts() const override { return context_.remote.interrupts(); }
 
   private:
     Context& context_;
+    std::vector<api::ImportFinding> known_;
 };
 
 // By member. Those whose steward does not answer are left out.

@@ -1,4 +1,5 @@
 // import: from another PostgreSQL server. The primary's steward does the work, so it continues without ctl.
+#include <algorithm>
 #include <cstdlib>
 
 #include "cli/ctl/operations.h"
@@ -24,8 +25,9 @@ struct ImportArguments {
 
 Result<api::ImportSource> read_source(Context& context, const ImportArguments& arguments) {
     api::ImportSource source{.connection = join(arguments.source, " ")};
-    if (const auto parameters = sql::parse_connection_string(source.connection);
-        parameters && parameters->contains("password"))
+    const auto parameters = sql::parse_connection_string(source.connection);
+    const bool has_password = parameters && parameters->contains("password");
+    if (has_password)
         context.terminal.complain(
             fmt::format("warning: other users of this machine can see a password in an argument; use "
                         "--password-file or {}",
@@ -34,7 +36,12 @@ Result<api::ImportSource> read_source(Context& context, const ImportArguments& a
         source.password = password;
     else if (const char* usual = std::getenv("PGPASSWORD"))
         source.password = usual;
-    if (arguments.password_file.empty()) return source;
+    if (arguments.password_file.empty()) {
+        if (source.password.empty() && !has_password)
+            context.say("No password was given. If the source needs one, use --password-file or {}.",
+                        kSourcePassword);
+        return source;
+    }
     auto file = read_secret_file(arguments.password_file, "password file");
     if (!file) return invalid(file.error().message);
     if (!file->warning.empty()) context.terminal.complain("warning: " + file->warning);
@@ -58,9 +65,10 @@ Result<CurrentImport> current_import(LeaderWaiter& leader) {
 
 void tell_outcome(Context& context, const api::Operation& operation) {
     context.say("{}", operation.text);
-    if (operation.ready)
-        context.say(
-            "The cluster keeps following the source. To move over, run `pgherd ctl import --cutover`.");
+    if (!operation.ready) return;
+    const bool blocked = std::ranges::any_of(operation.findings, &api::ImportFinding::obstacle);
+    context.say("The cluster keeps following the source. To move over, {}run `pgherd ctl import --cutover`.",
+                blocked ? "remove the obstacles above, and then " : "");
 }
 
 Status begin_import(Context& context, const ImportArguments& arguments) {
@@ -116,6 +124,7 @@ Status cut_over(Context& context, bool force) {
     const auto done = api::run_order(leader, kTheLeader, new_order(api::OperationKind::cutover));
     if (!done) return std::unexpected(done.error());
     show_later_findings(context, leader, current.operation);
+    context.say("Now remove the source from the application's connection string.");
     context.say("{}", done->text);
     return {};
 }

@@ -19,7 +19,8 @@ Result<api::Operation> ordered_operation(Context& context, const ClusterView& vi
 
 std::unique_ptr<api::Caller> caller_for(Context& context, const ClusterView& view,
                                         const api::Operation& operation) {
-    if (api::duty_of(operation.kind) == api::kImportDuty) return std::make_unique<LeaderWaiter>(context);
+    if (api::duty_of(operation.kind) == api::kImportDuty)
+        return std::make_unique<LeaderWaiter>(context, operation.findings);
     return std::make_unique<Waiter>(context, view);
 }
 
@@ -67,20 +68,23 @@ Status cancel_one(Context& context, const ClusterView& view, const api::Operatio
     return {};
 }
 
-// A steward that has just started, or has just become the primary's, does not list the import yet.
-void await_import_record(Context& context, const ClusterView& view) {
-    if (!view.leader_member() || !view.leader_member()->takes_writes()) return;
+// Gives the id of an abandoned import that still holds the names of its databases, if there is one. A steward
+// that has just started, or has just become the primary's, does not list any import yet, and is waited for.
+std::string await_import(Context& context, const ClusterView& view) {
+    if (!view.leader_member() || !view.leader_member()->takes_writes()) return {};
     LeaderWaiter leader(context);
     const auto report = api::ask_steward(leader, kTheLeader);
-    if (!report || report->duty(api::kImportDuty).name.empty()) return;
-    if (const auto known = api::ask_import_duty(leader, kTheLeader); !known)
+    if (!report || report->duty(api::kImportDuty).name.empty()) return {};
+    const auto duty = api::ask_import_duty(leader, kTheLeader);
+    if (!duty)
         context.terminal.complain("warning: cannot tell whether an import is running: " +
-                                  known.error().message);
+                                  duty.error().message);
+    return duty && duty->warning ? duty->import->id : "";
 }
 
 Status cancel(Context& context, const std::string& id) {
     PGHERD_TRY(const Loaded loaded, context.remote.load());
-    if (id.empty()) await_import_record(context, loaded.view);
+    const std::string abandoned = id.empty() ? await_import(context, loaded.view) : "";
     context.remote.catch_interrupts();
     if (!id.empty()) {
         PGHERD_TRY(const api::Operation operation, ordered_operation(context, loaded.view, id));
@@ -89,7 +93,8 @@ Status cancel(Context& context, const std::string& id) {
         return cancel_one(context, loaded.view, operation);
     }
     std::vector<api::Operation> orders = list_operations(context, loaded.view);
-    std::erase_if(orders, [](const api::Operation& operation) {
+    std::erase_if(orders, [&](const api::Operation& operation) {
+        if (operation.id == abandoned) return false;
         return !operation.open() || operation.automatic || api::duty_of(operation.kind).empty();
     });
     if (orders.empty()) context.say("Nothing to cancel");

@@ -19,7 +19,7 @@ constexpr SqlState kCharacterNotInRepertoire{"22021"};
 
 constexpr std::string_view kRoleQuery =
     "SELECT extract(epoch FROM pg_conf_load_time()) AS loaded, (SELECT rolpassword FROM pg_authid WHERE "
-    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password, $2::text = ANY ({}) AS importing";
+    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password, {} AS importing";
 constexpr const char* kRulesQuery =
     "SELECT type, to_json(database) AS databases, to_json(user_name) AS users, address, netmask, "
     "auth_method, "
@@ -97,7 +97,7 @@ asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant app
 
 Async<Directory::Role> Directory::read_role(Desk& desk, std::string user, std::string database) {
     PGHERD_CO_TRY(const sql::Table found,
-                  co_await desk.session.query(fmt::format(kRoleQuery, sql::kNamesBeingImported),
+                  co_await desk.session.query(fmt::format(kRoleQuery, sql::belongs_to_source("$2::text")),
                                               {std::move(user), std::move(database)}));
     if (found.at(0, "loaded") != desk.loaded)
         PGHERD_CO_CHECK(co_await read_rules(desk, found.at(0, "loaded")));

@@ -71,7 +71,7 @@ Pending<void> Session::log_in(Startup startup) {
     // After any other error, libpq would not try its next host, which may be the import's source.
     if (account.being_imported)
         co_return refuse(errcode::kCannotConnectNow,
-                         fmt::format("database \"{}\" is being imported, and opens at the cut-over",
+                         fmt::format("database \"{}\" has not been imported yet; connect to its source",
                                      applicant_.startup.database));
     waker_->set_deadline(after(evicted_ ? Duration() : kLoginTime));
     PGHERD_CO_TRY(credentials_, co_await authenticate(client_, applicant_.startup.user, std::move(account),

@@ -54,7 +54,9 @@ class ImportPlanner {
     void plan() {
         const auto current = ordered_import(observed_);
         const bool is_wished = current && !wish_.source.empty() && current->id.starts_with(what_);
-        if (current && current->open() && !is_wished) {
+        // An abandoned one has a warning for as long as it holds the names of its databases.
+        if (current && !is_wished &&
+            (current->open() || (wish_.source.empty() && import_duty(observed_).warning))) {
             send(api::Order::of(api::OperationKind::import, current->id).cancellation());
             return plan_.wait("CancellingImport",
                               "The import that is no longer in the spec is being cancelled.");

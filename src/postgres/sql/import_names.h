@@ -1,14 +1,37 @@
-// The names that a running import will give its databases. It publishes them as the lines of a comment, which
-// every role can read, and which changes in the transaction that opens these databases.
+// The names that an import gives to its databases. It publishes them as lines of a comment, "STATE NAME",
+// which every role can read, and which changes in the same transaction as the import's state.
 #pragma once
 
+#include <string>
 #include <string_view>
+
+#include <fmt/format.h>
 
 namespace pgherd::sql {
 
-// An expression of type text[] for the database postgres; NULL without an import.
-inline constexpr std::string_view kNamesBeingImported =
-    "(SELECT (string_to_array(obj_description(oid, 'pg_namespace'), E'\\n'))[2:] FROM pg_namespace WHERE "
-    "nspname = 'pgherd_import' AND pg_has_role(nspowner, 10::oid, 'USAGE'))::text[]";
+inline constexpr std::string_view kImporting = "importing";
+// The import has given up by itself. Applications may still list this cluster before the source, so the name
+// stays reserved until an administrator cancels the import.
+inline constexpr std::string_view kImportAbandoned = "abandoned";
+inline constexpr std::string_view kImportCancelled = "cancelled";
+
+// A table with the columns `state` and `name`, for the database postgres. Only a superuser's schema counts.
+inline constexpr std::string_view kImportNames = R"(
+(SELECT split_part(line, ' ', 1) AS state, substr(line, strpos(line, ' ') + 1) AS name FROM pg_namespace,
+   unnest((string_to_array(obj_description(oid, 'pg_namespace'), E'\n'))[2:]) line
+ WHERE nspname = 'pgherd_import' AND pg_has_role(nspowner, 10::oid, 'USAGE')) import_names)";
+
+// Nobody but the import may create or open these.
+inline std::string reserved_names_query() {
+    return fmt::format("SELECT name FROM {} WHERE state <> '{}'", kImportNames, kImportCancelled);
+}
+
+// Whether a client that asks for this database should try its next host. `database` is an SQL expression.
+inline std::string belongs_to_source(std::string_view database) {
+    return fmt::format(
+        "EXISTS (SELECT FROM {} WHERE name = {} AND (state <> '{}' OR NOT EXISTS (SELECT FROM pg_database "
+        "WHERE datname = name)))",
+        kImportNames, database, kImportCancelled);
+}
 
 }  // namespace pgherd::sql

@@ -84,8 +84,8 @@ Async<void> refuse_during_import(const Tools& tools) {
     const Instant deadline = after(std::chrono::seconds(10));
     const auto session = co_await tools.connect("postgres", deadline);
     if (!session) co_return Status{};
-    const auto names =
-        co_await (*session)->query(fmt::format("SELECT unnest({})", sql::kNamesBeingImported), deadline);
+    const auto names = co_await (*session)->query(
+        fmt::format("SELECT FROM {} WHERE state = '{}'", sql::kImportNames, sql::kImporting), deadline);
     if (!names || names->rows.empty()) co_return Status{};
     co_return fail("an import is in progress; end it with `pgherd ctl cancel` first");
 }

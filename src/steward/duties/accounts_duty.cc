@@ -32,8 +32,7 @@ Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const s
 Async<std::set<std::string>> read_importing(const Tools& tools) {
     PGHERD_CO_TRY(const auto session, co_await open_session(tools, std::string(care::kHomeDatabase)));
     PGHERD_CO_TRY(const sql::Table found,
-                  co_await session->query(fmt::format("SELECT unnest({}) AS name", sql::kNamesBeingImported),
-                                          after(kStatementTime)));
+                  co_await session->query(sql::reserved_names_query(), after(kStatementTime)));
     std::set<std::string> names;
     for (std::size_t row = 0; row < found.rows.size(); ++row) names.insert(found.at(row, "name"));
     co_return names;

@@ -53,7 +53,7 @@ class Checker {
     Checker(const steward::Tools& tools, Record& record)
         : tools_(tools), record_(record), sides_(tools, record.source, "pgherd import check") {}
 
-    Async<void> run(std::string named_database) {
+    Async<void> run(std::string named_database, const std::vector<Database>& held) {
         const std::vector<std::string>& chosen = record_.chosen;
         const std::string first = !named_database.empty() ? named_database
                                   : chosen.empty()        ? "postgres"
@@ -63,6 +63,10 @@ class Checker {
         PGHERD_CO_TRY(server_, co_await source_.query(kSourceServer));
         PGHERD_CO_CHECK(check_version());
         PGHERD_CO_CHECK(co_await choose(chosen.empty() && first != "postgres" ? std::vector{first} : chosen));
+        for (Database& database : record_.databases)
+            if (const auto same = std::ranges::find(held, database.target, &Database::target);
+                same != held.end())
+                database.placeholder = same->placeholder;
         PGHERD_CO_CHECK(co_await check_connections());
         if (!record_.offline) {
             PGHERD_CO_CHECK(co_await check_replication());
@@ -189,10 +193,14 @@ class Checker {
     }
 
     Async<void> check_database(const Database& database) {
-        if (const Status free = co_await check_name_is_free(cluster_, sides_, database.target); !free) {
+        const Status free = database.placeholder.empty()
+                                ? co_await check_name_is_free(cluster_, sides_, database.target)
+                                : Status{};
+        if (!free) {
             if (free.error().code != ErrorCode::conflict) co_return free;
             refuse(free.error().message,
-                   fmt::format("Drop it, or import under another name, as in {}=NEW_NAME.", database.name));
+                   fmt::format("Import under another name, as in {}=NEW_NAME, or drop it if nobody needs it.",
+                               database.name));
         }
         auto source = co_await sides_.source(database.name);
         if (!source) {
@@ -311,8 +319,8 @@ class Checker {
 
 }  // namespace
 
-Async<Record> check_import(const steward::Tools& tools, api::ImportSource source,
-                           api::ImportOptions options) {
+Async<Record> check_import(const steward::Tools& tools, api::ImportSource source, api::ImportOptions options,
+                           std::vector<Database> held) {
     PGHERD_CO_TRY(auto parameters, source_parameters(source));
     PGHERD_CO_TRY(const Limits limits, read_limits(options));
     PGHERD_CO_TRY(const std::string random, random_password());
@@ -325,7 +333,7 @@ Async<Record> check_import(const steward::Tools& tools, api::ImportSource source
                   .offline = options.offline,
                   .limits = limits};
     Checker checker(tools, record);
-    PGHERD_CO_CHECK(co_await checker.run(parameters["dbname"]));
+    PGHERD_CO_CHECK(co_await checker.run(parameters["dbname"], held));
     co_return record;
 }
 

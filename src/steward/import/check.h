@@ -8,7 +8,9 @@
 namespace pgherd::importing {
 
 // Gives the record with which the import would begin; its operation has the findings. An error means that the
-// order is wrong, or that the source cannot be read at all.
-Async<Record> check_import(const steward::Tools& tools, api::ImportSource source, api::ImportOptions options);
+// order is wrong, or that the source cannot be read at all. `held`: the databases of an abandoned import,
+// whose names this one may take over.
+Async<Record> check_import(const steward::Tools& tools, api::ImportSource source, api::ImportOptions options,
+                           std::vector<Database> held);
 
 }  // namespace pgherd::importing

@@ -6,6 +6,7 @@
 #include "steward/import/accounts.h"
 #include "steward/import/crew.h"
 #include "steward/import/fence.h"
+#include "steward/import/functions.h"
 #include "steward/import/publication.h"
 #include "steward/import/staging.h"
 #include "steward/import/subscription.h"
@@ -227,6 +228,7 @@ Async<void> cut_over(Import& import, Session& cluster, std::vector<Link>& links)
 
 Async<void> open_offline_copy(Import& import, Session& cluster, std::vector<Link>& links) {
     PGHERD_CO_TRY(auto statements, co_await read_properties(import, cluster, links));
+    for (Link& link : links) PGHERD_CO_CHECK(co_await take_back_search_path(link));
     PGHERD_CO_CHECK(co_await add_renamings(import, cluster, links, statements));
     co_return co_await commit_opening(import, Phase::following, Instant::max(),
                                       fmt::format("imported {}; the source is still open, and what was "

@@ -16,7 +16,6 @@ using steward::Report;
 
 constexpr Duration kBetweenReports = 1s;
 constexpr Duration kWhileCuttingOver = 100ms;
-constexpr Duration kFailureIsShown = 24h;
 
 // For sizes that change all the time.
 std::string megabytes_text(std::int64_t bytes) {
@@ -79,7 +78,7 @@ class ImportDuty final : public steward::Duty {
         if (record().wants_cutover())
             shown.orders[record().cutover.id].text = state.trouble.empty() ? state.progress : state.trouble;
         if (!operation.open()) return;
-        operation.text = trouble().empty() ? progress() : trouble();
+        operation.text = trouble().empty() ? progress() : "retrying after an error: " + trouble();
         operation.ready = state.ready && trouble().empty() && record().phase == Phase::following;
         operation.findings.insert(operation.findings.end(), state.obstacles.begin(), state.obstacles.end());
     }
@@ -145,10 +144,7 @@ class ImportDuty final : public steward::Duty {
 
     Async<void> run_and_tell() {
         const Status ended = co_await run_->run();
-        const api::Operation& operation = record().operation;
-        if (ended) tools_.log.info("import", operation.text);
-        if (ended && operation.state == api::OperationState::failed && operation.text != kCancelledImport)
-            failed_at_ = boottime_now();
+        if (ended) tools_.log.info("import", record().operation.text);
         co_return ended;
     }
 
@@ -178,16 +174,14 @@ class ImportDuty final : public steward::Duty {
 
     Report report() const {
         if (!run_) {
-            const Duration shown = failed_at_ && record().operation.state == api::OperationState::failed
-                                       ? left_until(*failed_at_ + kFailureIsShown)
-                                       : Duration{};
-            if (shown == Duration{})
-                return {.text = "",
-                        .again = orders_.has_waiting() ? std::optional(kBetweenReports) : std::nullopt};
+            const auto again = orders_.has_waiting() ? std::optional(kBetweenReports) : std::nullopt;
+            if (!record().holds_names) return {.text = "", .again = again};
             return {.text = "the last import was " + record().operation.text,
-                    .again = shown,
+                    .again = again,
                     .warning = true,
-                    .hint = "Correct the cause, and import again."};
+                    .hint =
+                        "Correct the cause and import again, or release the names of its databases with "
+                        "`pgherd ctl cancel`."};
         }
         const Import& state = run_->state();
         const bool hurries = record().wants_cutover() || !record().keeps_databases_closed();
@@ -224,7 +218,6 @@ class ImportDuty final : public steward::Duty {
     bool loaded_ = false;
     bool standby_cluster_ = false;
     std::optional<std::uint32_t> timeline_;
-    std::optional<Instant> failed_at_;
 };
 
 }  // namespace

@@ -6,6 +6,8 @@
 
 #include "steward/import/check.h"
 #include "steward/import/session.h"
+#include "steward/import/staging.h"
+#include "steward/import_plan/texts.h"
 
 namespace pgherd::importing {
 namespace {
@@ -96,17 +98,22 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
         if (operation(order).open()) update(order, OperationState::failed, "cancelled; nothing was changed");
         co_return true;
     }
-    if (record.phase == Phase::ended) co_return true;
+    if (record.phase == Phase::ended && !record.holds_names) co_return true;
     bool done = true;
     PGHERD_CO_CHECK(co_await ledger_.change([&](Record& stored) {
         stored.forgets_source = stored.forgets_source || order.forget;
         if (stored.phase == Phase::pausing && !order.forget)
             done = false;
         else if (order.id == stored.operation.id)
-            stored.abandon(kCancelledImport);
+            stored.abandon("cancelled");
         else if (stored.phase == Phase::following)
             stored.fail_cutover("cancelled; the source was not touched");
     }));
+    if (order.id == ledger_.record().operation.id && ledger_.record().holds_names) {
+        PGHERD_CO_CHECK(co_await ledger_.change([](Record& stored) { stored.holds_names = false; },
+                                                release_names(ledger_.record().databases)));
+        changed_();
+    }
     co_return done;
 }
 
@@ -161,14 +168,24 @@ Async<void> ImportOrders::check_and_begin(const api::Order& order) {
     if (order.kind == OperationKind::import && ledger_.record().phase != Phase::ended)
         co_return co_await adjust(order, std::move(*source));
 
-    PGHERD_CO_TRY(Record record, co_await check_import(tools_, std::move(*source),
-                                                       order.import.value_or(api::ImportOptions{})));
+    const Record last = ledger_.record();
+    std::vector<Database> held = last.holds_names ? last.databases : std::vector<Database>();
+    const bool repeats =
+        last.operation.state == OperationState::done &&
+        address_of(source_parameters(*source).value_or(sql::ConnectionParameters())) == last.address;
+    const std::string reminder =
+        repeats ? "; this cluster has already imported " + name_list(last.source_names()) + " from there"
+                : "";
+    auto checked =
+        co_await check_import(tools_, std::move(*source), order.import.value_or(api::ImportOptions{}), held);
+    if (!checked) co_return fail(checked.error().message + reminder);
+    Record& record = *checked;
     operation(order).findings = record.operation.findings;
     const std::string what = record.operation.text;
     if (const auto count = std::ranges::count(record.operation.findings, true, &api::ImportFinding::obstacle);
         count > 0)
-        co_return fail(fmt::format("cannot import {}: {} obstacle{}; nothing was changed", what, count,
-                                   count == 1 ? "" : "s"));
+        co_return fail(fmt::format("cannot import {}: {} obstacle{}; nothing was changed{}", what, count,
+                                   count == 1 ? "" : "s", reminder));
     if (order.kind == OperationKind::import_check) {
         update(order, OperationState::done, "nothing prevents the import of " + what);
         co_return Status{};
@@ -176,7 +193,10 @@ Async<void> ImportOrders::check_and_begin(const api::Order& order) {
     record.operation = operation(order);
     record.operation.state = OperationState::running;
     tools_.log.info("import", "importing " + what);
-    co_return co_await ledger_.begin(std::move(record));
+    std::erase_if(held, [&](const Database& one) {
+        return std::ranges::count(record.databases, one.target, &Database::target) > 0;
+    });
+    co_return co_await ledger_.begin(std::move(record), release_names(held));
 }
 
 // The same import, ordered again: it gets the password and the limits of this order.

@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/utf8.h"
+#include "steward/import/functions.h"
 #include "steward/import/publication.h"
 #include "steward/import/schema_archive.h"
 #include "steward/import/staging.h"
@@ -100,6 +101,7 @@ class InitialCopy {
         PGHERD_CO_TRY(const auto missing, co_await missing_tablespaces(link_.source, link_.target));
         tablespaces_ = missing.empty();
         PGHERD_CO_CHECK(co_await archive_.restore_tables(tablespaces_));
+        PGHERD_CO_CHECK(co_await lend_search_path(link_));
         copied_.assign(tables_.size(), 0);
         for (const SourceTable& table : tables_) total_ += table.bytes;
         began_ = boottime_now();

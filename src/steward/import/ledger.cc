@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "postgres/sql/import_names.h"
 #include "steward/import/session.h"
 
 namespace pgherd::importing {
@@ -23,9 +24,13 @@ Async<bool> has_state(Session& session) {
 // For postgres/sql/import_names.h.
 std::string announcement(const Record& record) {
     std::string text =
-        "pgherd keeps the state of its import here. The databases that it has not opened yet follow.";
-    if (record.keeps_databases_closed())
-        for (const Database& database : record.databases) text += "\n" + database.target;
+        "pgherd keeps the state of its import here. The databases that it has not opened follow.";
+    const std::string_view state = record.keeps_databases_closed() ? sql::kImporting
+                                   : record.holds_names            ? sql::kImportAbandoned
+                                                                   : sql::kImportCancelled;
+    if (record.phase != Phase::opened && record.operation.state != api::OperationState::done)
+        for (const Database& database : record.databases)
+            text += fmt::format("\n{} {}", state, database.target);
     return fmt::format("COMMENT ON SCHEMA {} IS {}", kPrefix, quote_literal(text));
 }
 
@@ -50,18 +55,21 @@ Async<void> Ledger::load() {
     co_return Status{};
 }
 
-Async<void> Ledger::begin(Record record) {
+Async<void> Ledger::begin(Record record, std::string statements) {
     PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
     PGHERD_CO_TRY(const bool exists, co_await has_state(session));
     if (!exists)
         PGHERD_CO_CHECK(co_await session.run(fmt::format(
             "CREATE SCHEMA {0}; CREATE TABLE {1} (record text NOT NULL); INSERT INTO {1} VALUES ('{{}}')",
             kPrefix, kImportState)));
-    co_return co_await try_change([&](Record& stored) -> Status {
-        if (stored.phase != Phase::ended) return fail(ErrorCode::conflict, "another import is in progress");
-        stored = record;
-        return {};
-    });
+    co_return co_await try_change(
+        [&](Record& stored) -> Status {
+            if (stored.phase != Phase::ended)
+                return fail(ErrorCode::conflict, "another import is in progress");
+            stored = record;
+            return {};
+        },
+        std::move(statements));
 }
 
 Async<void> Ledger::try_change(std::function<Status(Record&)> edit, std::string statements) {

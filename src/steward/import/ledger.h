@@ -20,7 +20,7 @@ class Ledger {
     void forget() { record_ = {}; }
     Async<void> load();
     // Replaces a record that has ended.
-    Async<void> begin(Record record);
+    Async<void> begin(Record record, std::string statements);
 
     // `statements` run in the same transaction. Error: not_found, if the record is another import's now.
     Async<void> change(std::function<void(Record&)> edit, std::string statements = {});

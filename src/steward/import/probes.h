@@ -22,14 +22,14 @@ struct Probe {
 // clang-format off
 inline constexpr auto kProbes = std::to_array<Probe>({
     {Probe::obstacle, Probe::always, "the importing role cannot read",
-     "Make it a member of their owners: GRANT owner TO {user}.",
-     R"(SELECT name FROM relations WHERE relkind <> 'm' AND NOT (has_schema_privilege(relnamespace, 'USAGE') AND
+     "Run GRANT owner TO {user}, or give them to a role that it is a member of. For an offline import, SELECT is enough.",
+     R"(SELECT format('%s (owner %s)', name, relowner::regrole) FROM relations WHERE relkind <> 'm' AND NOT (has_schema_privilege(relnamespace, 'USAGE') AND
           CASE relkind WHEN 'S' THEN has_sequence_privilege(oid, 'SELECT') ELSE has_table_privilege(oid, 'SELECT') END)
-        UNION ALL SELECT 'large object ' || oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE')
-          AND NOT EXISTS (SELECT FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT'
+        UNION ALL SELECT format('large object %s (owner %s)', oid, lomowner::regrole) FROM pg_largeobject_metadata
+          WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT'
                           AND CASE grantee WHEN 0 THEN true ELSE pg_has_role(grantee, 'USAGE') END))"},
     {Probe::obstacle, Probe::online, "the importing role must have the privileges of these owners, to publish their tables and to close the database",
-     "For each of them, run GRANT owner TO {user}.",
+     "For each of them, run GRANT owner TO {user}, or give their tables to another owner.",
      R"(SELECT owner::regrole::text FROM (
           SELECT relowner FROM relations WHERE relkind = 'r' AND relpersistence = 'p' AND NOT of_extension
           UNION SELECT datdba FROM pg_database WHERE datname = current_database()) owners(owner)

@@ -189,10 +189,8 @@ Async<void> ImportRun::tidy_cluster() {
         PGHERD_CO_CHECK(co_await import_.tools.agent.demand(api::post_order(backup)));
         co_return Status{};
     }
-    for (const Database& database : record.databases) {
+    for (const Database& database : record.databases)
         PGHERD_CO_CHECK(co_await drop_staging(import_, database));
-        PGHERD_CO_CHECK(co_await release_name(cluster, database));
-    }
     std::set<std::string> wished;
     for (const auto& [name, user] : now->care.users) wished.insert(name);
     co_return co_await drop_imported_roles(import_, cluster, std::move(wished));

@@ -109,10 +109,14 @@ Async<void> reserve_name(Import& import, Session& cluster, std::string staging) 
     co_return empty;
 }
 
-Async<void> release_name(Session& cluster, Database database) {
-    PGHERD_CO_TRY(const Present present, co_await find_database(cluster, database.target));
-    if (present.oid.empty() || present.oid != database.placeholder) co_return Status{};
-    co_return co_await cluster.run(allow_into(database.target, true));
+std::string release_names(const std::vector<Database>& databases) {
+    std::vector<std::string> oids;
+    for (const Database& database : databases)
+        if (!database.placeholder.empty()) oids.push_back(database.placeholder);
+    return fmt::format(
+        "DO $$ DECLARE one name; BEGIN FOR one IN SELECT datname FROM pg_database WHERE oid = ANY ('{{{}}}') "
+        "LOOP EXECUTE format('ALTER DATABASE %I ALLOW_CONNECTIONS true', one); END LOOP; END $$",
+        join(oids, ","));
 }
 
 Async<std::string> prepare_renaming(Session& cluster, Database database) {

@@ -20,7 +20,8 @@ Async<void> drop_staging(Import& import, Database database);
 // Error: conflict, if a database of that name has anything of a user's.
 Async<void> check_name_is_free(Session& cluster, const Sides& sides, std::string name);
 Async<void> reserve_name(Import& import, Session& cluster, std::string staging);
-Async<void> release_name(Session& cluster, Database database);
+// The statement that opens again what reserve_name() has closed.
+std::string release_names(const std::vector<Database>& databases);
 
 // Keeps everybody out of the staging database, and gives the statements that open it under its name.
 Async<std::string> prepare_renaming(Session& cluster, Database database);

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "steward/import/functions.h"
 #include "steward/import/publication.h"
 
 namespace pgherd::importing {
@@ -88,14 +89,17 @@ Async<void> keep_applying(Import& import, Link& link) {
                       "SELECT subenabled AND subconninfo = {} FROM pg_subscription WHERE subname = '{}'",
                       login, name)));
     if (fine == "t") co_return Status{};
+    // It fails for a function that was created after the copy, and then the database is copied again.
+    static_cast<void>(co_await lend_search_path(link));
     co_return co_await link.target.run(
         fmt::format("{0}; ALTER SUBSCRIPTION {1} CONNECTION {2}; ALTER SUBSCRIPTION {1} ENABLE",
                     kDisableTriggers, name, login));
 }
 
 Async<void> stop_applying(Link& link) {
-    return link.target.run(
-        fmt::format("ALTER SUBSCRIPTION {} DISABLE; {}", link.database.staging, kEnableTriggers));
+    PGHERD_CO_CHECK(co_await link.target.run(
+        fmt::format("ALTER SUBSCRIPTION {} DISABLE; {}", link.database.staging, kEnableTriggers)));
+    co_return co_await take_back_search_path(link);
 }
 
 Async<void> drop_subscription(Session& inside, Database database) {

@@ -157,15 +157,16 @@ Async<void> refresh_views(Import& import, Link& link) {
         const std::string name = views.at(row, "name");
         import.progress =
             fmt::format("refreshing materialized view {} of \"{}\"", to_utf8(name), link.database.name);
-        // The view's query runs as its owner, and its functions may rely on the usual settings.
+        // The view's query runs as its owner, and may depend on the usual settings.
         const Status refreshed = co_await link.target.run(
-            fmt::format("SET LOCAL search_path = public; SET LOCAL row_security = on; SET LOCAL TimeZone TO "
-                        "DEFAULT; REFRESH MATERIALIZED VIEW {0} {1}",
+            fmt::format("SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT; REFRESH MATERIALIZED "
+                        "VIEW {0} {1}",
                         name, views.at(row, "relispopulated") == "t" ? "; ANALYZE " + name : "WITH NO DATA"),
             kNoLimit);
         if (!refreshed)
             co_return std::unexpected(
-                with_context(refreshed.error(), "cannot refresh materialized view " + to_utf8(name)));
+                with_context(refreshed.error(), fmt::format("cannot refresh materialized view {} of \"{}\"",
+                                                            to_utf8(name), link.database.name)));
     }
     co_return co_await import.ledger.change_database(link.database.staging,
                                                      [&](Database& one) { one.views = stamp; });

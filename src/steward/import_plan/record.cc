@@ -90,6 +90,7 @@ void Record::fail_cutover(std::string why) {
 void Record::abandon(std::string why) {
     if (!keeps_databases_closed()) return;
     phase = Phase::abandoned;
+    holds_names = true;
     fail_cutover(why);
     operation.text = std::move(why);
 }
@@ -123,6 +124,7 @@ void fields(Codec& codec, Record& record) {
     codec.field("chosen", record.chosen);
     codec.field("offline", record.offline);
     codec.field("forgets_source", record.forgets_source);
+    codec.field("holds_names", record.holds_names);
     codec.always("max_wal", record.limits.max_wal);
     codec.always("max_pause_data", record.limits.max_pause_data);
     codec.always("jobs", record.limits.jobs);

@@ -15,8 +15,6 @@ namespace pgherd::importing {
 // Begins the name of everything that an import creates, on both sides.
 inline constexpr std::string_view kPrefix = "pgherd_import";
 
-inline constexpr const char* kCancelledImport = "cancelled";
-
 // The source accepts writes only while following, and the cluster only once opened. A steward that finds
 // `pausing` goes back to `following`, and never on.
 enum class Phase : std::uint8_t {
@@ -70,6 +68,7 @@ struct Record {
     std::vector<std::string> chosen;  // as in the order
     bool offline = false;
     bool forgets_source = false;
+    bool holds_names = false;  // it was abandoned, and nobody has cancelled it since
     Limits limits;
     std::vector<Database> databases;
     std::map<std::string, Role> roles;

@@ -120,6 +120,17 @@ TEST(Import, IsCancelledWhenItLeavesTheSpecUnlessItWasOrderedByHand) {
     EXPECT_TRUE(cluster.orders().empty());
 }
 
+TEST(Import, AnAbandonedOneReleasesItsNamesWhenItLeavesTheSpec) {
+    Importing cluster;
+    cluster.begin("{state: failed}");
+    cluster.duty().warning = true;
+    EXPECT_TRUE(cluster.orders().empty());
+    cluster.change("import: null");
+    EXPECT_TRUE(cluster.orders().at(0).cancels);
+    cluster.duty().warning = false;
+    EXPECT_TRUE(cluster.orders().empty());
+}
+
 TEST(Import, ACompletedOneIsNotOrderedAgainAfterAnotherImport) {
     Importing cluster;
     cluster.begin("{state: done}");
