@@ -19,7 +19,7 @@ constexpr SqlState kCharacterNotInRepertoire{"22021"};
 
 constexpr std::string_view kRoleQuery =
     "SELECT extract(epoch FROM pg_conf_load_time()) AS loaded, (SELECT rolpassword FROM pg_authid WHERE "
-    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password, {} AS importing";
+    "rolname = $1 AND coalesce(rolvaliduntil >= now(), true)) AS password, {} AS imports";
 constexpr const char* kRulesQuery =
     "SELECT type, to_json(database) AS databases, to_json(user_name) AS users, address, netmask, "
     "auth_method, "
@@ -96,12 +96,18 @@ asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant app
 }
 
 Async<Directory::Role> Directory::read_role(Desk& desk, std::string user, std::string database) {
-    PGHERD_CO_TRY(const sql::Table found,
-                  co_await desk.session.query(fmt::format(kRoleQuery, sql::belongs_to_source("$2::text")),
-                                              {std::move(user), std::move(database)}));
+    PGHERD_CO_TRY(
+        const sql::Table found,
+        co_await desk.session.query(fmt::format(kRoleQuery, sql::kHasImportNames), {std::move(user)}));
     if (found.at(0, "loaded") != desk.loaded)
         PGHERD_CO_CHECK(co_await read_rules(desk, found.at(0, "loaded")));
-    co_return Role{found.at(0, "password"), desk.rules, found.at(0, "importing") == "t"};
+    Role role{found.at(0, "password"), desk.rules};
+    if (found.at(0, "imports") != "t") co_return role;
+    PGHERD_CO_TRY(const sql::Table imported,
+                  co_await desk.session.query("SELECT WHERE " + sql::belongs_to_source("$1::text"),
+                                              {std::move(database)}));
+    role.being_imported = !imported.rows.empty();
+    co_return role;
 }
 
 // The view shows the file, not the rules in effect. So it is read only when the server has reloaded, and a

@@ -21,6 +21,10 @@ inline constexpr std::string_view kImportNames = R"(
    unnest((string_to_array(obj_description(oid, 'pg_namespace'), E'\n'))[2:]) line
  WHERE nspname = 'pgherd_import' AND pg_has_role(nspowner, 10::oid, 'USAGE')) import_names)";
 
+// Not true if it has no rows. This costs less to plan than the table, for a query that runs at each login.
+inline constexpr std::string_view kHasImportNames =
+    R"(strpos(obj_description(to_regnamespace('pgherd_import'), 'pg_namespace'), E'\n') > 0)";
+
 // Nobody but the import may create or open these.
 inline std::string reserved_names_query() {
     return fmt::format("SELECT name FROM {} WHERE state <> '{}'", kImportNames, kImportCancelled);

@@ -69,7 +69,9 @@ Async<Report> AccountsDuty::attend(News& news) {
                                                 : "managed by the primary's steward",
                          .elsewhere = !wishes.empty()};
     }
-    if (settled_ != wishes || boottime_now() >= look_again_ || !importing_.empty()) {
+    const bool may_import =
+        !importing_.empty() || std::ranges::count(now->orders, api::kImportDuty, &api::Order::duty) > 0;
+    if (may_import || settled_ != wishes || boottime_now() >= look_again_) {
         PGHERD_CO_TRY(importing_, co_await read_importing(tools_));
         wishes = wishes_of(*now, importing_);
     }

@@ -90,7 +90,6 @@ class Follower {
 
     Database state_of(const Link& link) const { return import_.database(link.database.staging); }
 
-    // Only a failure that would probably happen again counts against the limit.
     Async<void> copy(Link& link) {
         import_.ready = false;
         link = {link.database};
@@ -102,6 +101,7 @@ class Follower {
         if (copied)
             co_return co_await import_.ledger.change_database(link.database.staging,
                                                               [](Database& one) { one.copied = true; });
+        // An outage of either side does not count against the limit, even if a tool has reported it.
         if (copied.error().code != ErrorCode::failed) co_return copied;
         PGHERD_CO_CHECK(co_await cluster_.run("SELECT"));
         co_return co_await discard(link, {copied.error().message});
