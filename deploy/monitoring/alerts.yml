@@ -256,8 +256,8 @@ groups:
     for: 1d
     labels: {severity: warning}
     annotations: {summary: "{{ $labels.scope }} has too few machines, an unfinished join, or a witness that needs a restart."}
-  - alert: PgherdImportRetainsWal
-    expr: max by (namespace, scope) (pgherd_steward_import_held_wal_bytes / pgherd_steward_import_max_wal_bytes) > 0.5
-    for: 2m
+  - alert: PgherdImportNeedsAttention
+    expr: max by (namespace, scope) (pgherd_check_result{check="import"}) == 1
+    for: 10m
     labels: {severity: warning}
-    annotations: {summary: "The source of the import into {{ $labels.scope }} retains more than half of the WAL at which the import is abandoned."}
+    annotations: {summary: "The import into {{ $labels.scope }} nears its WAL limit, cannot cut over, or was abandoned."}

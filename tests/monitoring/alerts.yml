@@ -148,9 +148,9 @@ PgherdMachinesNeedAttention:
   days: true
   fires: {'pgherd_check_result{check="machines"}': 1x180}
   quiet: {'pgherd_check_result{check="machines"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
-PgherdImportRetainsWal:
-  fires: {pgherd_steward_import_held_wal_bytes: 60x180, pgherd_steward_import_max_wal_bytes: 100x180}
-  quiet: {pgherd_steward_import_held_wal_bytes: 40x180, pgherd_steward_import_max_wal_bytes: 100x180}
+PgherdImportNeedsAttention:
+  fires: {'pgherd_check_result{check="import"}': 1x180}
+  quiet: {'pgherd_check_result{check="import"}': '0x180', 'pgherd_check_result{check="disk"}': 1x180}
 PgherdDutyFails:
   fires: {'pgherd_steward_duty_failures{duty="accounts"}': 3x180}
   quiet: {'pgherd_steward_duty_failures{duty="accounts"}': '0x180'}

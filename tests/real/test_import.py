@@ -79,7 +79,7 @@ def move_the_shop(source, herd, user):
     imports.assert_same_contents(source, herd)
     roles = """select rolname, rolcreatedb, rolbypassrls, rolconnlimit, rolconfig, array(select roleid::regrole::text from pg_auth_members
                where member = r.oid and roleid::regrole::text !~ '^pgherd' order by 1)
-               from pg_roles r where rolname ~ '^(a|reader)' order by 1"""
+               from pg_roles r where rolname ~ '^(admin|app|reader)' order by 1"""
     assert herd.sql(roles) == source.sql(roles)
     assert herd.sql("select count(*) > 0 from pg_stats where tablename = 'orders'", database="shop") == "t"
     assert herd.sql("select pairs > 5000 from all_busy", database="shop") == "t"
@@ -346,3 +346,89 @@ def test_an_offline_import_needs_no_replication_and_leaves_the_source_open(clust
         imports.assert_same_contents(source, cluster)
         assert "is not empty" in refusal(cluster, *import_words(source, "--offline"))
         imports.reset(source, cluster)
+
+
+def test_an_application_with_both_hosts_outlives_an_import_that_fails_or_is_cancelled(both):
+    source, herd = both
+    herd.sql("create database shop")
+    herd.ctl(*import_words(source))
+    herd.try_ctl(*import_words(source, "--max-wal", "1kB"))
+    source.sql("insert into notes (note) select repeat('x', 1000) from generate_series(1, 100)")
+    herd.wait_report("import", "the last import was abandoned")
+    assert server_reached(herd, source) == source.port
+    herd.ctl(*import_words(source, "--max-wal", "1GB"))
+    herd.try_ctl(*import_words(source, "--max-wal", "1kB"))
+    source.sql("delete from notes")
+    herd.wait_report("import", "the last import was abandoned")
+    herd.ctl("cancel")
+    wait_for("the empty database to open", lambda: herd.sql("select 1", database="shop"))
+    herd.sql("drop database shop")
+    assert server_reached(herd, source) == source.port and herd.duty("import")["text"] == ""
+
+
+@pytest.mark.programs(postgres=programs.ENDS, pgbackrest="newest")
+@pytest.mark.parametrize("offline", [False, True])
+def test_functions_may_rely_on_the_search_path(offline):
+    with contextlib.closing(Source(programs.oldest_source_bin())) as source, backed_up.cluster() as herd:
+        source.create("create function inner_one(int) returns int language sql immutable as 'select $1'",
+                      "create function outer_one(int) returns int language plpgsql immutable as 'begin return inner_one($1); end'",
+                      "create table notes (id int primary key check (outer_one(id) > 0),"
+                      " n int generated always as (outer_one(id)) stored)",
+                      "create index on notes (outer_one(id))", "insert into notes values (1)",
+                      "create function counted() returns bigint language sql as 'select count(*) from notes'",
+                      "create materialized view total as select counted() as n")
+        superuser_import(source, herd, *["--offline"] * offline)
+        if not offline:
+            source.sql("insert into notes values (2)", "refresh materialized view total")
+            herd.ctl("import", "--cutover", "--force")
+            assert "has already imported shop" in refusal(herd, *import_words(source, user="postgres"))
+        assert herd.sql("table total", database="shop") == ("1" if offline else "2")
+        imports.assert_same_contents(source, herd)
+
+
+def test_the_import_gives_way_to_a_statement_that_waits_for_its_lock(both):
+    source, herd = both
+    # The first two end the check and the copy.
+    with contextlib.closing(imports.Link(source)) as link:
+        with link.holding("\x0bCOMMIT\x00", 2) as compared:
+            client = herd.begin_ctl(*import_words(source, port=link.port))
+            compared()
+            assert source.sql("select count(*) > 0 from pg_locks where relation in ('notes'::regclass, 'log'::regclass)") == "t"
+            source.sql("set lock_timeout = '20s'", "truncate notes, log")
+        assert "--cutover" in client.communicate()[0]
+        herd.ctl("cancel")
+
+
+def test_an_md5_password_is_an_obstacle_until_it_is_replaced(both):
+    source, herd = both
+    source.sql("set password_encryption = md5", "create role ancient login password 'x'")
+    assert "OBSTACLE: these roles have no password that the cluster accepts: ancient" in superuser_import(source, herd)
+    herd.sql("alter role ancient password 'x'")
+    herd.ctl("import", "--cutover", "--force")
+    assert herd.psql(herd.dsn(more="user=ancient password=x dbname=shop"), "select current_user") == "ancient"
+    source.sql("drop role ancient", database="postgres")
+    herd.sql("drop role ancient")
+
+
+def test_a_cluster_from_the_backups_of_an_importing_one_leaves_the_source_alone(server, repository):
+    server.create(*SMALL)
+    with backed_up.cluster(backup=backed_up.into(repository)) as herd:
+        superuser_import(server, herd.wait_backed_up())
+        herd.ctl("backup")
+        with backed_up.heir(repository, "latest") as heir:
+            heir.wait_report("import", 'it belongs to the cluster "shop"')
+            assert (len(server.slots()), staging(heir)) == (1, "")
+        server.sql("delete from notes where id > 5")
+        herd.ctl("import", "--cutover", "--force")
+        imports.assert_same_contents(server, herd)
+
+
+def test_the_spec_applies_to_the_imported_database_right_after_the_cutover(server):
+    server.create(*SMALL)
+    server.sql("revoke connect on database shop from public")
+    with backed_up.cluster(databases={"shop": {}}, users={"analyst": {"reads": ["shop"]}}) as herd:
+        herd.wait_report("accounts", "1 database, 1 user")
+        superuser_import(server, herd)
+        herd.ctl("import", "--cutover", "--force")
+        reads = "select has_database_privilege('analyst', 'shop', 'connect') and has_table_privilege('analyst', 'notes', 'select')"
+        wait_for("the spec's reader", lambda: herd.sql(reads, database="shop") == "t", 20)

@@ -13,7 +13,8 @@ from herdtest.local import kill
 from herdtest.waiting import wait_for
 
 # Words of a statement, and how many with these words come before it.
-COPYING = (("pg_database_size", 0), ("REPLICA IDENTITY FULL", 1), ("CREATE_REPLICATION_SLOT", 0), ("TO STDOUT", 3), ("is_called", 0), ("of_row", 2))
+COPYING = (("pg_database_size", 0), ("REPLICA IDENTITY FULL", 1), ("CREATE_REPLICATION_SLOT", 0), ("TO STDOUT", 3),
+           ("is_called", 0), ("of_row", 2))
 CUTTING_OVER = (("is_called", 0), ("ALLOW_CONNECTIONS false", 0), ("pg_prepared_xacts", 0), ("is_called", 1), ("pg_prepared_xacts", 1))
 OPENED = ("DROP PUBLICATION", 0)
 
