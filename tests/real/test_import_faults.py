@@ -42,7 +42,8 @@ def kill_steward(herd, _):
 
 def cut_link(herd, link):
     with link.cut():
-        wait_for("a failed import", lambda: herd.duty("import")["state"] == "failing")
+        wait_for("a refused or failing import",
+                 lambda: herd.duty("import")["state"] == "failing" or operations(herd, "import")[-1]["State"] == "failed")
 
 
 def restart_source(_, link):
@@ -58,6 +59,15 @@ def fail_over(herd, _):
 
 def operations(herd, kind):
     return [row for row in json.loads(herd.ctl("operations", "-f", "json")) if row["Kind"] == kind]
+
+
+def flush_standbys(herd):
+    """Otherwise PostgreSQL may promote one without the page of the new unlogged sequence, and no dump could be made."""
+    herd.wait_healthy()
+    position = herd.sql("checkpoint", "select pg_current_wal_flush_lsn()")
+    wait_for("the replay", lambda: herd.sql(f"select count(*) from pg_stat_replication where replay_lsn >= '{position}'") == "2")
+    for name in herd.ports:
+        herd.psql(herd.dsn(members=[name]), "checkpoint")
 
 
 def strike(herd, link, fault, step, command):
@@ -89,6 +99,7 @@ def test_a_fault_at_each_step_loses_nothing(cluster, link, fault):
             writer.wait_for_a_write()
             assert source.databases()["shop"]
         herd.ctl("import")
+        flush_standbys(herd)
         strike(herd, link, fault, OPENED, ("import", "--cutover", "--force"))
         wait_for("the end of the import", lambda: operations(herd, "import")[-1]["State"] == "done" and not source.slots())
         writer.wait_for_a_write()

@@ -186,6 +186,12 @@ class Follower {
             co_return Break{
                 "the source has lost the replication slot, by a failover, by max_slot_wal_keep_size, or "
                 "because Patroni dropped it (see its ignore_slots)"};
+        // PostgreSQL can promote a standby without the page of an unlogged sequence that was created just
+        // before.
+        const Status readable = co_await link.target.run(
+            "SELECT pg_sequence_last_value(oid) FROM pg_class WHERE relkind = 'S' AND relpersistence = 'u'");
+        if (!link.target.ok()) co_return std::unexpected(readable.error());
+        if (!readable) co_return Break{"a failover has damaged it " + readable.error().message};
         PGHERD_CO_TRY(const std::string stamp, co_await read_stamp(link.source));
         if (stamp != link.stamp) {
             PGHERD_CO_TRY(const SchemaDigest now, co_await current_schema(import_, link));
