@@ -36,6 +36,9 @@ def test_a_database_is_checked_imported_cancelled_and_moved():
 
         start_and_wait()
         source.sql("delete from notes where n > 10")
+        operator = f"postgresql://operator:{action('get-password')['password']}@x"
+        assert "accepts: postgres." in charm.juju.action(UNIT, "cutover")[1]
+        charm.psql(f"{operator}/postgres", "alter role postgres nologin", unit=UNIT)
         assert "ALLOW_CONNECTIONS true" in action("cutover")["reopen-source"]
-        moved = charm.psql(f"postgresql://operator:{action('get-password')['password']}@x/store", "select count(*) from notes", unit=UNIT)
+        moved = charm.psql(f"{operator}/store", "select count(*) from notes", unit=UNIT)
         assert (moved.stdout.strip(), source.databases()["shop"]) == ("10", False), moved.stderr

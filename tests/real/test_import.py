@@ -126,7 +126,7 @@ def test_a_check_names_every_obstacle_and_changes_nothing(both):
     said = refusal(herd, *import_words(source, "--check", "--max-pause-data", "1MB", user="weak"))
     assert (source.sql("select pg_current_xact_id()::text::int - 1"), herd.sql("select count(*) from pg_roles")) == before
     obstacles = "\n".join(re.findall(r"OBSTACLE: .*\n  HINT: .*", said))
-    for words in ("cannot read: large object 9, public.cache, public.foreign_one", "owners.*: app, stranger", "row security.*notes",
+    for words in (r"cannot read: large object 9.*foreign_one \(owner stranger", "owners.*: app, stranger", "row security.*notes",
                   "ALTER ROLE weak REPLICATION", "not empty: it has table public.mine", "lacks these extensions: only_there",
                   "needs 8 connections to the source", "hash of an enum.*hashed", r"limit is 1.0 MB: .*public.cache \("):
         assert re.search(words, obstacles), said

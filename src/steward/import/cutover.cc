@@ -212,7 +212,7 @@ Async<std::vector<api::ImportFinding>> find_cutover_obstacles(Import& import, Se
     if (!roles.empty())
         obstacles.push_back(
             {true, "these roles have no password that the cluster accepts: " + name_list(roles),
-             "Set one in `pgherd ctl psql` with \\password ROLE, or run ALTER ROLE ROLE NOLOGIN there."});
+             "In `pgherd ctl psql`, run \\password NAME or ALTER ROLE NAME NOLOGIN for each."});
     if (import.record().offline) co_return obstacles;
     Fence fence(links.front().source, import.record(), import.application());
     PGHERD_CO_TRY(const auto sessions, co_await fence.find_obstacle());
