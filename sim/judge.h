@@ -39,6 +39,7 @@ class Judge final : public Witness {
     void fenced(Server& server) override;
     void discards(Server& server) override;
     void stumbles(Server& server) override;
+    void exited(int member, const std::string& why) override;
     void violation(std::string_view invariant, std::string what) override;
 
     // --- told by the faults. A disturbed member may be silent until calm() was called as often as
@@ -46,7 +47,6 @@ class Judge final : public Witness {
     void disturbed(int member);
     void calm(int member);
     void all_calm();
-    void exited(int member, const std::string& why);
     // The tags of this member forbid it to lead.
     // As the members are configured, until the store has a configuration.
     void begins_in_failsafe_mode() { failsafe_ = true; }

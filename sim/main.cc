@@ -33,6 +33,7 @@ struct Arguments {
     bool mutations = false;
     bool upgrades = false;
     bool lossy_disks = false;
+    bool sites = false;
     bool keep_going = false;
     bool remember = false;
     std::string failover;
@@ -48,6 +49,7 @@ RunOptions options_of(const Arguments& arguments, std::uint64_t seed) {
     options.failover = arguments.failover;
     options.upgrades = arguments.upgrades;
     options.lossy_disks = arguments.lossy_disks;
+    options.sites = arguments.sites;
     options.faults = std::chrono::seconds(arguments.seconds);
     return options;
 }
@@ -58,6 +60,7 @@ std::string command_of(const Arguments& arguments, std::uint64_t seed) {
     if (arguments.seconds != Arguments{}.seconds) text += fmt::format(" --seconds {}", arguments.seconds);
     if (!arguments.failover.empty()) text += fmt::format(" --failover {}", arguments.failover);
     if (arguments.upgrades) text += " --upgrades";
+    if (arguments.sites) text += " --sites";
     if (arguments.lossy_disks) text += " --lossy-disks";
     if (!arguments.without.empty()) text += fmt::format(" --without {}", arguments.without);
     return text;
@@ -78,7 +81,7 @@ void print_violation(const Arguments& arguments, std::uint64_t seed, const RunRe
 // The sums over many runs.
 struct Totals {
     std::uint64_t runs = 0, violations = 0, open = 0, events = 0, acknowledged = 0, lost = 0, elections = 0,
-                  upgrades = 0, operator_decided = 0, repeated = 0;
+                  upgrades = 0, site_changes = 0, operator_decided = 0, repeated = 0;
     Duration simulated{};
     Duration longest_to_rest{};
     std::map<std::string, std::uint64_t, std::less<>> rules;
@@ -90,6 +93,7 @@ struct Totals {
         lost += result.lost;
         elections += result.elections;
         upgrades += result.upgrades;
+        site_changes += result.site_changes;
         operator_decided += result.operator_decided ? 1 : 0;
         simulated += result.simulated;
         longest_to_rest = std::max(longest_to_rest, result.to_rest);
@@ -138,7 +142,8 @@ std::map<std::uint64_t, std::string> open_bugs() {
 
 int run_many(const Arguments& arguments) {
     const auto open = arguments.members == 0 && arguments.seconds == 50 && arguments.without.empty() &&
-                              arguments.failover.empty() && !arguments.upgrades && !arguments.lossy_disks
+                              arguments.failover.empty() && !arguments.upgrades && !arguments.lossy_disks &&
+                              !arguments.sites
                           ? open_bugs()
                           : std::map<std::uint64_t, std::string>{};
     std::mutex mutex;
@@ -189,6 +194,7 @@ int run_many(const Arguments& arguments) {
         totals.acknowledged, totals.elections, totals.lost, to_text(totals.longest_to_rest), totals.repeated,
         totals.violations, totals.open);
     if (arguments.upgrades) fmt::print("upgrades that went through: {}\n", totals.upgrades);
+    if (arguments.sites) fmt::print("changes of the primary site: {}\n", totals.site_changes);
     fmt::print("runs in which an operator had to decide about commits: {}\n", totals.operator_decided);
     print_coverage(totals);
     return totals.violations == 0 ? 0 : 1;
@@ -240,6 +246,7 @@ int main(int argc, char** argv) {
     parser.option("--scenario", "NAME", arguments.scenario, "run sim/scenarios/NAME.txt, or all of them");
     parser.flag("--upgrades", arguments.upgrades, "an operator asks for major upgrades among the faults");
     parser.flag("--lossy-disks", arguments.lossy_disks, "disks lose WAL that they have confirmed");
+    parser.flag("--sites", arguments.sites, "two sites that switch over and fail over among the faults");
     parser.flag("--trace", arguments.trace, "with --seed: print every event");
     parser.flag("--mutations", arguments.mutations,
                 "switch every safety rule off in turn and look for a scenario or a seed that notices");

@@ -48,6 +48,7 @@ AgentConfig config_of(int number, const Member::Settings& settings) {
     if (has_section(settings, "pooler")) config.postgres.proxy_address = {host_of(number), 6432};
     config.postgres.data_dir = "data";
     config.postgres.superuser = {"postgres", "", {}};
+    config.postgres.replication.password = settings.replication_password;
     config.postgres.remove_data_directory_on_rewind_failure = true;
     config.postgres.remove_data_directory_on_diverged_timelines = true;
     config.bootstrap.dcs = settings.dcs;
@@ -87,10 +88,9 @@ struct Brain {
     Brain& operator=(const Brain&) = delete;
 };
 
-Member::Member(World& world, Judge& judge, Store& store, const StoreHealth& health, const Settings& settings,
-               int number, Rest rest)
+Member::Member(World& world, Store& store, const StoreHealth& health, const Settings& settings, int number,
+               Rest rest)
     : world_(world),
-      judge_(judge),
       settings_(settings),
       number_(number),
       rest_(std::move(rest)),
@@ -152,7 +152,7 @@ void Member::start_brain() {
     auto exit = [this, life = life_, gate = brain_->gate](std::string why) {
         if (!gate->alive()) return;
         world_.trace.note(number_, "brain exits", 0, [&] { return why; });
-        judge_.exited(number_, why);
+        world_.witness.exited(number_, why);
         world_.clock.post([this, gate, life] {
             if (!gate->alive()) return;
             end_brain();

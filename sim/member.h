@@ -25,9 +25,10 @@ class Member {
         std::vector<JsonObject> tags;  // by member; missing ones have none
         agent::Decide decide;
         bool name_a_build = false;  // as an upgrade needs it
+        std::string replication_password = {};
     };
-    Member(World& world, Judge& judge, Store& store, const StoreHealth& health, const Settings& settings,
-           int number, Rest rest);
+    Member(World& world, Store& store, const StoreHealth& health, const Settings& settings, int number,
+           Rest rest);
     ~Member();
     Member(const Member&) = delete;
     Member& operator=(const Member&) = delete;
@@ -66,7 +67,6 @@ class Member {
     void start_brain_soon(Duration delay);
 
     World& world_;
-    Judge& judge_;
     const Settings& settings_;
     int number_;
     Rest rest_;

@@ -73,10 +73,21 @@ void SimPeers::failsafe(const std::string& api_url, FailsafeMessage message, Ins
 
 void SimPeers::upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
                              Instant deadline, Done<std::string> done) {
+    post(api_url, "/upgrade/piece", to_text(JsonObject{{"secret", secret}, {"piece", number}}), deadline,
+         std::move(done));
+}
+
+void SimPeers::tell_site(const std::string& api_url, std::string message, Instant deadline,
+                         Done<std::string> done) {
+    post(api_url, "/site/exchange", std::move(message), deadline, std::move(done));
+}
+
+void SimPeers::post(const std::string& api_url, std::string path, std::string body, Instant deadline,
+                    Done<std::string> done) {
     HttpRequest request;
     request.method = "POST";
-    request.path = "/upgrade/piece";
-    request.body = to_text(JsonObject{{"secret", secret}, {"piece", number}});
+    request.path = std::move(path);
+    request.body = std::move(body);
     request.headers["content-length"] = std::to_string(request.body.size());
     request.headers["content-type"] = "application/json";
     send(api_url, std::move(request), deadline,

@@ -33,12 +33,16 @@ class SimPeers final : public Peers {
                   Done<FailsafeAnswer> done) override;
     void upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
                        Instant deadline, Done<std::string> done) override;
+    void tell_site(const std::string& api_url, std::string message, Instant deadline,
+                   Done<std::string> done) override;
     std::unique_ptr<Listening> listen(const std::string& api_url, std::function<void()> heard,
                                       Done<void> ended) override;
 
   private:
     struct Signs;
     void next_sign(const std::weak_ptr<Signs>& listener);
+    void post(const std::string& api_url, std::string path, std::string body, Instant deadline,
+              Done<std::string> done);
     void send(const std::string& api_url, HttpRequest request, Instant deadline, Done<HttpResponse> done);
 
     VirtualClock& clock_;

@@ -17,6 +17,7 @@
 #include "sim/remote_primary.h"
 #include "sim/store/sim_store.h"
 #include "sim/store_losses.h"
+#include "sim/two_sites.h"
 #include "sim/upgrade_operator.h"
 
 namespace pgherd::sim {
@@ -202,7 +203,7 @@ Run::Run(const RunOptions& options)
     };
     world_.stream_timeout = dice_.between(seconds(3), seconds(12));
     for (int i = 0; i < shape_.members; ++i) {
-        members_.push_back(std::make_unique<Member>(world_, judge_, store_, health_, settings_, i, rest));
+        members_.push_back(std::make_unique<Member>(world_, store_, health_, settings_, i, rest));
         world_.servers.push_back(&members_.back()->server());
     }
     network_.on_change([this] {
@@ -346,7 +347,7 @@ RunResult Run::go() {
 }  // namespace
 
 RunResult run(const RunOptions& options) {
-    return Run(options).go();
+    return options.sites ? run_two_sites(options) : Run(options).go();
 }
 
 }  // namespace pgherd::sim

@@ -26,6 +26,7 @@ struct RunOptions {
     std::shared_ptr<const Scenario> scenario;  // instead of faults by chance; has its own seed and cluster
     bool upgrades = false;                     // an operator asks for major upgrades among the faults
     bool lossy_disks = false;                  // disks lose WAL that they have confirmed
+    bool sites = false;                        // two sites instead of one cluster (two_sites.h)
     Duration faults = std::chrono::seconds(50);
     Trace::Reading reading = Trace::Reading::nothing;
     std::function<void(const Trace::Line&)> listener = {};  // hears the trace instead of the standard output
@@ -42,6 +43,7 @@ struct RunResult {
     std::uint64_t elections = 0;
     bool operator_decided = false;  // about commits that were lost, or may have been
     std::uint64_t upgrades = 0;     // that the cluster has behind it
+    std::uint64_t site_changes = 0;
     int members = 0;
     std::string description;                                  // of the cluster: members, ttl, modes
     std::map<std::string, std::uint64_t, std::less<>> rules;  // how often each rule decided

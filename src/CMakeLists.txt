@@ -55,8 +55,9 @@ pgherd_wing(agent USES lib cluster postgres)
 pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
 pgherd_module(NAME agent/ha PURE OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
 pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model cluster/api agent/syncrep agent/ha)
+pgherd_module(NAME agent/site PURE DEPS lib/json cluster/model cluster/patroni cluster/spec cluster/api postgres/scram)
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
-  cluster/api cluster/ports agent/syncrep agent/ha agent/health)
+  cluster/api cluster/ports agent/syncrep agent/ha agent/health agent/site)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports cluster/patroni)
 # ccache 4.7 does not hash the files of #embed, and would keep serving an outdated page.
 set_target_properties(pgherd_agent_ui PROPERTIES CXX_COMPILER_LAUNCHER "")
@@ -86,7 +87,7 @@ pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics l
 
 pgherd_wing(gateway USES lib cluster postgres)
 pgherd_module(NAME gateway/protocol PURE)
-pgherd_module(NAME gateway/policy PURE DEPS cluster/spec cluster/api gateway/protocol)
+pgherd_module(NAME gateway/policy PURE DEPS cluster/patroni cluster/spec cluster/api gateway/protocol)
 pgherd_module(NAME gateway/auth PURE DEPS postgres/scram gateway/protocol THIRD_PARTY openssl)
 pgherd_module(NAME gateway/session DEPS lib/json lib/eventloop lib/http cluster/spec cluster/api postgres/sql gateway/protocol gateway/policy
   gateway/auth THIRD_PARTY openssl)
@@ -102,9 +103,9 @@ pgherd_module(NAME platform/machine DEPS lib/command_line lib/json lib/eventloop
   cluster/spec cluster/store_etcd postgres/scram postgres/host steward/core platform/systemd platform/roster THIRD_PARTY openssl)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/rolling)
-pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/spec cluster/api postgres/scram agent/health platform/member
+pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/patroni cluster/spec cluster/api postgres/scram agent/health platform/member
   platform/rollout)
-pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health platform/kubernetes
+pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health agent/site platform/kubernetes
   cluster/rolling steward/policy)
 pgherd_module(NAME platform/operator_loop DEPS lib/command_line lib/json lib/eventloop lib/http lib/x509 cluster/client
   cluster/kube_api platform/kubernetes platform/operator)
@@ -115,14 +116,14 @@ pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluste
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout
   platform/kubernetes platform/operator platform/operator_loop)
-pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/kube_api supervisor/client
+pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/patroni cluster/kube_api supervisor/client
   platform/kubernetes platform/rollout platform/charm)
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward gateway platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec
   cluster/history cluster/rolling cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/scram postgres/sql agent/health
   steward/policy lib/process postgres/host supervisor/client platform/rollout platform/local platform/adopt platform/machine)
-pgherd_module(NAME cli/machine DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/spec cluster/store_etcd
+pgherd_module(NAME cli/machine DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/patroni cluster/spec cluster/store_etcd
   postgres/scram postgres/host agent/health platform/systemd platform/roster platform/machine platform/local platform/adopt cli/ctl)
 pgherd_module(NAME cli/kubectl DEPS lib/command_line lib/json lib/eventloop lib/http lib/process cluster/model cluster/spec cluster/client
   cluster/kube_api cli/ctl

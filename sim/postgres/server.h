@@ -44,6 +44,7 @@ class Witness {
     virtual void fenced(Server&) {}     // the guard's deadline has passed, and a primary runs
     virtual void discards(Server&) {}   // its WAL, by a rewind or with the whole data directory
     virtual void stumbles(Server&) {}   // it does not answer for a moment
+    virtual void exited(int /*member*/, const std::string& /*why*/) {}  // its agent has given up
     virtual void violation(std::string_view invariant, std::string what) = 0;
 };
 

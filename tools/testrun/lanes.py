@@ -123,6 +123,7 @@ def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
 def _kube() -> list[Job]:
     """The files of a job share a Kubernetes. The store is tested against an API server without nodes."""
     named = {"operator": ("test_rendered.py", "test_operator.py", "test_operator_mistakes.py", "test_operator_import.py"),
+             "sites": ("test_operator_sites.py",),
              "survival": ("test_survival.py",),
              "operator without nodes": ("test_operator_api.py", "test_operator_chart.py", "test_released_operator.py",
                                         "test_release_options.py"),
@@ -174,7 +175,8 @@ LANES: Mapping[str, Lane] = {
     "real": Lane(_each_file("real", REAL), EVERYTHING),
     "package": Lane([_pytest("package", "contents", _test_files("package"))], CLUSTERS),
     "sim": Lane([_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500),
-                 _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks")]),
+                 _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks"),
+                 _sweep("sim", 40, "--sites")]),
     "lint": Lane([_build("lint", "release", "pgherd_link_tests"), _compute("lint", "clang-tidy", "tools/check", "clang-tidy", needs=BUILD)],
                  (*COMPILERS, "lint")),
     "fuzz": Lane([_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)], SANITIZERS),
@@ -184,7 +186,8 @@ LANES: Mapping[str, Lane] = {
     "newest": Lane(_each_file("newest", [path for path in REAL if path.parts[1] == "real"], PGHERD_PROGRAMS="newest"), EVERYTHING),
     "asan": Lane(_unit("asan", "asan"), (*CLUSTERS, *SANITIZERS)),
     "sweep": Lane([_sweep("sweep", 20000), _sweep("sweep", 1000, "--members", "7"), _sweep("sweep", 5000, "--upgrades"),
-                   _sweep("sweep", 20000, "--lossy-disks"), _histories("orders of hooks", 10000, "platform_charm_test"),
+                   _sweep("sweep", 20000, "--lossy-disks"), _sweep("sweep", 2000, "--sites"),
+                   _histories("orders of hooks", 10000, "platform_charm_test"),
                    _histories("the operator's histories", 1000, "platform_operator_test"),
                    _histories("the steward's histories", 20000, "steward_sim_test", "sim")]),
     "strict": Lane([_build("strict", "release", "pgherd_header_checks"),

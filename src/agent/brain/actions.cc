@@ -82,12 +82,7 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                                   postgres.follow(to, std::move(done));
                               });
             },
-            [&](const ha::Rewind& rewind) {
-                instance_.run(Operation::rewind, rule,
-                              [this, source = upstream(rewind.source)](Postgres& postgres, Done<void> done) {
-                                  postgres.rewind(source, instance_.progress_sink(), std::move(done));
-                              });
-            },
+            [&](const ha::Rewind& wanted) { rewind(wanted.source, rule); },
             [&](const ha::Quarantine&) {
                 instance_.run(Operation::quarantine, rule, [](Postgres& postgres, Done<void> done) {
                     postgres.quarantine(std::move(done));
@@ -124,6 +119,9 @@ void Agent::perform(const ha::Action& action, const ha::Decision& decision) {
                 upgrades_.run(wanted.step, rule);
             },
             [&](const ha::UpgradeBeside& wanted) { upgrades_.run_beside(wanted.step); },
+            [&](const ha::WriteSite& wanted) { sites_.write(wanted.state); },
+            [&](const ha::HandOverSite& wanted) { sites_.hand_over(wanted.term); },
+            [&](const ha::AskOtherSite&) { sites_.ask(); },
             [&](const ha::EndAgent&) { end_agent(); },
             [&](const ha::SetSynchronousStandbyNames& wanted) { instance_.set_sync_names(wanted.names); },
             [&](const ha::Exit& exit) { exit_why_ = exit.why; },
@@ -241,6 +239,15 @@ void Agent::clone(const MemberName& source, std::string_view rule) {
         postgres.clone(from, instance_.progress_sink(), std::move(done));
     };
     instance_.run(Operation::clone, rule, start);
+}
+
+void Agent::rewind(const MemberName& source, std::string_view rule) {
+    Upstream from = upstream(source);
+    if (const auto& site = state_.seen.config.site; site && !site->is_primary() && site->term.forced)
+        from.keep_data_as = fmt::format("before-term-{}", site->term.number);
+    instance_.run(Operation::rewind, rule, [this, from](Postgres& postgres, Done<void> done) {
+        postgres.rewind(from, instance_.progress_sink(), std::move(done));
+    });
 }
 
 void Agent::restart(bool as_primary, std::string_view rule) {

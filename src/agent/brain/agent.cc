@@ -7,6 +7,7 @@
 #include "agent/brain/upgrade_recollection.h"
 #include "agent/ha/failsafe.h"
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/json/fields.h"
 #include "lib/json/section.h"
 
@@ -28,7 +29,9 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
              Decide decide)
     : requests_(state_, mirror_, instance_, ports.clock, ports.log, [this] { changed(); }),
       upgrades_(state_, mirror_, instance_, ports.peers, ports.clock, ports.random, ports.log),
-      rest_(state_, requests_, upgrades_),
+      sites_(state_, mirror_, instance_, {ports.peers, ports.clock, ports.random, ports.log, ports.site_host},
+             [this] { changed(); }),
+      rest_(state_, requests_, upgrades_, sites_),
       ports_(ports),
       on_exit_(std::move(on_exit)),
       decide_(std::move(decide)),
@@ -60,6 +63,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     self.name = state_.config.name;
     self.may_bootstrap = state_.config.has_bootstrap;
     if (auto initial = parse_dynamic_config(state_.config.bootstrap.dcs)) state_.seen.config = *initial;
+    sites_.configure(read_care(state_.seen.config.document).value_or(Care{}).site);
 }
 
 bool Agent::led() const {
@@ -123,6 +127,7 @@ void Agent::step() {
     maintain();
     note_store_trouble();
     state_.published = describe_member(state_, memory_);
+    sites_.maintain();
     call_back();
     publisher_.publish(state_, slots_.positions());
     if (ports_.events) ports_.events->show(state_);
@@ -151,7 +156,6 @@ void Agent::observe() {
     seen.wal_stands_still = instance_.wal_stands_still();
     seen.running = instance_.running();
     seen.finished = instance_.finished();
-    seen.following = following();
     seen.lacks_slots = !slots_.to_copy().empty();
     state_.uncopied_slots = slots_.uncopied();
     seen.would_lose_slots = !state_.uncopied_slots.empty();
@@ -169,6 +173,8 @@ void Agent::observe() {
     seen.peers = questions_.peers();
     seen.upstream = questions_.upstream();
     observe_trust();
+    sites_.observe();
+    seen.following = following();
     delay_.see(state_);
     observe_self();
     observe_leader();
@@ -285,7 +291,7 @@ void Agent::schedule(std::optional<Instant> wake) {
     Instant now = ports_.clock.now();
     Instant next = now + kTick;
     if (wake) next = std::min(next, std::max(*wake, now + 1ms));
-    next = std::min(next, std::max(lease_.next_due(), now + 50ms));
+    next = std::min(next, std::max(std::min(lease_.next_due(), sites_.next_due()), now + 50ms));
     timer_ = ports_.clock.call_at(next, scope_.bind([this] { tick(); }));
 }
 

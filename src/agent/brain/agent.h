@@ -23,6 +23,7 @@
 #include "agent/brain/questions.h"
 #include "agent/brain/requests.h"
 #include "agent/brain/rest.h"
+#include "agent/brain/sites.h"
 #include "agent/brain/slot_keeper.h"
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
@@ -53,6 +54,7 @@ struct Ports {
     // For people and programs that follow this agent, and for those who ask later. May be missing.
     Events* events = nullptr;
     Journal* journal = nullptr;
+    SiteHost* site_host = nullptr;
 };
 
 // ha::decide, or, in the simulator, ha::decide_without a rule.
@@ -113,6 +115,7 @@ class Agent {
     void ask_upstream(const MemberName& member, Duration limit);
     void bootstrap(std::string_view rule);
     void clone(const MemberName& source, std::string_view rule);
+    void rewind(const MemberName& source, std::string_view rule);
     void restart(bool as_primary, std::string_view rule);
     void reinitialize(std::string_view rule);
     void reload_postgres(std::string_view rule);
@@ -145,6 +148,7 @@ class Agent {
     PostgresConfig own_postgres_;  // the section of the member's own file
     Requests requests_;
     Upgrades upgrades_;
+    Sites sites_;
     RestApi rest_;
     Ports ports_;
     std::move_only_function<void(std::string)> on_exit_;

@@ -93,4 +93,19 @@ class UpgradeCommands {
     virtual void piece(const std::string& secret, std::size_t number, Commands::Answer answer) = 0;
 };
 
+class SiteCommands {
+  public:
+    virtual ~SiteCommands() = default;
+    // The answer has the link as its text.
+    virtual void add(api::SiteAddition addition, Commands::Answer answer) = 0;
+    // Makes this cluster the replica site of the link. It will replace its data.
+    virtual void join(std::string link, Commands::Answer answer) = 0;
+    virtual void remove(Commands::Answer answer) = 0;
+    // These two answer when the store has the request. The members go on from there.
+    virtual void request_switchover(bool requested, Commands::Answer answer) = 0;
+    virtual void fail_over(std::int64_t term, Commands::Answer answer) = 0;
+    // Both the message and the text of the answer are encrypted.
+    virtual void exchange(std::string message, Commands::Answer answer) = 0;
+};
+
 }  // namespace pgherd::agent

@@ -176,7 +176,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.handing_over = hands_over(state, memory, member.role);
     member.stopping = standby_stops(state, memory);
     member.crashed_lately = memory.crashed_at.has_value();
-    member.leaves_former_leaders = true;
+    member.leaves_former_leaders = member.knows_sites = true;
     member.qualifies_names = !config.tags.plain_application_name;
     member.era = seen.cluster ? seen.cluster->era.number : 0;
     member.upgrade = ha::upgrade_report(seen, memory);

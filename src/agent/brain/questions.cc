@@ -191,8 +191,9 @@ void Questions::ask_upstream(const MemberName& member, const Upstream& upstream,
             } else {
                 answer.silent = silent(result.error());
                 answer.error = result.error().message;
-                log_.info("upstream-silent", fmt::format("cannot fetch the timeline history of {}: {}",
-                                                         member.text(), answer.error));
+                log_.info("upstream-silent",
+                          fmt::format("cannot fetch the timeline history of {}: {}",
+                                      member.empty() ? "the source" : member.text(), answer.error));
             }
             upstream_ = std::move(answer);
             changed_();

@@ -10,6 +10,7 @@
 #include "agent/health/risky_steps.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/records.h"
+#include "cluster/patroni/site_state.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
 #include "lib/base/assert.h"
@@ -60,7 +61,11 @@ void Requests::patch_config(JsonObject patch, Answer answer) {
 }
 
 void Requests::put_config(JsonObject document, Answer answer) {
-    write_config(std::move(document), Always{}, std::move(answer));
+    // The site's state is carried over, and must not go back to an earlier one.
+    const Record* record = mirror_.record(std::string(kConfig));
+    const bool linked = record && state_.seen.config.site;
+    write_config(std::move(document), linked ? Expectation(IfRevision{record->modified}) : Always{},
+                 std::move(answer));
 }
 
 // Only what changes is looked at closely, by PostgreSQL if it is a parameter: a mistake of yesterday does not
@@ -88,8 +93,11 @@ void Requests::check_config(JsonObject document, Answer answer) {
 }
 
 void Requests::write_config(JsonObject document, Expectation expect, Answer answer) {
-    if (const Record* record = mirror_.record(std::string(kConfig)))
-        keep_restrictions(parse_json_object(record->value).value_or(JsonObject{}), document);
+    if (const Record* record = mirror_.record(std::string(kConfig))) {
+        const JsonObject before = parse_json_object(record->value).value_or(JsonObject{});
+        keep_restrictions(before, document);
+        keep_site_state(before, document);
+    }
     std::string text = to_text(document);
     check_config(std::move(document),
                  [this, text, expect, answer = std::move(answer)](CommandAnswer checked) mutable {
@@ -128,8 +136,9 @@ void Requests::pooler_holds(const MemberName& member, Answer answer) {
 // agent has.
 void Requests::forget_poolers() {
     const auto view = mirror_.view();
-    const bool planned =
-        asked_.to_restart || state_.seen.asked.to_end || (view && view->failover) || state_.upgrade_holds();
+    const bool planned = asked_.to_restart || state_.seen.asked.to_end || (view && view->failover) ||
+                         state_.upgrade_holds() ||
+                         (state_.seen.config.site && !state_.seen.config.site->leaving.empty());
     if (planned) return;
     std::erase_if(poolers_that_hold_, [&](const auto& entry) { return clock_.now() - entry.second > 2s; });
 }

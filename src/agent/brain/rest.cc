@@ -11,6 +11,7 @@
 #include "agent/brain/rest_health.h"
 #include "agent/brain/rest_metrics.h"
 #include "agent/brain/rest_routes.h"
+#include "agent/brain/rest_site.h"
 #include "agent/brain/rest_upgrade.h"
 #include "cluster/patroni/records.h"
 #include "cluster/spec/cluster_document.h"
@@ -66,6 +67,7 @@ constexpr std::array kReads{
                                     : json_answer(200, steward_report(state));
                  }},
     ReadEndpoint{"/gateway", get_gateway},
+    ReadEndpoint{"/site", get_site},
     ReadEndpoint{"/upgrade", get_upgrade},
     ReadEndpoint{"/metrics",
                  [](const AgentState& state, const HttpRequest&) {
@@ -93,7 +95,7 @@ struct WriteEndpoint {
     std::string_view method;
     std::string_view path;
     void (*call)(WriteCall);
-    Caller caller = Caller::anyone;
+    std::optional<Caller> caller = Caller::anyone;  // nothing: the body proves who has sent it
 };
 
 constexpr std::array kWrites{
@@ -118,6 +120,13 @@ constexpr std::array kWrites{
     WriteEndpoint{"POST", "/upgrade", post_upgrade},
     WriteEndpoint{"DELETE", "/upgrade", delete_upgrade},
     WriteEndpoint{"POST", "/upgrade/piece", post_upgrade_piece, Caller::member},
+    WriteEndpoint{"POST", "/site", post_site},
+    WriteEndpoint{"DELETE", "/site", delete_site},
+    WriteEndpoint{"POST", "/site/join", post_site_join},
+    WriteEndpoint{"POST", "/site/switchover", post_site_switchover},
+    WriteEndpoint{"DELETE", "/site/switchover", delete_site_switchover},
+    WriteEndpoint{"POST", "/site/failover", post_site_failover},
+    WriteEndpoint{"POST", "/site/exchange", post_site_exchange, std::nullopt},
 };
 
 // A major upgrade refuses these requests. They would otherwise wait for its end, and then act on a cluster
@@ -168,12 +177,13 @@ void RestApi::handle(HttpRequest request, Reply reply) {
     });
     if (endpoint == kWrites.end())
         return answer(text_answer(501, "Unsupported method (" + request.method + " " + request.path + ")"));
-    if (auto refusal = refuse_access(state_, request, endpoint->caller)) return answer(std::move(*refusal));
+    if (auto refusal = endpoint->caller ? refuse_access(state_, request, *endpoint->caller) : std::nullopt)
+        return answer(std::move(*refusal));
     if (state_.upgrade_holds() && request.method == "POST" &&
         std::ranges::count(kNeedServers, request.path) > 0)
         return answer(text_answer(
             503, "Not allowed during a major upgrade. See `pgherd ctl status` for its progress."));
-    endpoint->call({request, state_, commands_, upgrades_, std::move(answer)});
+    endpoint->call({request, state_, commands_, upgrades_, sites_, std::move(answer)});
 }
 
 }  // namespace pgherd::agent

@@ -11,14 +11,15 @@ namespace pgherd::agent {
 class RestApi {
   public:
     // They all outlive the RestApi.
-    RestApi(const AgentState& state, Commands& commands, UpgradeCommands& upgrades)
-        : state_(state), commands_(commands), upgrades_(upgrades) {}
+    RestApi(const AgentState& state, Commands& commands, UpgradeCommands& upgrades, SiteCommands& sites)
+        : state_(state), commands_(commands), upgrades_(upgrades), sites_(sites) {}
     void handle(HttpRequest request, std::move_only_function<void(HttpResponse)> reply);
 
   private:
     const AgentState& state_;
     Commands& commands_;
     UpgradeCommands& upgrades_;
+    SiteCommands& sites_;
 };
 
 }  // namespace pgherd::agent

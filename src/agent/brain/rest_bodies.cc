@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "agent/brain/own_health.h"
+#include "agent/brain/site_report.h"
 #include "agent/syncrep/receivers.h"
 #include "cluster/patroni/recollection.h"
 #include "cluster/patroni/records.h"
@@ -95,6 +96,7 @@ void add_health(api::MemberStatus& status, const AgentState& state) {
     }
     status.troubles = own_troubles(state);
     status.needs_operator = in_one_text(status.troubles);
+    if (speaks_for_site(state)) status.site = state.site;
 }
 
 }  // namespace

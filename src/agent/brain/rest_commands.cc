@@ -33,13 +33,6 @@ std::expected<JsonObject, CommandAnswer> read_body(const HttpRequest& request, b
     return std::move(*body);
 }
 
-Commands::Answer as_answer(Reply reply) {
-    return [reply = std::move(reply)](CommandAnswer answer) mutable {
-        HttpResponse response = text_answer(answer.status, std::move(answer.text));
-        response.headers.emplace_back(api::kReasonHeader, to_string(answer.reason));
-        reply(std::move(response));
-    };
-}
 Commands::Answer as_json_answer(Reply reply) {
     return [reply = std::move(reply)](CommandAnswer answer) mutable {
         if (answer.status == 200)
@@ -133,6 +126,14 @@ void hand_over(WriteCall& call, bool failover) {
 }
 
 }  // namespace
+
+Commands::Answer as_answer(Reply reply) {
+    return [reply = std::move(reply)](CommandAnswer answer) mutable {
+        HttpResponse response = text_answer(answer.status, std::move(answer.text));
+        response.headers.emplace_back(api::kReasonHeader, to_string(answer.reason));
+        reply(std::move(response));
+    };
+}
 
 HttpResponse text_answer(int status, std::string text) {
     return {status, std::move(text), "text/plain; charset=utf-8", {}};

@@ -18,6 +18,7 @@ struct WriteCall {
     const AgentState& state;
     Commands& commands;
     UpgradeCommands& upgrades;
+    SiteCommands& sites;
     Reply reply;
 };
 
@@ -45,5 +46,7 @@ std::expected<FailoverRequest, CommandAnswer> read_switchover(const JsonObject& 
 std::expected<RestartRequest, CommandAnswer> read_restart(const JsonObject& body, WallTime now);
 
 HttpResponse text_answer(int status, std::string text);
+// Replies with the text and the reason.
+Commands::Answer as_answer(Reply reply);
 
 }  // namespace pgherd::agent

@@ -109,6 +109,9 @@ void add_own(Exposition& out, const AgentState& state) {
         out.sample(std::ranges::count(problems, kind, &health::Problem::kind), {{"kind", to_string(kind)}});
     add_checks(out, state);
     out.single("pgherd_apply_delay_seconds", seconds(apply_delay(state.config.tags)));
+    const api::SiteStatus site = state.leads() ? state.site.value_or(api::SiteStatus{}) : api::SiteStatus{};
+    out.single("pgherd_site_lag_seconds", site.lag_seconds);
+    out.single("pgherd_site_delay_seconds", site.delay_seconds);
     out.flag("pgherd_synchronous_mode", state.seen.config.synchronous_mode != SynchronousMode::off);
     if (!state.rule_counts.empty()) {
         out.family("pgherd_decisions_total");

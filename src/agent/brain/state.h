@@ -11,6 +11,7 @@
 #include "agent/ha/failsafe.h"
 #include "agent/ha/observation.h"
 #include "agent/health/commit_watch.h"
+#include "cluster/api/site_status.h"
 #include "cluster/api/steward_report.h"
 #include "cluster/model/agent_config.h"
 #include "cluster/model/cluster.h"
@@ -54,6 +55,7 @@ struct AgentState {
     api::StewardUpdate steward;
     std::optional<Instant> steward_reported;
     Gateways gateways;
+    std::optional<api::SiteStatus> site;
 
     bool paused() const { return seen.config.pause; }
     // This member has the lock, and its time has not run out.

@@ -31,7 +31,7 @@ std::vector<std::string> member_slots(const ClusterView& view, std::vector<std::
     for (const auto& [name, member] : view.members) retained.push_back(ha::slot_name(name));
     if (view.config)
         for (const auto& [name, slot] : view.config->slots)
-            if (slot.logical) retained.push_back(name);
+            if (slot.logical || name == kSiteSlot) retained.push_back(name);
     return retained;
 }
 
@@ -48,6 +48,11 @@ std::optional<Duration> shortest_hold(const ClusterView& view) {
 std::string upgrade_refusal(const ClusterView& view) {
     if (view.upgrade && view.upgrade->under_way()) return describe(*view.upgrade);
     if (view.config && view.config->pause) return "The cluster is paused. Run `pgherd ctl resume` first.";
+    if (const auto* site = view.config && view.config->site ? &*view.config->site : nullptr) {
+        if (!site->is_primary())
+            return fmt::format("Upgrade the primary site {}. This one then copies it again.", site->other);
+        if (!site->leaving.empty()) return "A switchover between the sites is in progress.";
+    }
     if (view.config && view.config->standby_cluster)
         return "A standby cluster cannot be upgraded. Upgrade its source, and then re-create the standby "
                "cluster.";

@@ -44,6 +44,11 @@ Upstream Agent::upstream(const MemberName& name) const {
     if (name == ha::former_upstream()) return former_upstream_;
     const DynamicConfig& config = state_.seen.config;
     const MemberName& self = state_.config.name;
+    if (name == ha::other_site() && config.site) {
+        Upstream wanted{.host = config.site->server.host, .port = config.site->server.port};
+        sites_.complete(wanted);
+        return wanted;
+    }
     if (name.empty()) {
         const auto& remote = config.standby_cluster;
         if (!remote || !(led() || state_.seen.initialize_mine)) return {};
@@ -51,6 +56,7 @@ Upstream Agent::upstream(const MemberName& name) const {
         // The members of a cluster spec have the same names in every cluster, so also in the remote one.
         if (config.document.contains("pgherd") && !state_.config.tags.plain_application_name)
             wanted.application_name = syncrep::qualified_name(self, "standby-cluster-" + state_.config.scope);
+        sites_.complete(wanted);
         return wanted;
     }
     const Member* member = mirror_.view() ? mirror_.view()->member(name) : nullptr;
@@ -84,6 +90,11 @@ std::optional<MemberName> Agent::following() const {
         for (const auto& [name, member] : mirror_.view()->members)
             if (member.host() == host && std::to_string(member.port()) == port)
                 return follows_as_it_should(member) ? name : MemberName(kSomebodyElse);
+    if (const auto& site = state_.seen.config.site; site && !remote) {
+        const bool at_other_site = site->server.host == host && std::to_string(site->server.port) == port &&
+                                   pointed_to_ == upstream(ha::other_site());
+        return at_other_site ? std::nullopt : std::optional(MemberName(kSomebodyElse));
+    }
     if (!remote) return std::nullopt;
     // The leader of a standby cluster may still point to its predecessor, or to a former remote primary.
     const bool as_wanted = remote->host == host && std::to_string(remote->port) == port &&

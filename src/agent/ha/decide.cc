@@ -28,6 +28,12 @@ void check_action(const Facts& f, const Action& action) {
     if (is_any<Promote, StartPrimary>(action))
         PGHERD_ASSERT(f.upgrade.holds || !(f.wal.ahead || f.wal.behind_store),
                       "a member that is known to lack WAL takes no writes");
+    if (is_any<Promote, StartPrimary>(action))
+        PGHERD_ASSERT(f.upgrade.holds || !(f.site.closed || f.site.lacks_last_record),
+                      "only the primary site takes writes, and only with all that the other has handed over");
+    if (is_any<HandOverSite>(action))
+        PGHERD_ASSERT(f.lock_held && f.site.has_stopped,
+                      "a site hands over only when its primary has stopped");
     if (is_any<Promote>(action))
         PGHERD_ASSERT(
             f.timeline_claimed && !f.before_promotion && !f.failsafe_leader_lives && !f.takeover.must_recruit,
@@ -116,6 +122,9 @@ std::span<const Table> tables() {
         {"The right to be a primary", [](const Facts& f) { return f.store_read; }, kAuthorityRules},
         {"A major upgrade is past its rehearsal", [](const Facts& f) { return f.upgrade.holds && !f.ends; },
          kUpgradeRules},
+        {"This site hands over to the other",
+         [](const Facts& f) { return f.site.state && f.lock_held && !f.ends && !f.seen.doubt; },
+         kSiteSwitchoverRules},
         {"A primary has crashed or is switching over", [](const Facts& f) { return f.lock_held; },
          kSuccessionRules},
         {"The agent is shutting down", [](const Facts& f) { return f.ends; }, kEndingRules},
@@ -146,6 +155,8 @@ std::span<const Table> tables() {
         {"The store has lost records", [](const Facts& f) { return f.seen.doubt.has_value(); }, kDoubtRules},
         {"A primary may run without the lock", [](const Facts& f) { return f.doubt.upstream_unguarded; },
          kUpstreamRules},
+        {"A standby cluster needs a new copy",
+         [](const Facts& f) { return (f.standby_cluster || f.site.state) && !f.paused; }, kNewCopyRules},
         {"A new cluster",
          [](const Facts& f) {
              return f.memory.bootstrapping || f.seen.pg.unregistered ||

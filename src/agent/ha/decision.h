@@ -57,7 +57,14 @@ struct WriteUpgrade {     // replace `upgrade` if it has not changed since recor
 struct RecordUpgradedCluster {  // write `initialize`, and forget the timelines of the former data
     SystemId id;
 };
+struct WriteSite {  // replace the site's state if the configuration has not changed
+    SiteState state;
+};
+struct HandOverSite {  // the same, with a new term for the other site
+    SiteTerm term;
+};
 // --- questions
+struct AskOtherSite {};
 struct AskPeers {
     std::vector<MemberName> members;
     bool briefly = false;  // who is well answers at once, and nobody else matters
@@ -127,14 +134,13 @@ struct Exit {           // only an operator can help; the exit code is 1
     std::string why;
 };
 
-using Action =
-    std::variant<AcquireLock, TakeOverLock, RenewLock, ReleaseLock, TakeInitialize, WriteInitialize,
-                 DropInitialize, WriteConfig, ClearRequest, WriteSync, ClaimTimeline, AskPeers, AskFailsafe,
-                 AskUpstream, ReadWal, Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow,
-                 Rewind, Quarantine, Checkpoint, ArchiveRemainingWal, HurryReplay, Interrupt,
-                 SetSynchronousStandbyNames, Restart, Reinitialize, CopySlots, Reload, RefuseRestart,
-                 RefuseReinitialize, GiveUpLease, PutStoreRight, ForgetCluster, WriteUpgrade,
-                 RecordUpgradedCluster, UpgradeData, UpgradeBeside, EndAgent, Exit>;
+using Action = std::variant<
+    AcquireLock, TakeOverLock, RenewLock, ReleaseLock, TakeInitialize, WriteInitialize, DropInitialize,
+    WriteConfig, ClearRequest, WriteSync, ClaimTimeline, AskPeers, AskFailsafe, AskUpstream, ReadWal,
+    Bootstrap, Clone, StartPrimary, StartStandby, Stop, Promote, Follow, Rewind, Quarantine, Checkpoint,
+    ArchiveRemainingWal, HurryReplay, Interrupt, SetSynchronousStandbyNames, Restart, Reinitialize, CopySlots,
+    Reload, RefuseRestart, RefuseReinitialize, GiveUpLease, PutStoreRight, ForgetCluster, WriteUpgrade,
+    RecordUpgradedCluster, UpgradeData, UpgradeBeside, WriteSite, HandOverSite, AskOtherSite, EndAgent, Exit>;
 
 // An operation of PostgreSQL takes time, and there is only one at a time.
 bool is_operation(const Action& action);

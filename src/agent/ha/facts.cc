@@ -141,7 +141,8 @@ void derive_timeline(Facts& f) {
     f.timeline_claimed = f.lock_recorded && claim.member == f.self() && !claim.for_restore &&
                          claim.modified > f.view.leader->modified && claim.modified != f.memory.claim_used &&
                          claim.modified != f.memory.wal.claim_before_start &&
-                         claim.timeline > std::max(f.position.timeline, f.seen.pg.newest_timeline) &&
+                         claim.timeline > std::max({f.position.timeline, f.seen.pg.newest_timeline,
+                                                    other_sites_timeline(f.seen)}) &&
                          (f.wal.vouched || claim.unverified.contains(f.wal.unverified_from));
     f.unused_timeline = unused_timeline(f.seen);
 }
@@ -157,7 +158,7 @@ void derive_restore(Facts& f) {
 }
 
 Timeline unused_timeline(const Observation& seen) {
-    Timeline newest = std::max(seen.pg.timeline, seen.pg.newest_timeline);
+    Timeline newest = std::max({seen.pg.timeline, seen.pg.newest_timeline, other_sites_timeline(seen)});
     if (seen.cluster) {
         newest = std::max(newest, seen.cluster->claim.timeline);
         // Members of Patroni claim no numbers, but they publish those that they use.
@@ -202,6 +203,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_silence(f);
     note_upgrade(f);
     derive_memory(f);
+    derive_site(f);
     derive_clients(f);
     derive_upgrade(f);
     derive_recovery(f);
@@ -211,6 +213,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
     derive_fetch(f);
     derive_doubt(f);
     derive_rejoin(f);
+    derive_copy(f);
     derive_wal(f);
     derive_stuck(f);
     derive_synchronous(f);

@@ -204,6 +204,37 @@ struct UpgradeFacts {
     bool missed = false;            // the data is from before an upgrade of this cluster
 };
 
+// One of two sites (facts_site.cc).
+struct SiteFacts {
+    const SiteState* state = nullptr;   // null: there is no other site
+    const SiteReport* other = nullptr;  // recent, and of the same term
+    bool replica = false;
+    bool superseded = false;   // the other site is the primary site, whatever this one's store says
+    bool unconfirmed = false;  // this site has been down, and the other may have taken over meanwhile
+    bool unanswered = false;   // … and cannot be asked
+    bool ask_due = false;
+    bool closed = false;             // no member may begin to take writes
+    bool lacks_last_record = false;  // of the site that has handed over
+    bool source_serves = false;      // the other site takes writes, and a rewind or a copy can read from it
+    // A switchover, on the leader of the primary site.
+    bool switchover_due = false;
+    bool leaves = false;          // the state says so, and this member has led ever since
+    bool other_is_close = false;  // it has replayed nearly everything since the checkpoint
+    bool has_stopped = false;     // the primary has written its shutdown checkpoint, …
+    bool fenced = false;          // … no member can be promoted without seeing that this one leaves, …
+    bool other_has_all = false;   // … and the other site has replayed that checkpoint
+    Instant gives_up_at;
+};
+
+// The leader of a standby cluster cannot catch up with its source (facts_site.cc).
+struct CopyFacts {
+    std::string_view reason;    // empty: it can
+    bool without_data = false;  // here
+    bool others_have_data = false;
+    bool is_sources_data = false;  // the data has the source's identifier, which the store does not have yet
+    bool is_former_data = false;   // it has one that the store had before
+};
+
 struct Facts {
     const Observation& seen;
     const ClusterView& view;  // an empty one when the store was never read
@@ -290,6 +321,8 @@ struct Facts {
     RejoinFacts rejoin;
     UpgradeFacts upgrade;
     WalFacts wal;
+    SiteFacts site;
+    CopyFacts copy;
 
     bool off(std::string_view rule) const {
         for (std::string_view left = without; !left.empty();) {
@@ -308,6 +341,7 @@ Facts derive(const Observation& seen, const Memory& memory, std::string_view wit
 void derive_silence(Facts& facts);
 void note_upgrade(Facts& facts);
 void derive_memory(Facts& facts);
+void derive_site(Facts& facts);
 void derive_clients(Facts& facts);
 void derive_upgrade(Facts& facts);
 void derive_race(Facts& facts);
@@ -316,6 +350,7 @@ void derive_request(Facts& facts);
 void derive_fetch(Facts& facts);
 void derive_doubt(Facts& facts);
 void derive_rejoin(Facts& facts);
+void derive_copy(Facts& facts);
 void derive_wal(Facts& facts);
 void derive_stuck(Facts& facts);
 void derive_ending(Facts& facts);
@@ -335,6 +370,8 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine);
 Timeline own_timeline(const Facts& facts);
 // Whether an administrator has asked for a failover to this member, whoever has the lock.
 bool is_forced_here(const Facts& facts);
+// The highest timeline that the other site may have used. 0: none is known.
+Timeline other_sites_timeline(const Observation& seen);
 // Whether a standby would need long to replay what it has received.
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.

@@ -15,7 +15,7 @@ void forget_finished_wait(Facts& f, bool switchover_due) {
     Memory& m = f.memory;
     const Asked& asked = f.seen.asked;
     if (asked.to_end || asked.to_restart) return;
-    const bool primary_stops = switchover_due || f.upgrade.holds;
+    const bool primary_stops = switchover_due || f.upgrade.holds || f.site.leaves;
     if (!primary_stops) m.checkpoint_made.reset();
     if (asked.to_reinitialize || (primary_stops && !f.standby)) return;
     m.poolers_asked.reset();

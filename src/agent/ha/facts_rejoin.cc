@@ -28,11 +28,18 @@ void judge_answer(Facts& f) {
     bool about_this = (f.another_leads || f.rejoin.remote) && answer && answer->member == source &&
                       answer->leader_revision == f.view.leader->modified;
     // A leader whose data was restored has another history in the same leadership.
-    if (!f.rejoin.remote && about_this && answer->ok && !answer->in_recovery && answer->timeline < newest)
+    if (!f.rejoin.remote && about_this && answer->ok && (!answer->in_recovery || f.standby_cluster) &&
+        answer->timeline < newest)
         about_this = false;
     // The remote cluster changes its primary without telling this one.
-    if (f.rejoin.remote && about_this && f.now - answer->at >= kCompareAgain) about_this = false;
-    f.rejoin.upstream_known = about_this && answer->ok && (!answer->in_recovery || f.standby_cluster);
+    // An answer of the other site from before its promotion would show this member's last WAL as diverged.
+    const bool outdated = f.rejoin.remote && about_this && f.site.state &&
+                          !(f.site.source_serves && answer->ok && !answer->in_recovery &&
+                            answer->timeline == f.site.other->position.timeline);
+    if (f.rejoin.remote && about_this && f.now - answer->at >= (outdated ? kAskAgain : kCompareAgain))
+        about_this = false;
+    f.rejoin.upstream_known =
+        about_this && !outdated && answer->ok && (!answer->in_recovery || f.standby_cluster);
     f.rejoin.leader_promotes = f.another_leads && leader && leader->running() &&
                                !leads_as_primary(f, *leader) && f.now - f.memory.leader_since < kAskAgain;
     f.rejoin.ask_due = (f.another_leads || f.rejoin.remote) && !f.rejoin.upstream_known &&

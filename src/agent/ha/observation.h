@@ -99,6 +99,11 @@ inline MemberName former_upstream() {
     return MemberName("(its former upstream)");
 }
 
+// The same for the leader of the other site.
+inline MemberName other_site() {
+    return MemberName("(the other site)");
+}
+
 // What a member hears from the agent of the leader, which gives signs of life all the time.
 enum class Pulse {
     heard,   // or nobody listens
@@ -187,6 +192,21 @@ struct Rehearsal {
     std::string remarks = {};  // what the user should know, although the upgrade is possible
 };
 
+// What this member has heard of the other site.
+struct OtherSite {
+    std::optional<SiteReport> report;  // the latest of its leader, and only while that is recent
+    Instant heard;                     // of that report
+    std::int64_t term = 0;             // the highest that any of its members has named
+    bool asking = false;
+    // When this member began its latest round of questions, …
+    std::optional<Instant> asked;
+    std::optional<Instant> answered;    // … the latest one that a member has answered, …
+    std::optional<Instant> unanswered;  // … and the latest one that has ended without an answer
+    bool switchover_due = false;        // it is wanted, and neither site knows of an obstacle
+    bool switchover_wanted = false;
+    bool has_binaries = true;  // this member can run the primary site's major version
+};
+
 struct Observation {
     Self self;
     Instant now;
@@ -272,6 +292,7 @@ struct Observation {
     std::map<MemberName, Instant> last_in_store;  // also of members whose record has ended
     PeerRound peers;
     std::optional<UpstreamAnswer> upstream;
+    OtherSite other_site;
 };
 
 // Of the major upgrade that was last seen under way.
@@ -302,6 +323,17 @@ struct WalMemory {
 
     bool trusted() const { return adoption == Adoption::none || adoption == Adoption::accepted; }
     bool operator==(const WalMemory&) const = default;
+};
+
+struct SiteMemory {
+    std::optional<Instant> served;      // when this member last saw its own site take writes
+    std::optional<Revision> leaving;    // of the configuration in which this member was first seen to leave
+    std::optional<Instant> stopped;     // when the primary had written its last record
+    std::optional<Instant> not_before;  // a switchover that was given up is tried again then
+    Lsn stalled_at;                     // the standby leader has received nothing beyond this position …
+    Instant stalled_since;              // … since then
+    bool copies = false;                // this standby leader replaces its data by a new copy of the source
+    bool operator==(const SiteMemory&) const = default;
 };
 
 // What the next decision must know of this one. Only decisions change it; it is lost when the agent ends.
@@ -362,6 +394,7 @@ struct Memory {
     bool returns_in_pause = false;           // PostgreSQL went down for an operator's request, and comes back
     UpgradeMemory upgrade;
     WalMemory wal;
+    SiteMemory site;
     bool operator==(const Memory&) const = default;
 };
 

@@ -45,6 +45,8 @@ extern const std::span<const Rule> kEndingRules;
 extern const std::span<const Rule> kAuthorityRules;
 extern const std::span<const Rule> kUpgradeRules;
 extern const std::span<const Rule> kAfterUpgradeRules;
+extern const std::span<const Rule> kSiteSwitchoverRules;
+extern const std::span<const Rule> kNewCopyRules;
 extern const std::span<const Rule> kSuccessionRules;
 extern const std::span<const Rule> kInFlightRules;
 extern const std::span<const Rule> kUserRules;

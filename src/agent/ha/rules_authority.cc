@@ -43,6 +43,14 @@ constexpr Rule kAuthority[] = {
      },
      [](const Facts&, Decision& d) { act(d, Stop{StopKind::immediate}); }},
 
+    {"another-site-leads",
+     "PostgreSQL is running as a primary, but the other site has become the primary site. It is stopped.",
+     "Two sites", false, [](const Facts& f) { return writes_or_comes_back(f) && f.site.superseded; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         act(d, Stop{f.busy || !f.primary ? StopKind::immediate : StopKind::offline});
+     }},
+
     {"demote-before-the-lease-ends",
      "The lease was not renewed and is about to expire. The primary is stopped now, so that the guard does "
      "not have to kill it.",

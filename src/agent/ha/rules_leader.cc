@@ -229,7 +229,7 @@ constexpr Rule kLeader[] = {
      "Coming back as a standby", false,
      [](const Facts& f) {
          return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
-                !f.paused && !f.backed_off;
+                !f.paused && !f.backed_off && (!f.site.state || f.site.source_serves);
      },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -241,10 +241,13 @@ constexpr Rule kLeader[] = {
      "timelines diverged.",
      "Coming back as a standby", false,
      [](const Facts& f) {
-         return f.rejoin.remote && f.memory.rewind == Memory::Rewind::check && !f.seen.pg.streaming() &&
-                f.rejoin.ask_due && !f.paused;
+         // The source may fail over or be restored at any time.
+         const Memory::Rewind rewind = f.memory.rewind;
+         return f.rejoin.remote && rewind != Memory::Rewind::needed && rewind != Memory::Rewind::failed &&
+                !f.seen.pg.streaming() && f.rejoin.ask_due && !f.paused;
      },
      [](const Facts& f, Decision& d) {
+         d.memory.rewind = Memory::Rewind::check;
          keep_lock(f, d);
          act(d, AskUpstream{});
      }},
@@ -263,6 +266,8 @@ bool leads(const Facts& f) {
 bool is_wanted_and_held(const Facts& f) {
     const auto& held = f.seen.pg.replay_held;
     const FailoverRequest* wanted = f.request.wanted;
+    if (f.site.replica && f.lock_held && f.seen.other_site.switchover_wanted)
+        return held == ReplayObstacle::readers;
     if (!f.standby || !f.another_leads || f.standby_cluster || !f.seen.self.may_lead) return false;
     if (!wanted || !f.request.due || f.request.too_late) return false;
     if (wanted->candidate == f.self())
@@ -296,6 +301,11 @@ constexpr Rule kDuties[] = {
          act(d, std::move(ask));
          act(d, AskUpstream{f.leader, true});
      }},
+
+    {"ask-the-other-site",
+     "This site has accepted no writes for a while. The other site is asked whether it has taken over.",
+     "Two sites", false, [](const Facts& f) { return f.site.ask_due; },
+     [](const Facts&, Decision& d) { act(d, AskOtherSite{}); }},
 
     {"read-the-wal-of-an-adopted-primary",
      "This primary was started outside the agent. Its WAL is compared with what the store and the standbys "

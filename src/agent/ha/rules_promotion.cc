@@ -24,6 +24,38 @@ constexpr Rule kPromotion[] = {
      "This member holds the lock, but its tags prevent its promotion. It releases the lock.",
      "Who may take the lock", false, [](const Facts& f) { return !f.seen.self.may_lead; }, release_lock},
 
+    {"site-asks-before-taking-writes",
+     "This site has been down, and the other site may have taken over meanwhile. It is asked before "
+     "PostgreSQL is promoted.",
+     "Two sites", false, [](const Facts& f) { return f.site.closed; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (!f.site.unanswered) return;
+         say(d,
+             "This site has been down, and cannot ask {0} whether it has taken over, so it stays read-only. "
+             "Restore the connection. "
+             "If {0} certainly accepts no writes, run pgherd ctl site failover here, or set "
+             "site.failover_term to {1}.",
+             f.site.state->other, f.site.state->next_own_term());
+         d.needs_operator = true;
+     }},
+
+    {"site-fetches-the-last-record",
+     "The other site has handed over, but this member lacks its last WAL. It fetches that WAL from there "
+     "before it is promoted.",
+     "Two sites", false, [](const Facts& f) { return f.site.lacks_last_record; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         if (f.seen.following && !f.backed_off) act(d, Follow{other_site()});
+         wake_at(d, f.now + kFlush);
+         if (f.site.other || f.seen.pg.reads_own_wal) return;
+         say(d,
+             "This member lacks the last WAL of {0}, which is unreachable. Restore the connection, or run "
+             "pgherd ctl site failover to accept the loss.",
+             f.site.state->other);
+         d.needs_operator = true;
+     }},
+
     {"promotion-failed",
      "The promotion failed. This member releases the lock and leaves it to other members for a while.",
      "Patroni: is_healthiest_node", false,

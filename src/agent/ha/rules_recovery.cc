@@ -30,7 +30,7 @@ bool cannot_start(const Facts& f) {
 // what it has of later ones.
 bool may_start_in_place(const Facts& f) {
     return f.memory.led && f.former_primary && !f.seen.pg.standby_configured && !f.standby_cluster &&
-           f.now < f.stop_at;
+           !f.site.closed && f.now < f.stop_at;
 }
 
 void start_as_a_standby(const Facts& f, Decision& d) {
@@ -117,7 +117,7 @@ constexpr Rule kRecovery[] = {
          const bool asked_in_vain = answer && answer->member.empty() && !answer->ok &&
                                     answer->leader_revision == f.view.leader->modified;
          return f.rejoin.remote && f.former_primary && f.memory.rewind == Memory::Rewind::check &&
-                !asked_in_vain;
+                !asked_in_vain && (!f.site.state || f.site.source_serves);
      },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
@@ -129,7 +129,8 @@ constexpr Rule kRecovery[] = {
      "those changes.",
      "Coming back as a standby", false,
      [](const Facts& f) {
-         return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind;
+         return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
+                (!f.site.state || f.site.source_serves);
      },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);

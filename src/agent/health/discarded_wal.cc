@@ -1,5 +1,7 @@
 #include "agent/health/discarded_wal.h"
 
+#include <fmt/format.h>
+
 #include "lib/json/fields.h"
 
 namespace pgherd::health {
@@ -20,7 +22,11 @@ std::optional<Check> check_discarded_wal(const ClusterView& view, const MemberNa
                 .basis = Check::Basis::agent,
                 .text = member ? text_in(member->unknown, kDiscardedWal) : ""};
     if (check.text.empty()) return std::nullopt;
-    if (view.config && view.config->synchronous_mode != SynchronousMode::off) {
+    if (view.config && view.config->site && view.config->site->term.forced && view.config->standby_cluster) {
+        check.level = Level::warning;
+        check.hint = fmt::format("Copy what you need to {}, and then remove these directories.",
+                                 view.config->site->other);
+    } else if (view.config && view.config->synchronous_mode != SynchronousMode::off) {
         check.text +=
             " With synchronous replication, such commits are normally unacknowledged. They may have been "
             "acknowledged if the primary did not wait for a standby, or if a failover was forced.";

@@ -93,6 +93,12 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
     // Earlier releases have no topics.
     if (status.troubles.empty() && !status.needs_operator.empty())
         add("agent", Level::failed, status.needs_operator, kSeeLog);
+    if (const auto& site = status.site)
+        add("site",
+            site->fails     ? Level::failed
+            : site->warning ? Level::warning
+                            : Level::ok,
+            site->text, site->hint);
     for (const auto& [name, reason] : status.parameters_not_in_force)
         add("parameters", Level::failed, fmt::format("PostgreSQL is running without {}: {}", name, reason),
             "Correct or remove the parameter with `pgherd ctl edit-config`.");

@@ -15,6 +15,7 @@
 #include "agent/main/agent_main.h"
 #include "agent/main/checker.h"
 #include "agent/main/found_upstream.h"
+#include "agent/main/local_site_host.h"
 #include "agent/main/notes_file.h"
 #include "agent/main/recent_log.h"
 #include "agent/main/routes.h"
@@ -25,6 +26,7 @@
 #include "cluster/patroni/agent_config.h"
 #include "cluster/patroni/peer.h"
 #include "cluster/patroni/records.h"
+#include "cluster/patroni/site_files.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/store_etcd/caretaker.h"
 #include "cluster/store_etcd/store_etcd.h"
@@ -65,6 +67,7 @@ std::vector<std::string> files_of(const AgentConfig& config) {
     return {postgres.superuser.password_file,
             postgres.replication.password_file,
             postgres.rewind.password_file,
+            site_secrets_path(postgres),
             config.restapi.password_file,
             config.ctl.password_file,
             tls.ca_file,
@@ -144,6 +147,7 @@ class Brain {
     Checker checker_{loop_, config_.ctl};
     // GET /heartbeat: a comment now and then, and never an event.
     EventStream heartbeat_{[](std::string&) { return std::string(); }, {.heartbeat = 250ms}};
+    LocalSiteHost site_host_{config_};
     std::unique_ptr<agent::Agent> agent_;
     HttpHandler ask_agent_;
     std::unique_ptr<HttpServer> server_;
@@ -180,14 +184,15 @@ Status Brain::prepare() {
         PGHERD_CHECK(check_store());
     else if (recollection_.value().empty())
         PGHERD_CHECK(check_api_v2());
-    agent_ = std::make_unique<agent::Agent>(config_,
-                                            agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_,
-                                                         peers_, log_, recollection_, &events_, &journal_},
-                                            [this](std::string why) {
-                                                log_.error("agent-gives-up", why);
-                                                fmt::print(stderr, "pgherd agent: {}\n", why);
-                                                end(1);
-                                            });
+    agent_ = std::make_unique<agent::Agent>(
+        config_,
+        agent::Ports{loop_.clock(), loop_.random(), *store_, *postgres_, peers_, log_, recollection_,
+                     &events_, &journal_, &site_host_},
+        [this](std::string why) {
+            log_.error("agent-gives-up", why);
+            fmt::print(stderr, "pgherd agent: {}\n", why);
+            end(1);
+        });
     agent_->set_build({std::string(program_version()), std::string(program_commit())});
     agent_->found_upstream(upstream);
     if (etcd_)
@@ -294,6 +299,10 @@ Status Brain::check_store() {
     while (true) {
         auto snapshot = read_store();
         if (snapshot && !(*snapshot)->records.contains("leader")) PGHERD_CHECK(check_api_v2());
+        if (snapshot && !(*snapshot)->records.contains("config")) {
+            PGHERD_CHECK(begin_as_replica_site(config_));
+            postgres_->reconfigure(config_);
+        }
         if (snapshot) return check_name(**snapshot);
         const Error error =
             with_context(std::move(snapshot).error(),

@@ -59,6 +59,10 @@ void VerbLine::words(const std::string& type, std::vector<std::string>& into, co
     parser_->word(type, into, help);
 }
 
+void VerbLine::required_word(const std::string& type, std::string& into, const std::string& help) {
+    parser_->word(type, into, help).required = true;
+}
+
 template <class Role>
 void VerbLine::any_role(Role& into) {
     parser_->option("-r,--role", "ROLE", one_of(kRoles, into),
@@ -135,6 +139,16 @@ VerbLine CommandLine::member_verb(const std::string& name, const std::string& ab
 VerbLine CommandLine::bare_verb(const std::string& name, const std::string& about) {
     ArgumentParser& parser = parser_.subcommand(name, about);
     return {parser, verbs_[&parser]};
+}
+
+VerbLine CommandLine::group_verb(ArgumentParser& group, const std::string& name, const std::string& about) {
+    ArgumentParser& parser = group.subcommand(name, about);
+    return {parser, verbs_[&parser]};
+}
+
+const ArgumentParser* CommandLine::chosen_verb() const {
+    const ArgumentParser* verb = parser_.chosen();
+    return verb && verb->chosen() ? verb->chosen() : verb;
 }
 
 VerbLine CommandLine::document_verb(const std::string& name, const std::string& about, std::string& file) {

@@ -41,6 +41,7 @@ class VerbLine {
     void texts(const std::string& names, std::vector<std::string>& into, const std::string& help,
                const std::string& type);  // repeated
     void words(const std::string& type, std::vector<std::string>& into, const std::string& help);
+    void required_word(const std::string& type, std::string& into, const std::string& help);
     void role(RoleFilter& into);
     void role(std::optional<RoleFilter>& into);
     void format(const std::string& names, Format& into);
@@ -71,14 +72,19 @@ class CommandLine {
 
     // A verb that says by itself which words it takes.
     VerbLine bare_verb(const std::string& name, const std::string& about);
+    // A word with verbs of its own.
+    ArgumentParser& group(const std::string& name, const std::string& about) {
+        return parser_.subcommand(name, about);
+    }
+    VerbLine group_verb(ArgumentParser& group, const std::string& name, const std::string& about);
     // A verb that needs a file.
     VerbLine document_verb(const std::string& name, const std::string& about, std::string& file);
 
     // Nothing when a verb was chosen; otherwise the exit code, and what there was to say has been said.
     std::optional<int> parse(const std::vector<std::string>& words);
     // One of these two is empty.
-    const Verb& chosen() const { return verbs_.at(parser_.chosen()).verb; }
-    const VerbWithoutStore& chosen_without_store() const { return verbs_.at(parser_.chosen()).without_store; }
+    const Verb& chosen() const { return verbs_.at(chosen_verb()).verb; }
+    const VerbWithoutStore& chosen_without_store() const { return verbs_.at(chosen_verb()).without_store; }
     // With the cluster's name as the scope, if it was given as an argument.
     LocationOptions location() const;
     // bash, zsh or fish, when a completion script is wanted instead of a verb.
@@ -86,6 +92,8 @@ class CommandLine {
     const ArgumentParser& parser() const { return parser_; }
 
   private:
+    const ArgumentParser* chosen_verb() const;
+
     ArgumentParser parser_;
     std::map<const ArgumentParser*, VerbLine::Work> verbs_;
     LocationOptions location_;

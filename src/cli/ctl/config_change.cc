@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/site_state.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
 #include "lib/base/text.h"
@@ -100,6 +101,7 @@ Result<LiveConfig> load_config(Context& context) {
 
 Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject wanted,
                            const ChangeOptions& options) {
+    keep_site_state(live.document, wanted);
     for (const std::string& user : keep_restrictions(live.document, wanted))
         if (!options.quiet)
             context.say("User \"{}\" keeps its `from` restriction, which is recorded under {}", user,

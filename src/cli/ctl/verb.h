@@ -71,6 +71,7 @@ void add_reload(CommandLine& line);
 void add_reinit(CommandLine& line);
 void add_pause(CommandLine& line);
 void add_resume(CommandLine& line);
+void add_site(CommandLine& line);
 void add_demote_cluster(CommandLine& line);
 void add_promote_cluster(CommandLine& line);
 void add_edit_config(CommandLine& line);

@@ -1,13 +1,16 @@
 // demote-cluster, promote-cluster: the whole cluster follows another one, or leads itself again.
 
-#include "cli/ctl/verb.h"
+#include "cli/ctl/site_change.h"
 #include "lib/base/text.h"
+#include "lib/eventloop/complete.h"
 #include "lib/json/json.h"
+#include "postgres/sql/connection.h"
 
 namespace pgherd::ctl {
 namespace {
 
 constexpr Duration kLookForLeader = std::chrono::milliseconds(500);
+constexpr Duration kSourceAnswers = std::chrono::seconds(5);
 constexpr Duration kLeaderPatience = std::chrono::minutes(1);
 
 struct RemotePrimary {
@@ -59,6 +62,8 @@ Status demote(Context& context, const RemotePrimary& remote) {
     PGHERD_TRY(const auto loaded, context.remote.load());
     if (loaded.view.config && loaded.view.config->standby_cluster)
         return fail("the cluster is already a standby cluster");
+    if (loaded.view.config && loaded.view.config->site)
+        return fail("this cluster has a second site; use `pgherd ctl site switchover`");
     if (!remote.force)
         PGHERD_CHECK(confirm(
             context.terminal,
@@ -74,10 +79,39 @@ Status demote(Context& context, const RemotePrimary& remote) {
     return wait_for_leader(context, Role::standby_leader);
 }
 
+// Roles are replicated, so the login of this cluster also works there.
+bool source_takes_writes(Context& context, const StandbyClusterSpec& source) {
+    if (source.host.empty() || context.login.username.empty()) return false;
+    sql::ConnectionParameters parameters = context.login.options;
+    parameters.merge(sql::ConnectionParameters{{"host", source.host},
+                                               {"port", std::to_string(source.port)},
+                                               {"user", context.login.username},
+                                               {"password", context.login.password},
+                                               {"dbname", "postgres"},
+                                               {"connect_timeout", "2"},
+                                               {"target_session_attrs", "primary"}});
+    EventLoop loop;
+    return complete(loop, sql::Connection::open(std::move(parameters), after(kSourceAnswers))).has_value();
+}
+
+void warn_of_source(Context& context, const ClusterView& view) {
+    const Member* leader = view.leader_member();
+    const bool writes = view.config && source_takes_writes(context, *view.config->standby_cluster);
+    if (writes)
+        context.terminal.complain(
+            "Warning: the source still accepts writes, so there will be two primaries. Demote or stop it "
+            "first");
+    else if (leader && leader->streams() && context.login.username.empty())
+        context.terminal.complain(
+            "Warning: the source is still running. Make sure that it accepts no writes");
+}
+
 Status promote(Context& context, bool force) {
     PGHERD_TRY(const auto loaded, context.remote.load());
     if (loaded.view.config && !loaded.view.config->standby_cluster)
         return fail("the cluster is not a standby cluster");
+    if (loaded.view.config && loaded.view.config->site) return fail_over_to_this_site(context, force);
+    warn_of_source(context, loaded.view);
     if (!force)
         PGHERD_CHECK(confirm(context.terminal,
                              fmt::format("Are you sure you want to promote {}? It will stop replicating, and "

@@ -7,6 +7,7 @@
 #include "cli/machine/etcd_options.h"
 #include "cli/machine/network.h"
 #include "cli/machine/startup.h"
+#include "cluster/patroni/site_files.h"
 #include "cluster/store_etcd/store_etcd.h"
 #include "lib/base/random_password.h"
 #include "lib/base/secret_file.h"
@@ -129,6 +130,8 @@ class Founding {
             etcd_ = access.store;
         }
         const std::string spec_dir = std::filesystem::path(options_.spec).parent_path();
+        if (const std::string& link = document_.care.site.link_file; !link.empty())
+            PGHERD_CHECK(read_site_link(std::filesystem::path(spec_dir) / link));
         PGHERD_CHECK(settle_passwords(document_.care.users, {}, {.document = spec_dir}));
         setup_.cluster = cluster_spec();
         PGHERD_TRY(setup_.identity.cluster, make_cluster_keys(setup_.cluster.scope));
@@ -166,8 +169,10 @@ class Founding {
                        preset ? read_secret_file(path, "password file") : SecretFile{fresh});
             setup_.secrets[path] = password.secret + "\n";
         }
-        // The users of an adopted or restored database may have passwords already.
-        if (!options_.adopt.empty() || !document_.care.backup.origin.to.empty()) return {};
+        // The users of an adopted, restored or replicated database may have passwords already.
+        if (!options_.adopt.empty() || !document_.care.backup.origin.to.empty() ||
+            !document_.care.site.link_file.empty())
+            return {};
         PGHERD_TRY(const local::User user, local::cluster_user());
         const local::ActingAs acting(user);
         return settle_passwords(document_.care.users, {}, {.made = kPasswordsDir});

@@ -72,6 +72,7 @@ void health_fields(Codec& codec, MemberStatus& status) {
     codec.field("ailment_text", status.ailment_text);
     codec.field("needs_operator", status.needs_operator);
     codec.field("troubles", status.troubles);
+    codec.field("site", status.site);
 }
 
 void agent_fields(Codec& codec, MemberStatus& status) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/api/site_status.h"
 #include "cluster/model/member.h"
 #include "cluster/model/peer.h"
 #include "cluster/model/troubles.h"
@@ -103,6 +104,7 @@ struct MemberStatus {
     std::string ailment_text;
     std::string needs_operator;
     Troubles troubles;
+    std::optional<SiteStatus> site;  // of the leader, if there are two sites
 
     // Its agent and its configuration.
     Tags tags;

@@ -2,6 +2,8 @@
 
 #include "cluster/api/member_status.h"
 #include "cluster/patroni/peer.h"
+#include "lib/base/characters.h"
+#include "lib/base/text.h"
 
 namespace pgherd {
 
@@ -50,6 +52,17 @@ void HttpPeers::upgrade_piece(const std::string& api_url, const std::string& sec
     };
     client_.call("POST", api_url, "upgrade/piece", to_text(JsonObject{{"secret", secret}, {"piece", number}}),
                  deadline, std::move(answered));
+}
+
+void HttpPeers::tell_site(const std::string& api_url, std::string message, Instant deadline,
+                          Done<std::string> done) {
+    auto answered = [done = std::move(done)](Result<HttpClientResponse> response) mutable {
+        constexpr std::size_t kLongestRefusal = 200;
+        if (!response) return done(std::unexpected(std::move(response).error()));
+        if (response->status == 200) return done(std::move(response->body));
+        done(fail(visible(trim(response->body).substr(0, kLongestRefusal))));
+    };
+    other_site_.call("POST", api_url, "site/exchange", std::move(message), deadline, std::move(answered));
 }
 
 std::unique_ptr<Listening> HttpPeers::listen(const std::string& api_url, std::function<void()> heard,

@@ -19,6 +19,8 @@ struct Credentials {
     std::string password;
     std::string password_file;  // where the password was read from; empty = it stood in the configuration
     std::map<std::string, std::string> options;  // sslmode, sslcert, channel_binding, …
+    // Present if the account is the other site's: the password that the configuration has.
+    std::optional<std::string> own_password = {};
 };
 
 enum class StoreKind { sqlite, etcd, kubernetes };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/model/member.h"
+#include "cluster/model/site.h"
 #include "lib/base/time.h"
 
 namespace pgherd {
@@ -59,7 +60,8 @@ struct DynamicConfig {
     std::map<std::string, SlotSpec> slots;
     std::vector<std::map<std::string, std::string>> ignore_slots;
     std::optional<StandbyClusterSpec> standby_cluster;
-    JsonObject document;  // the whole document as stored
+    std::optional<SiteState> site;  // a replica site also has a standby_cluster
+    JsonObject document;            // the whole document as stored
 
     // A standby cluster has no commits of its own, so it ignores synchronous_mode.
     bool is_synchronous() const { return synchronous_mode != SynchronousMode::off && !standby_cluster; }

@@ -125,6 +125,7 @@ struct Member {
     // pgherd's own key: it knows the names NAME@CLUSTER under which synchronous standbys connect
     // (src/agent/syncrep/receivers.h).
     bool qualifies_names = false;
+    bool knows_sites = false;  // pgherd's own key: it obeys `site_state`
     // pgherd's own key: the number in the record `era` that it has last seen. Absent: it does not notice when
     // the store loses records.
     std::optional<std::int64_t> era;

@@ -9,6 +9,7 @@
 #include "cluster/patroni/agent_config_sections.h"
 #include "cluster/patroni/patroni_spellings.h"
 #include "cluster/patroni/patroni_variables.h"
+#include "cluster/patroni/site_files.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
@@ -178,7 +179,9 @@ Result<AgentConfig> load_agent_config(const std::string& path, const Environment
         PGHERD_TRY(std::string text, read_file(file, "configuration"));
         texts.push_back({file, std::move(text)});
     }
-    return combine(path, texts, environment, remarks);
+    PGHERD_TRY(AgentConfig config, combine(path, texts, environment, remarks));
+    if (const auto secrets = read_site_secrets(config.postgres)) use_site_accounts(config.postgres, *secrets);
+    return config;
 }
 
 Result<AgentConfig> parse_agent_config(std::string_view yaml, const std::string& source,

@@ -10,6 +10,7 @@
 #include "cluster/patroni/dynamic_config_section.h"
 #include "cluster/patroni/keys.h"
 #include "cluster/patroni/patroni_spellings.h"
+#include "cluster/patroni/site_state.h"
 #include "lib/base/text.h"
 
 namespace pgherd {
@@ -125,6 +126,18 @@ void read_standby_cluster(const Section& section, DynamicConfig& config) {
         config.standby_cluster = std::move(spec);
 }
 
+// The site's role decides, whatever `standby_cluster` says.
+void read_site(DynamicConfig& config) {
+    config.site = read_site_state(config.document);
+    if (!config.site) return;
+    if (!config.site->is_primary()) {
+        if (!config.standby_cluster) config.standby_cluster.emplace();
+        return;
+    }
+    config.standby_cluster.reset();
+    if (config.site->other_streams) config.slots[kSiteSlot] = {};
+}
+
 void check_memory_percent(const Section& postgresql) {
     const Json* value = postgresql.find("memory_percent");
     if (value && !(value->is_int64() && value->get_int64() >= 0 && value->get_int64() <= 100))
@@ -153,6 +166,7 @@ DynamicConfig read_dynamic_config(const Section& section) {
         section.has("primary_start_timeout") || section.has("master_start_timeout");
     read_synchronous_mode(section, config.synchronous_mode);
     read_standby_cluster(section, config);
+    read_site(config);
     read_slots(section, config);
     read_ignore_slots(section, config);
     read_postgresql(section.section("postgresql"), config);

@@ -207,6 +207,7 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     });
     fields.flag("leaves_former_leaders", member.leaves_former_leaders);
     fields.flag("qualifies_names", member.qualifies_names);
+    fields.flag("knows_sites", member.knows_sites);
     fields.take("asks_leader", [&](const Json& question) {
         member.asks_leader = scalar_int(question);
         return member.asks_leader.has_value();
@@ -271,6 +272,7 @@ std::string write_member(const Member& member) {
     if (member.tls) object["tls"] = *member.tls;
     if (member.leaves_former_leaders) object["leaves_former_leaders"] = true;
     if (member.qualifies_names) object["qualifies_names"] = true;
+    if (member.knows_sites) object["knows_sites"] = true;
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);
     if (member.era) object["era"] = *member.era;

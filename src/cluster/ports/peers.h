@@ -30,6 +30,11 @@ class Peers {
                                Done<std::string> done) {
         done(fail(ErrorCode::invalid, "these members hand over no catalogs"));
     }
+    // Sends an encrypted message to a member of the other site, and gives its answer.
+    virtual void tell_site(const std::string& /*api_url*/, std::string /*message*/, Instant /*deadline*/,
+                           Done<std::string> done) {
+        done(fail(ErrorCode::invalid, "these members cannot reach another site"));
+    }
     // The agent at this address gives four signs of life a second, and `heard` is called for each. `ended` is
     // called once, when there will be no more of them. Errors: unavailable (nobody listens there), invalid
     // (that agent gives no such signs).

@@ -29,6 +29,10 @@ struct Upstream {
     std::string slot;                   // primary_slot_name; empty = none
     bool offers_tls = true;             // false: no certificate is asked for, whatever the configuration says
     std::string application_name = {};  // under which the standby connects; empty = the name of this member
+    // For the other site: libpq options instead of the configured ones. An empty value removes an option.
+    std::map<std::string, std::string> options = {};
+    // For a rewind: the name of a copy that keeps the data, if the rewind discards commits.
+    std::string keep_data_as = {};
     bool none() const { return host.empty(); }
     bool operator==(const Upstream&) const = default;
 };

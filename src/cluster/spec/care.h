@@ -142,6 +142,22 @@ struct BackupWish {
 // have left it. Without such standbys, and beside members of Patroni, the second is the same as the first.
 enum class FailoverPolicy { lease, quorum };
 
+// Where a replica site gets WAL. `both` needs no repository.
+enum class SiteSource : std::uint8_t { both, streaming, repository };
+
+struct SiteWish {
+    std::string link_file;  // makes a new cluster a replica site
+    std::string primary;    // empty = as it is
+    int failover_term = 0;
+    SiteSource source = SiteSource::both;
+    Duration delay{};
+    Duration max_lag = std::chrono::minutes(5);  // beyond the delay
+    std::string address;                         // empty = each member's own
+    int api_port = 8008;
+    std::vector<std::string> peers;
+    bool operator==(const SiteWish&) const = default;
+};
+
 struct Care {
     FailoverPolicy failover = FailoverPolicy::quorum;
     bool restart_when_needed = false;
@@ -155,6 +171,7 @@ struct Care {
     BackupWish backup;
     std::vector<std::string> pg_hba = {};  // see client_rules.h
     LdapWish ldap = {};
+    SiteWish site = {};
     bool operator==(const Care&) const = default;
 };
 

@@ -62,6 +62,11 @@ inline constexpr std::array<std::pair<std::string_view, RepositoryLogin>, 5> kRe
      {"web_identity", RepositoryLogin::web_identity},
      {"pod_identity", RepositoryLogin::pod_identity}}};
 
+inline constexpr std::array<std::pair<std::string_view, SiteSource>, 3> kSiteSources{
+    {{"both", SiteSource::both},
+     {"streaming", SiteSource::streaming},
+     {"repository", SiteSource::repository}}};
+
 void form(auto& show, DatabaseWish& database) {
     show("owner", database.owner, "The owner of the database. If omitted, the superuser owns it.");
     show("extensions", database.extensions, "Extensions to create in it, such as `pg_trgm`.");
@@ -255,6 +260,31 @@ void form(auto& show, BackupWish& backup) {
          "on an existing cluster.");
 }
 
+void form(auto& show, SiteWish& site) {
+    show("link_file", site.link_file,
+         "The file from `pgherd ctl site add`. It makes a new cluster a replica site, and has no effect on "
+         "an existing cluster.");
+    show("primary", site.primary,
+         "The site that should accept writes. The sites switch over once both name the replica site. If "
+         "omitted, they keep their roles.");
+    show("failover_term", site.failover_term,
+         "Consents to a failover to this site, which can lose commits. The status shows the number to set, "
+         "and each number works once.",
+         Range{0, std::numeric_limits<int>::max()});
+    show("source", Choice{site.source, kSiteSources},
+         "Where this site gets WAL while it is the replica: `streaming`, `repository`, or `both`, which "
+         "prefers streaming.");
+    show("delay", site.delay, "How long this site waits before it applies a commit while it is the replica.");
+    show("max_lag", site.max_lag, "The lag beyond `delay` from which the status reports a failure.");
+    show("address", site.address,
+         "The host, or `HOST:PORT`, at which the other site reaches this site's leader, such as a load "
+         "balancer. If omitted, the members' own addresses are used.");
+    show("api_port", site.api_port, "The port of the REST API at `address`.", Range{1, 65535});
+    show("peers", site.peers,
+         "Further addresses of the other site's REST API, as `HOST` or `HOST:PORT`. Needed only if all its "
+         "addresses have changed.");
+}
+
 void form(auto& show, Care& care) {
     show("databases", care.databases, "Databases, by name.");
     show("users", care.users, "Login roles, by name.");
@@ -268,6 +298,7 @@ void form(auto& show, Care& care) {
     show("monitoring", care.monitoring, "Metrics for Prometheus.");
     show("disk", care.disk, "Protection against a full disk.");
     show("backup", care.backup, "Backups and WAL archiving, for point-in-time recovery.");
+    show("site", care.site, "Replication to or from a second site.");
     show("failover", Choice{care.failover, kFailoverPolicies},
          "When a failed leader is replaced: `quorum` does not wait for its lease to expire if the "
          "synchronous standbys can ensure that it acknowledges no more commits; `lease` always waits.");

@@ -14,6 +14,7 @@
 #include "cluster/spec/new_input.h"
 #include "cluster/spec/pooler_settings.h"
 #include "cluster/spec/quantities.h"
+#include "lib/base/endpoint.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
@@ -256,10 +257,25 @@ void check_backup(const BackupWish& backup, const Section& section) {
         section.mistake("keep", "expected at least one day, with a unit, such as 14d");
 }
 
+void check_site(const Care& care, const Section& section) {
+    const SiteWish& site = care.site;
+    if (const auto address = parse_endpoint(site.address, 1); !site.address.empty() && !address)
+        section.mistake("address", address.error().message);
+    for (const std::string& peer : site.peers)
+        if (const auto address = parse_endpoint(peer, 1); !address)
+            section.mistake("peers", address.error().message);
+    if (site.source == SiteSource::repository && care.backup.repositories.empty())
+        section.mistake("source",
+                        "`repository` requires the other site's repository in `backup.repositories`");
+    // recovery_min_apply_delay counts milliseconds in 32 bits.
+    if (site.delay > std::chrono::days(24)) section.mistake("delay", "expected at most 24d");
+}
+
 void check_care(const Care& care, const Section& section) {
     check_databases(care, section.section("databases"));
     check_users(care, section.section("users"));
     check_backup(care.backup, section.section("backup"));
+    check_site(care, section.section("site"));
     check_client_rules(care, section);
     check_metric_queries(care.monitoring.queries, section);
     if (const std::string& password = care.monitoring.password;

@@ -116,7 +116,7 @@ void keep_backups(ClusterDocument& document, const Care& live) {
 }
 
 std::string without_hashes(std::string text) {
-    for (const std::string_view kind : {"SCRAM-SHA-256$", "$2a$", "$2b$", "$2y$"})
+    for (const std::string_view kind : {"SCRAM-SHA-256$", "AES-256-GCM$", "$2a$", "$2b$", "$2y$"})
         for (std::size_t at = 0; (at = text.find(kind, at)) != std::string::npos;)
             text.replace(at, std::min(text.find_first_of("\"'\\\n", at), text.size()) - at, "(hidden)");
     return text;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/patroni/site_state.h"
+
 namespace pgherd::gateway {
 namespace {
 
@@ -33,6 +35,8 @@ Order Routes::order_for(Port port, const std::string& member) const {
 void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now) {
     const std::vector<Server> former_standbys = std::exchange(routes_, {}).standbys;
     find_stopping(cluster, wish, now);
+    const auto site = read_site_state(cluster.config);
+    routes_.replica_site = site && !site->is_primary();
     for (const api::ClusterMember& member : cluster.members) {
         if (member.host.empty()) continue;
         routes_.members.insert(member.name);

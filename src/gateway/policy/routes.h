@@ -36,6 +36,7 @@ struct Routes {
     std::optional<Server> leader;  // holds the lock, but may still be being promoted
     bool leader_serves = false;
     bool standby_cluster = false;  // the leader is read-only
+    bool replica_site = false;
     std::vector<Server> standbys;  // that are fit for readers
     std::set<std::string> members;
     std::set<std::string> stopping;

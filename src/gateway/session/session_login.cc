@@ -103,6 +103,9 @@ Pending<Server> Session::wait_for_target(Instant deadline, std::optional<Notice>
         const bool admitted = now >= earliest && (view().open || port_ == Port::readers);
         if (view().closing) co_return refuse(errcode::kCannotConnectNow, "the gateway is shutting down");
         if (auto target = admitted ? choose_target() : std::nullopt) co_return *target;
+        // The client may have another host to try.
+        if (port_ == Port::primary && view().routes.replica_site && !view().routes.has_primary())
+            co_return refuse(errcode::kCannotConnectNow, "the other site is the primary site");
         client_.peek();
         if (client_.closed() || evicted_)
             co_return refuse(errcode::kConnectionFailure, "the client has left");

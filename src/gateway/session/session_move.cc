@@ -142,6 +142,10 @@ std::optional<Session::End> Session::check_parked() {
     client_.flush();
     if (client_.peek().starts_with('X') || client_.closed()) return End();
     if (view().closing) return gateway_shutdown();
+    // On a standby, its next write would fail in a way that no client takes for a reason to reconnect.
+    if (port_ == Port::primary && view().routes.standby_cluster && !backend_->in_recovery())
+        return Notice{.sqlstate = std::string(errcode::kAdminShutdown),
+                      .message = "terminating connection because this cluster no longer accepts writes"};
     // Anything but the server's shutdown would have ended the session in any case.
     if (const auto& ending = relay_.ending(); ending && ending->notice.sqlstate != errcode::kAdminShutdown)
         return ending->notice;

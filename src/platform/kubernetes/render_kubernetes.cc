@@ -144,7 +144,8 @@ std::vector<FileOutsideOfPods> files_outside_of_pods(const ClusterDocument& docu
     std::vector<std::string> files = document.care.backup.origin.repository.files();
     for (const auto& [name, repository] : document.care.backup.repositories)
         std::ranges::move(repository.files(), std::back_inserter(files));
-    files.insert(files.end(), {document.care.ldap.bind_password_file, document.care.ldap.ca_file});
+    files.insert(files.end(), {document.care.ldap.bind_password_file, document.care.ldap.ca_file,
+                               document.care.site.link_file});
     for (const std::string& file : files)
         if (!file.empty() && !file.starts_with(fmt::format("{}/", kubernetes::kBackupFiles)))
             found.push_back(

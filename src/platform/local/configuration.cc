@@ -26,11 +26,13 @@ Status settle(const Directory& directory, ClusterDocument& document, const Passw
               const Care& live) {
     PGHERD_CHECK(make_directory(directory.passwords()));
     const PasswordFolders folders{.made = directory.passwords().string()};
+    // No password is generated for a user that has the primary site's.
+    const bool replica = !document.care.site.link_file.empty();
     for (const auto& [name, password] : given) {
         PGHERD_CHECK(write_file_atomically(made_password_file(folders, name), password + "\n"));
-        document.care.users[name].password_file.clear();
+        document.care.users[name].password_file = replica ? made_password_file(folders, name) : "";
     }
-    return settle_passwords(document.care.users, live.users, folders);
+    return settle_passwords(document.care.users, live.users, replica ? PasswordFolders{} : folders);
 }
 
 // Those that count: a file may be older than a password that `ctl apply` has set.

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cluster/patroni/site_files.h"
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
 #include "lib/base/secret_file.h"
@@ -60,6 +61,7 @@ Status give_to(const User& user, const fs::path& dir) {
 void remove_draft(const fs::path& draft) {
     std::vector<fs::path> files{draft / "cluster.json"};
     for (const char* name : kPasswords) files.push_back(password_file(draft, name));
+    files.push_back(draft / "site.link");
     for (const fs::path& file : files) {
         ::unlink(file.c_str());
         ::unlink((file.string() + std::string(kUnfinished)).c_str());
@@ -214,7 +216,8 @@ Result<Description> Directory::description() const {
     return parse_description(text, marker().string());
 }
 
-Status Directory::create(const Description& description, const User& user) const {
+Status Directory::create(const Description& description, const User& user,
+                         const std::optional<SiteLink>& link) const {
     PGHERD_CHECK(make_parents(path_, user));
     // Nobody would give a cluster this name, so an old one may be removed.
     fs::path draft = path_.string() + ".pgherd-draft";
@@ -223,9 +226,14 @@ Status Directory::create(const Description& description, const User& user) const
     auto fill = [&]() -> Status {
         PGHERD_CHECK(write_file_atomically(draft / "cluster.json", write_description(description)));
         for (const char* name : kPasswords) {
-            PGHERD_TRY(const std::string secret, random_password());
+            PGHERD_TRY(std::string secret, random_password());
+            if (link && link->secrets.other.accounts.contains(name))
+                secret = link->secrets.other.accounts.at(name).password;
             PGHERD_CHECK(write_file_atomically(password_file(draft, name), secret + "\n"));
         }
+        if (link)
+            PGHERD_CHECK(
+                write_file_atomically(draft / site_link().filename(), write_site_link(*link) + "\n"));
         PGHERD_CHECK(give_to(user, draft));
         if (::rename(draft.c_str(), path_.c_str()) != 0) return std::unexpected(cannot("create", path_));
         return {};

@@ -4,6 +4,7 @@
 //     DIR/store.db              the store
 //     DIR/*.password, pgpass    secrets, readable by the owner alone
 //     DIR/passwords/<user>      those of the document's users
+//     DIR/site.link             the link from which a replica site was created
 //     DIR/tls/                  the certificate authority: ca.crt, and ca.key, readable by the owner alone
 //     DIR/run/                  PostgreSQL's sockets
 //     DIR/up.lock, up.log       the running `up`: a lock with its pid, and what a detached one says
@@ -24,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/model/site_secrets.h"
 #include "lib/base/result.h"
 #include "lib/json/json.h"
 #include "platform/local/user.h"
@@ -76,6 +78,7 @@ class Directory {
     std::filesystem::path store() const { return path_ / "store.db"; }
     std::filesystem::path lock() const { return path_ / "up.lock"; }
     std::filesystem::path log() const { return path_ / "up.log"; }
+    std::filesystem::path site_link() const { return path_ / "site.link"; }
     std::filesystem::path passfile() const { return path_ / "pgpass"; }
     std::filesystem::path passwords() const { return path_ / "passwords"; }
     std::filesystem::path rest_password() const { return path_ / "rest.password"; }
@@ -99,7 +102,8 @@ class Directory {
 
     // Makes an absent or empty directory a pgherd directory of the user, in one step: half of one is never
     // left behind.
-    Status create(const Description& description, const User& user) const;
+    Status create(const Description& description, const User& user,
+                  const std::optional<SiteLink>& link = {}) const;
     // Writes everything that follows from the description: agents' files, the passfile, missing folders. Runs
     // as the user.
     Status render(const Description& description, const std::string& postgres_bin,

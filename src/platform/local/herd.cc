@@ -165,7 +165,7 @@ void Herd::hand_over() {
 
 // The hints are printed once, so what they say of the gateway and the pooler has to be known by then.
 void Herd::settle_healthy() {
-    if (!plan_.gateway && !plan_.pooler) return settle({});
+    if (is_replica() || (!plan_.gateway && !plan_.pooler)) return settle({});
     if (question_) return;
     question_.emplace(loop_, plan_.description.members,
                       StewardQuestion::Topics{.gateway = plan_.gateway, .pooler = plan_.pooler.has_value()},
@@ -186,7 +186,12 @@ void Herd::settle(std::string why_not) {
     loop_.clock().post([this] { stop(); });
 }
 
+bool Herd::is_replica() const {
+    return cluster_.config && cluster_.config->standby_cluster;
+}
+
 bool Herd::awaits_a_decision() const {
+    if (cluster_.config && cluster_.config->site) return true;
     return std::ranges::any_of(cluster_.members, [&](const auto& entry) {
         const Member& member = entry.second;
         return member.running() &&
@@ -273,6 +278,10 @@ std::vector<Hint> Herd::connection_hints() const {
     const auto ports = [&](std::uint16_t LocalMember::* port) {
         return "127.0.0.1, port " + ports_of(description, port);
     };
+    if (is_replica())
+        return {{"read:     " + reader_line(plan_.directory, description, plan_.login),
+                 "read:     " + ports(&LocalMember::port)},
+                {"          This cluster is a read-only replica; see " + command("ctl site status")}};
     const std::string direct = psql_line(plan_.directory, description, plan_.login);
     std::vector<Hint> hints{{"connect:  " + direct, "connect:  " + command("ctl psql")}};
     if (!stewards_.gateway_trouble.empty()) {

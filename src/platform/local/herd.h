@@ -36,13 +36,15 @@ class Herd {
 
     // Gives the exit code.
     int run();
-    // Members with data run, but elect no leader, or one of them keeps commits that the leader lacks.
+    // Members with data run, but elect no leader, or one of them keeps commits that the leader lacks. Or
+    // the cluster may be waiting for its other site.
     bool awaits_a_decision() const;
 
   private:
     void seen(Result<SnapshotPtr> result);
     void handle_signal(int number);
     void refresh();
+    bool is_replica() const;
     void hand_over();
     void settle_healthy();
     void settle(std::string why_not);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/site_files.h"
 #include "cluster/spec/platform_settings.h"
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
@@ -145,6 +146,12 @@ Status read_document(const UpOptions& options, const ParametersRefused& refused,
     PGHERD_TRY(plan.document, read_cluster_document(text, path, by_postgres));
     print_warnings(*plan.document, path);
     PGHERD_TRY(plan.passwords, read_password_files(*plan.document, path));
+    std::string& link_file = plan.document->care.site.link_file;
+    if (link_file.empty()) return {};
+    if (plan.directory.kind() != Directory::Kind::ours) {
+        PGHERD_TRY(plan.link, read_site_link(fs::path(path).parent_path() / link_file));
+    }
+    link_file = plan.directory.site_link();
     return {};
 }
 
@@ -233,7 +240,7 @@ Result<Plan> make_plan(const UpOptions& options, const ParametersRefused& refuse
 }
 
 Result<std::string> carry_out(Plan& plan) {
-    if (plan.fresh) PGHERD_CHECK(plan.directory.create(plan.description, plan.user));
+    if (plan.fresh) PGHERD_CHECK(plan.directory.create(plan.description, plan.user, plan.link));
     PGHERD_CHECK(become(plan.user));
     if (plan.fresh) {
         User myself;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/model/site_secrets.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/result.h"
 #include "platform/local/directory.h"
@@ -30,7 +31,8 @@ struct Plan {
     bool detached = false;
     std::vector<std::string> remarks;  // choices that a user should hear of
     std::optional<ClusterDocument> document;
-    Passwords passwords;  // of the document's users, from its password files
+    Passwords passwords;           // of the document's users, from its password files
+    std::optional<SiteLink> link;  // from site.link_file, for a new directory
     bool gateway = false;
     std::optional<PoolMode> pooler;  // nothing = clients cannot connect through PgBouncer
     Login login;                     // the first thing that a user will want to try

@@ -134,7 +134,8 @@ bool is_healthy(const std::vector<MemberView>& members) {
 }
 
 bool awaits_synchronous_standby(const ClusterView& cluster) {
-    if (!cluster.config || !cluster.config->is_synchronous() || cluster.config->pause) return false;
+    const auto& config = cluster.config;
+    if (!config || !config->is_synchronous() || config->pause || config->standby_cluster) return false;
     return cluster.sync.standbys.empty() && std::ranges::any_of(cluster.members, [&](const auto& entry) {
                const Tags& tags = entry.second.tags;
                return !cluster.led_by(entry.first) && tags.may_sync() && tags.replicatefrom.empty();
@@ -142,10 +143,12 @@ bool awaits_synchronous_standby(const ClusterView& cluster) {
 }
 
 std::string what_is_missing(const std::vector<MemberView>& members) {
-    auto leads = [](const MemberView& member) { return member.role == "leader"; };
+    auto leads = [](const MemberView& member) { return member.role.ends_with("leader"); };
     auto leader = std::ranges::find_if(members, leads);
     if (leader == members.end()) return "there is no leader";
-    if (leader->state != "running") return fmt::format("{}, the leader, is {}", leader->name, leader->state);
+    const bool follows = leader->state == "streaming" || leader->state == "in archive recovery";
+    if (leader->state != "running" && !follows)
+        return fmt::format("{}, the leader, is {}", leader->name, leader->state);
     for (const MemberView& member : members) {
         if (leads(member)) continue;
         if (member.state != "streaming") return fmt::format("{} is {}", member.name, member.state);
@@ -212,6 +215,10 @@ std::string gateway_uri(const Directory& directory, const Description& descripti
 std::string psql_line(const Directory& directory, const Description& description, const Login& login) {
     return connection_line(directory, description, &LocalMember::port, login,
                            fmt::format(" target_session_attrs=read-write {}", kClientTimeouts));
+}
+
+std::string reader_line(const Directory& directory, const Description& description, const Login& login) {
+    return connection_line(directory, description, &LocalMember::port, login, "");
 }
 
 std::string pooler_line(const Directory& directory, const Description& description, const Login& login) {

@@ -82,7 +82,9 @@ std::string gateway_line(const Directory& directory, const Description& descript
 std::string gateway_uri(const Directory& directory, const Description& description, const Login& login = {});
 // The command that connects directly to the primary.
 std::string psql_line(const Directory& directory, const Description& description, const Login& login = {});
-// The same through the poolers, each of which leads to the leader.
+// The same to any member.
+std::string reader_line(const Directory& directory, const Description& description, const Login& login = {});
+// To the primary through the poolers, each of which leads to the leader.
 std::string pooler_line(const Directory& directory, const Description& description, const Login& login = {});
 // "5432,5433,5434"
 std::string ports_of(const Description& description, std::uint16_t LocalMember::* port);

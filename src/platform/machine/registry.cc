@@ -4,13 +4,21 @@
 
 #include "cluster/store_etcd/store_etcd.h"
 #include "lib/eventloop/answer_of.h"
-#include "platform/machine/seal.h"
+#include "postgres/scram/seal.h"
 
 namespace pgherd::machine {
 namespace {
 
 constexpr const char* kRosterKey = "roster";
 constexpr Duration kContention = std::chrono::seconds(10);
+
+// The roster is encrypted, because an external etcd may have other users, and no TLS.
+constexpr std::string_view kRosterPurpose = "pgherd roster";
+
+Result<std::string> unseal_roster(std::string_view sealed, std::string_view key) {
+    if (auto text = unseal(sealed, key, kRosterPurpose)) return std::move(*text);
+    return fail("the roster in etcd is damaged, or belongs to another cluster of the same name");
+}
 
 }  // namespace
 
@@ -45,7 +53,7 @@ Async<Roster> Registry::update(Roster known, Change change) {
         Swap swap{.key = kRosterKey, .expect = IfAbsent{}};
         Roster stored;
         if (const auto record = snapshot->records.find(kRosterKey); record != snapshot->records.end()) {
-            PGHERD_CO_TRY(const std::string text, unseal(record->second.value, key_));
+            PGHERD_CO_TRY(const std::string text, unseal_roster(record->second.value, key_));
             PGHERD_CO_TRY(stored, parse_as<Roster>(text));
             if (stored.version.epoch < known.version.epoch)
                 co_return fail(ErrorCode::unavailable, "the etcd from before the recovery is still running");
@@ -55,7 +63,7 @@ Async<Roster> Registry::update(Roster known, Change change) {
         if (change) PGHERD_CO_CHECK(change(roster));
         if (roster == stored) co_return roster;
         ++roster.version.serial;
-        PGHERD_CO_TRY(swap.value, seal(write_json(roster), key_));
+        PGHERD_CO_TRY(swap.value, seal(write_json(roster), key_, kRosterPurpose));
         const auto written = co_await swap_record(*store_, std::move(swap));
         if (written) co_return roster;
         const bool again = written.error().code == ErrorCode::conflict || written.error().maybe_done();

@@ -25,7 +25,7 @@ constexpr std::size_t kEncodedFileBytes = kFileBytes / 3 * 4;
 constexpr std::size_t kDigestLength = 12;
 
 std::vector<std::string*> paths_in(Care& care) {
-    std::vector paths{&care.ldap.bind_password_file, &care.ldap.ca_file};
+    std::vector paths{&care.ldap.bind_password_file, &care.ldap.ca_file, &care.site.link_file};
     const auto add = [&](RepositoryWish& repository) {
         for (const auto file : kRepositoryFiles) paths.push_back(&(repository.*file));
     };

@@ -120,6 +120,16 @@ cluster:
               phase: {type: string, description: 'Running, Following, Completed or Failed.'}
               message: {type: string}
               reopenSource: {type: string, description: The SQL that opens the source again after a cut-over.}
+          site:
+            type: object
+            description: This site and the other one, as the leader sees them.
+            properties:
+              name: {type: string}
+              primary: {type: string, description: The site that accepts writes.}
+              term: {type: integer, description: Increases with each change of the primary site.}
+              failoverTerm: {type: integer, description: The value of spec.site.failoverTerm that fails over to this site.}
+              lagSeconds: {type: integer, description: How far the replica site is behind.}
+              message: {type: string}
           upgradeOrder:
             type: object
             description: The operator requests at most one major upgrade for each generation.

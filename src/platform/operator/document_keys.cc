@@ -37,6 +37,9 @@ constexpr auto kFileKeys = std::to_array<FileKey>({
     {"customer_key_file", "customerKeySecretRef",
      "32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of them elsewhere."},
     {"bind_password_file", "bindPasswordSecretRef", "The password for each rule with ldapbinddn."},
+    {"link_file", "linkSecretRef",
+     "The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and has no effect on "
+     "an existing cluster."},
     {"passphrase_file", "passphraseSecretRef",
      "The passphrase that encrypts the backups. Keep a copy of it elsewhere."},
 });
@@ -72,6 +75,8 @@ JsonObject reference_schema(const FileKey& file) {
     JsonArray required{"name"};
     if (file.key == "password_file")
         key["default"] = "password";
+    else if (file.key == "link_file")
+        key["default"] = "link";
     else
         required.emplace_back("key");
     const JsonObject name{

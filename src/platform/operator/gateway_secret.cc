@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/site_state.h"
 #include "cluster/spec/gateway_config.h"
 #include "cluster/spec/platform_settings.h"
 #include "platform/kubernetes/pod.h"
@@ -64,8 +65,9 @@ GatewayConfig gateway_config(const Observed& observed) {
 SecretValues gateway_secret_values(const Observed& observed) {
     const GatewayCertificate& certificate = observed.gateway_certificate;
     // As pooler_password() derives it in the members.
-    const std::string login_password = derived_password(cluster_password(observed, kReplicationPassword),
-                                                        fmt::format("{} {}", kPoolerRole, observed.name));
+    const std::string login_password = derived_password(
+        cluster_password(observed, kReplicationPassword),
+        fmt::format("{} {}", kPoolerRole, name_for_logins(read_site_state(observed.config), observed.name)));
     return {{kubernetes::kGatewayFile, render_gateway_config(gateway_config(observed))},
             {kRestPassword, cluster_password(observed, kRestPassword)},
             {kLoginPassword, login_password},

@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "agent/site/envelope.h"
+#include "cluster/patroni/site_files.h"
+#include "cluster/patroni/site_state.h"
 #include "lib/base/characters.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/metadata.h"
@@ -53,6 +56,24 @@ SecretValues cluster_secret_values(const Observed& observed, const JsonObject& s
     return values;
 }
 
+// The members use the other site's passwords by themselves. The gateways and people read this Secret.
+void take_site_passwords(const Observed& observed, const JsonObject& secret, SecretValues& values) {
+    const auto state = read_site_state(observed.config);
+    if (!state) return;
+    PostgresConfig accounts;
+    const std::array keys{std::pair{"superuser-password", &accounts.superuser},
+                          std::pair{"replication-password", &accounts.replication},
+                          std::pair{"rewind-password", &accounts.rewind}};
+    for (const auto& [key, user] : keys) user->password = first_line(secret_value(secret, key));
+    auto secrets = site::open_secrets(state->secrets, accounts);
+    if (!secrets) return;
+    secrets->replica = !state->is_primary();
+    use_site_accounts(accounts, *secrets);
+    for (const auto& [key, user] : keys)
+        if (!user->password.empty() && user->password != first_line(secret_value(secret, key)))
+            values[key] = user->password;
+}
+
 Result<std::string> referred_value(const Observed& observed, const SecretKey& source) {
     const JsonObject& secret = observed.find(Kind::secret, source.secret);
     if (secret.empty()) return invalid(fmt::format("the Secret {} does not exist", source.secret));
@@ -79,7 +100,8 @@ bool may_have_password(const Observed& observed, const std::string& user, const 
 
 // Empty if it is not known.
 Result<std::string> password_of(const Observed& observed, const UserSecrets& how, const std::string& user,
-                                const UserWish& wish, const Care& live, Plan& plan) {
+                                const Care& care, const Care& live, Plan& plan) {
+    const UserWish& wish = care.users.at(user);
     if (const auto source = how.passwords.find(user); source != how.passwords.end()) {
         PGHERD_TRY(const std::string value, referred_value(observed, source->second));
         return first_line(value);
@@ -87,7 +109,8 @@ Result<std::string> password_of(const Observed& observed, const UserSecrets& how
     const JsonObject& secret = observed.find(Kind::secret, kubernetes::user_secret_name(observed.name, user));
     const std::string stored = first_line(secret_value(secret, "password"));
     if (!wish.password.empty()) return scram_accepts(wish.password, stored) ? stored : "";
-    if (!stored.empty()) return stored;
+    // On a replica site, the user has the primary site's password.
+    if (!stored.empty() || !care.site.link_file.empty()) return stored;
     if (!(secret.empty() && how.replaces_passwords) && may_have_password(observed, user, live, plan))
         return "";
     return generated(observed, "password of " + user, kPasswordLength);
@@ -120,7 +143,7 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     const std::string host = secret_value(secret, "host");
     const bool is_login = owner == user && (host.empty() || host.starts_with(observed.name + "-primary."));
     PGHERD_CHECK(check_owner(observed, secret, is_login || (is_given && source->second.secret == name)));
-    PGHERD_TRY(const std::string password, password_of(observed, how, user, wish, live, plan));
+    PGHERD_TRY(const std::string password, password_of(observed, how, user, care, live, plan));
     const bool is_stored = first_line(secret_value(secret, "password")) == password;
     if (!is_stored && !is_given) {
         plan.wait("Applying", fmt::format("The Secret {} is being applied.", name));
@@ -173,6 +196,7 @@ Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser,
         observed, secret,
         std::ranges::any_of(kClusterPasswords, is_there) || is_there("ca.key") || superuser.secret == name));
     SecretValues values = cluster_secret_values(observed, secret);
+    take_site_passwords(observed, secret, values);
     if (!superuser.secret.empty()) {
         if (const auto password = referred_value(observed, superuser))
             values[kClusterPasswords.front()] = first_line(*password);
@@ -219,7 +243,7 @@ bool plan_backup_files(const Observed& observed, const std::map<std::string, Sec
         if (auto value = referred_value(observed, source))
             values[file] = std::move(*value);
         else
-            add_obstacle(value.error(), "spec.backup or spec.ldap", plan);
+            add_obstacle(value.error(), "spec.backup, spec.ldap or spec.site", plan);
     }
     if (const Status own = check_owner(observed, secret, is_meant); own)
         plan_values(secret, new_secret(observed, name), values, plan);

@@ -124,6 +124,13 @@ JsonObject cluster_status(const Observed& observed, const Plan& plan, const std:
         status["readyGateways"] = number_in(object_or_empty(gateway, "status"), "readyReplicas");
         status["gatewayImage"] = gateway_image_of(template_of(gateway));
     }
+    if (const auto& site = observed.answers_of(observed.leader()).status.site)
+        status["site"] = JsonObject{{"name", site->name},
+                                    {"primary", site->primary},
+                                    {"term", site->term},
+                                    {"failoverTerm", site->failover_term},
+                                    {"lagSeconds", site->lag_seconds},
+                                    {"message", site->text}};
     if (JsonObject import = import_status(observed); !import.empty()) status["import"] = std::move(import);
     const JsonObject& order =
         plan.upgrade_order.empty() ? object_or_empty(observed.status(), "upgradeOrder") : plan.upgrade_order;

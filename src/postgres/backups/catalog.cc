@@ -200,6 +200,7 @@ std::string write_seal(const Seal& seal) {
                       {"founded_on_timeline", seal.founding.timeline.value},
                       {"home", seal.home},
                       {"written", to_iso(seal.written)}};
+    if (!seal.link.empty()) object["sites"] = JsonObject{{"link", seal.link}, {"term", seal.term}};
     if (seal.complete)
         object["complete"] = JsonObject{{"time", to_iso(seal.complete->time)},
                                         {"timeline", seal.complete->position.timeline.value},
@@ -215,7 +216,9 @@ Result<Seal> read_seal(std::string_view text) {
         return Timeline{static_cast<std::uint32_t>(number_in(in, key))};
     };
     Seal seal{.founding = {.timeline = timeline(object, "founded_on_timeline")},
-              .home = text_in(object, "home")};
+              .home = text_in(object, "home"),
+              .link = text_in(object_or_empty(object, "sites"), "link"),
+              .term = number_in(object_or_empty(object, "sites"), "term")};
     PGHERD_TRY(seal.founding.time, parse_iso(text_in(object, "founded")));
     PGHERD_TRY(seal.written, parse_iso(text_in(object, "written")));
     if (const JsonObject* complete = object_in(object, "complete")) {

@@ -50,6 +50,9 @@ struct Seal {
     std::string home;  // where the cluster's store is; see ownership.h
     WallTime written;
     std::optional<Checkmark> complete;
+    // Of a cluster with two sites: SiteState::link, and the term in which the writer is the primary site.
+    std::string link = {};
+    std::int64_t term = 0;
     bool operator==(const Seal&) const = default;
 };
 inline constexpr std::string_view kSealName = "pgherd-seal.json";

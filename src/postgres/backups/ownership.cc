@@ -107,7 +107,12 @@ Verdict judge_ownership(const Repository& repository, const Claimant& cluster, O
     if (!repository.seal && repository.segments.empty()) return {};
     const Line line(cluster.timeline, cluster.history);
     const Seal owner = owner_of(repository, cluster);
-    const bool same = owner.founding == line.founding() && owner.home == cluster.home;
+    const bool linked = !owner.link.empty() && owner.link == cluster.link;
+    if (linked && owner.term > cluster.term)
+        return {Verdict::Kind::foreign,
+                "the other site has become the primary site and writes to it. Stop the applications here, "
+                "and restore the connection between the sites"};
+    const bool same = owner.founding == line.founding() && (linked || owner.home == cluster.home);
     if (!same && (home == OwnersHome::there || !succeeds(repository, owner, line, cluster)))
         return foreign(another_copy(owner), fmt::format("remove the other one and then {}", kFromThem));
     if (collides(repository, cluster))

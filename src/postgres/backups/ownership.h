@@ -6,6 +6,8 @@
 // cluster takes a repository over only if the owner has given no sign of life since the copy began. A
 // copy from backups also needs an administrator's consent if its original, at another home, may still exist.
 //
+// Two sites are one cluster with two homes. The one with the later term writes.
+//
 // A major upgrade begins a new history, with a new system identifier and without the founding. The upgraded
 // cluster goes on in a repository only if that was its own before.
 #pragma once
@@ -39,6 +41,8 @@ struct Claimant {
     WallTime running_since;
     std::vector<Predecessor> predecessors;
     std::optional<std::string> claims;  // the name of a repository that an administrator wants it to take
+    std::string link = {};              // see Seal
+    std::int64_t term = 0;
 };
 
 // What can be seen from here of the home that the seal names.

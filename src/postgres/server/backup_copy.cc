@@ -16,18 +16,22 @@ constexpr Duration kLongestCopy = std::chrono::hours(24 * 7);
 constexpr Duration kStewardBegins = std::chrono::seconds(20);
 
 // Its repository and its label. Only a backup of the source's own history will do: others belong to another
-// cluster, or were left behind by a failover or a restore.
+// cluster, or were left behind by a failover or a restore. Without a source, the repository is the source.
 Result<std::pair<int, std::string>> newest_backup(const std::vector<care::Repository>& repositories,
-                                                  const UpstreamHistory& source) {
-    std::vector<HistoryLine> history;
-    for (const auto& [timeline, lsn] : source.switchpoints) history.push_back({timeline, lsn, "", "", {}});
-    const care::Line line(source.timeline, history);
+                                                  const std::optional<UpstreamHistory>& source) {
+    const auto fits = [&](const care::Repository& repository, const care::BackupSeen& backup) {
+        if (!source) return true;
+        std::vector<HistoryLine> history;
+        for (const auto& [timeline, lsn] : source->switchpoints)
+            history.push_back({timeline, lsn, "", "", {}});
+        return repository.system_id == source->system_id.value() &&
+               care::Line(source->timeline, history).contains(backup.end);
+    };
     const care::BackupSeen* newest = nullptr;
     int number = 0;
     for (const care::Repository& repository : repositories)
         for (const care::BackupSeen& backup : repository.backups)
-            if (repository.system_id == source.system_id.value() && backup.good() &&
-                line.contains(backup.end) && (!newest || newest->ended < backup.ended)) {
+            if (backup.good() && fits(repository, backup) && (!newest || newest->ended < backup.ended)) {
                 newest = &backup;
                 number = repository.number;
             }
@@ -68,8 +72,10 @@ Async<void> Copying::copy_backup(const Upstream& source, const Postgres::Progres
     };
     PGHERD_CO_TRY(const std::string known, co_await run({"--output=json", "info"}, std::chrono::minutes(2)));
     PGHERD_CO_TRY(const auto repositories, care::read_info(known));
-    PGHERD_CO_TRY(const UpstreamHistory there,
-                  co_await histories_.upstream_history(source, after(std::chrono::seconds(10))));
+    std::optional<UpstreamHistory> there;
+    if (!source.none()) {
+        PGHERD_CO_TRY(there, co_await histories_.upstream_history(source, after(std::chrono::seconds(10))));
+    }
     PGHERD_CO_TRY(const auto newest, newest_backup(repositories, there));
     const auto& [repository, label] = newest;
     if (progress) progress("restoring backup " + label);

@@ -44,10 +44,6 @@ Parameters parameters_in(const std::string& file) {
     return parameters;
 }
 
-std::string dynamic_config_path(const std::string& data_dir) {
-    return data_dir + "/patroni.dynamic.json";
-}
-
 }  // namespace
 
 std::optional<JsonObject> kept_dynamic_config(const std::string& data_dir) {

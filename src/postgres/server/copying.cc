@@ -125,11 +125,12 @@ Async<void> Copying::copy_by_any_method(const Upstream& source, const Postgres::
     auto methods = remote ? host_.config().postgres.standby_leader_methods
                           : host_.config().postgres.create_replica_methods;
     if (methods.empty()) methods.push_back({.name = "basebackup"});
-    if (!source.none() && copies_backups()) {
+    const bool only_backups = remote && source.none() && settings_.dynamic().site;
+    if (only_backups || (!source.none() && copies_backups())) {
         PGHERD_CO_CHECK(co_await files_.remove_files(clear_incomplete));
         PGHERD_CO_CHECK(make_directory(host_.identity(), host_.data_dir()));
         const Status copied = co_await copy_backup(source, progress);
-        if (copied) co_return copied;
+        if (copied || only_backups) co_return copied;
         log_.warning("clone", copied.error().message);
     }
     Status last = fail("cannot copy: no method is usable without a leader");

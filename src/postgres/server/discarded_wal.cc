@@ -40,7 +40,7 @@ std::size_t copy_while_there_is_room(const Identity& identity, const std::string
 }  // namespace
 
 Result<std::string> keep_discarded_wal(const Identity& identity, const std::string& data_dir,
-                                       const UpstreamHistory& source) {
+                                       const UpstreamHistory& source, const std::string& remark) {
     PGHERD_TRY(const OwnWal own, read_wal_beyond_fork(data_dir, source.switchpoints, source.timeline));
     if (own.commits == 0) return std::string();
     const std::string place = discarded_wal_path(data_dir);
@@ -58,6 +58,7 @@ Result<std::string> keep_discarded_wal(const Identity& identity, const std::stri
             ? "That WAL is kept"
             : fmt::format("Only {} of its {} files are kept", copied, own.files.size()),
         place);
+    if (!remark.empty()) summary += " " + remark;
     PGHERD_CHECK(write_file(identity, place + "/summary", summary + "\n"));
     return summary;
 }

@@ -11,6 +11,7 @@
 #include "postgres/backups/line.h"
 #include "postgres/server/data_files.h"
 #include "postgres/server/discarded_wal.h"
+#include "postgres/server/kept_data.h"
 #include "postgres/server/rendering.h"
 #include "postgres/server/stored_wal.h"
 #include "postgres/server/unreplayed_wal.h"
@@ -94,10 +95,14 @@ Async<UpstreamHistory> Histories::upstream_history(Upstream upstream, Instant de
 Async<bool> Histories::set_own_wal_aside(Upstream source) {
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
     PGHERD_CO_TRY(const UpstreamHistory history,
-                  co_await upstream_history(std::move(source), after(std::chrono::seconds(5))));
+                  co_await upstream_history(source, after(std::chrono::seconds(5))));
+    std::string copy;
+    if (!source.keep_data_as.empty() && history.own_commits_on.known()) {
+        PGHERD_CO_TRY(copy, co_await keep_data_copy(host_, source.keep_data_as));
+    }
     const auto kept = co_await on_wal_thread<std::string>(
-        runtime_.loop(), [identity = host_.identity(), dir = host_.data_dir(), history] {
-            return keep_discarded_wal(identity, dir, history);
+        runtime_.loop(), [identity = host_.identity(), dir = host_.data_dir(), history, copy] {
+            return keep_discarded_wal(identity, dir, history, copy);
         });
     if (!kept || !kept->empty())
         runtime_.log().warning("wal-discarded",

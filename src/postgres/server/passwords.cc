@@ -73,7 +73,7 @@ void FormerPasswords::remember(const PostgresConfig& config,
                                const std::map<std::string, std::string>& known) {
     for (const Credentials* user : {&config.superuser, &config.replication, &rewind_user(config)}) {
         const auto found = known.find(user->username);
-        if (user->password_file.empty() || found == known.end()) continue;
+        if ((user->password_file.empty() && !user->own_password) || found == known.end()) continue;
         if (found->second != user->password) former_[user->username] = found->second;
     }
 }

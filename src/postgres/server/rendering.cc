@@ -332,7 +332,8 @@ std::vector<std::string> hba_lines(const RenderInput& input) {
     }
     // If there is no password, or if it may change at any moment, the agent logs in by the name of its system
     // user.
-    const bool as_user = postgres.superuser.password.empty() || !postgres.superuser.password_file.empty();
+    const bool as_user = postgres.superuser.password.empty() || !postgres.superuser.password_file.empty() ||
+                         postgres.superuser.own_password;
     add(default_hba({.superuser = superuser,
                      .replication_user = quote_identifier(postgres.replication.username),
                      .superuser_by_peer = as_user,
@@ -400,6 +401,11 @@ std::string password_file(const AgentConfig& agent) {
 void add_options(std::map<std::string, std::string>& conninfo, const Credentials& user,
                  const Upstream& upstream) {
     for (const auto& [key, value] : user.options) conninfo[key] = value;
+    for (const auto& [key, value] : upstream.options)
+        if (value.empty())
+            conninfo.erase(key);
+        else
+            conninfo[key] = value;
     if (upstream.offers_tls) return;
     conninfo["sslmode"] = "prefer";
     conninfo.erase("sslrootcert");

@@ -111,8 +111,14 @@ Status Settings::keep_settings() const {
     return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text(in_effect()));
 }
 
+std::string dynamic_config_path(const std::string& data_dir) {
+    return data_dir + "/patroni.dynamic.json";
+}
+
 // A copied data directory holds the settings of its source.
 Status Settings::forget_kept_settings() const {
+    // The source may be another cluster, whose configuration must not fill this one's store.
+    PGHERD_CHECK(remove_file(dynamic_config_path(host_.data_dir())));
     return remove_file(kept_settings_path(host_.data_dir()));
 }
 

@@ -18,6 +18,9 @@
 
 namespace pgherd::postgres {
 
+// The copy of the dynamic configuration, where Patroni keeps it.
+std::string dynamic_config_path(const std::string& data_dir);
+
 class Settings {
   public:
     // Settings with which the server failed to start, those used instead, and the server's error.

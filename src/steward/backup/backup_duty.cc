@@ -139,7 +139,8 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
     PGHERD_CO_TRY(const bool again_soon, co_await archive_->prepare_to_lead(now));
     const bool standby_cluster = now->config.standby_cluster.has_value();
     Report report{.text = standby_cluster
-                              ? "a standby cluster does not take backups or archive WAL"
+                              ? now->config.site ? "the primary site takes the backups and archives WAL"
+                                                 : "a standby cluster does not take backups or archive WAL"
                               : "pgBackRest is ready to archive if this member becomes the leader",
                   .elsewhere = !standby_cluster};
     if (again_soon) report.again = kLookSoon;
@@ -151,7 +152,10 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
 Async<Report> BackupDuty::attend_to_primary(News& news) {
     const SituationPtr now = news.latest();
     const bool has_ended = job_ && job_->outcome;
-    const bool has_news = has_ended || (looked_ && (must_list_ || archive_->lacks_permit())) ||
+    // The other site can take over the repository only once its seal names the link.
+    const std::string link = now->config.site ? now->config.site->link : "";
+    const bool has_news = std::exchange(link_, link) != link || has_ended ||
+                          (looked_ && (must_list_ || archive_->lacks_permit())) ||
                           (!job_ && orders_.next()) || wish_ != now->care.backup;
     if (has_news || clock_.now() >= next_look_)
         looked_ = co_await look(now, has_ended && job_->outcome->has_value() ? Thoroughness::at_once

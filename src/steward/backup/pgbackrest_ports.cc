@@ -69,6 +69,7 @@ Async<std::string> PgBackRestPorts::place_for_repository() {
 }
 
 Result<bool> PgBackRestPorts::configure(const Situation& now) {
+    repositories_.note_site(now.config.site);
     return repositories_.configure(now.care.backup, subjects(now, tools_.settings.backup_tls.cert_file));
 }
 

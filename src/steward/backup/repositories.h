@@ -34,6 +34,10 @@ class Repositories {
     // The same, and a repository that does not know the cluster or its version yet is prepared for it. Only
     // on the primary.
     Async<void> renew_and_prepare(Renewal renewal);
+    void note_site(const std::optional<SiteState>& site) {
+        cluster_.link = site ? site->link : "";
+        cluster_.term = site ? site->term.number : 0;
+    }
     // Writes pgBackRest's configuration (PgBackRest::configure). Gives whether it names other repositories
     // than at the last call.
     Result<bool> configure(const BackupWish& wish, std::vector<std::string> hosts);

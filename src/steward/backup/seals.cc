@@ -19,7 +19,9 @@ Async<void> Seals::write(care::Repository& repository, std::optional<care::Check
     care::Seal seal{.founding = care::Line(cluster.timeline, cluster.history).founding(),
                     .home = cluster.home,
                     .written = tools_.loop.clock().wall(),
-                    .complete = archived};
+                    .complete = archived,
+                    .link = cluster.link,
+                    .term = cluster.term};
     if (!archived && repository.seal) seal.complete = repository.seal->complete;
     const Instant began = boottime_now();
     states_[repository.number].attempted = seal.written;

@@ -12,6 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kLookAtStandby = 2s;
+constexpr Duration kStreamReturns = 5s;
 constexpr Duration kAsksAgain = 30s;  // PostgreSQL asks every second or every five, if it has time
 
 bool runs(const api::ClusterMember& member) {
@@ -23,6 +24,11 @@ bool runs(const api::ClusterMember& member) {
 Async<Report> StandbyDuty::attend(News& news) {
     const SituationPtr now = news.latest();
     const api::ClusterMember* self = now->member(now->self);
+    // Before there is a leader, a copy from a backup needs WAL to become consistent.
+    if (now->config.site && now->config.standby_cluster && self &&
+        (!now->serving_leader() || now->serving_leader() == self))
+        co_return feed_replica_site(*now, *self);
+    silent_since_ = Instant::max();
     const api::ClusterMember* primary = now->primary_member();
     // In a paused cluster, and for a member that keeps commits of its own, an operator decides what is
     // copied.
@@ -58,6 +64,21 @@ Async<Report> StandbyDuty::attend(News& news) {
     }
     const bool waits = step.order == care::StandbyOrder::wait;
     co_return Report{std::string(waits ? "" : step.rule), kLookAtStandby};
+}
+
+// The agent copies the other site again if neither it nor the repository has the WAL.
+Result<Report> StandbyDuty::feed_replica_site(const Situation& now, const api::ClusterMember& self) {
+    const SiteSource source = now.care.site.source;
+    silent_since_ = self.streams() ? Instant::max() : std::min(silent_since_, boottime_now());
+    // Each request to the repository would delay the reconnection after a change of the primary.
+    const bool needed = source == SiteSource::repository ||
+                        (source == SiteSource::both && boottime_now() - kStreamReturns >= silent_since_);
+    const bool fetches = needed && !now.care.backup.repositories.empty();
+    PGHERD_CHECK(make_place());
+    PGHERD_CHECK(permit(fetches));
+    Report report{fetches ? "fetching the other site's WAL from the repository" : "", {}};
+    if (!self.streams() && !needed && source == SiteSource::both) report.again = kLookAtStandby;
+    return report;
 }
 
 // Where PostgreSQL writes down what it misses.

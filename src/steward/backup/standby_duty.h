@@ -24,6 +24,7 @@ class StandbyDuty : public Duty {
         std::filesystem::file_time_type first, last;
     };
 
+    Result<Report> feed_replica_site(const Situation& now, const api::ClusterMember& self);
     Status make_place() const;
     void look_for_missed();
     Async<std::string> oldest_wal(const api::ClusterMember& primary) const;
@@ -31,6 +32,7 @@ class StandbyDuty : public Duty {
 
     const Tools& tools_;
     Missed missed_;
+    Instant silent_since_ = Instant::max();  // the leader of a replica site has not streamed since then
 };
 
 }  // namespace pgherd::steward

@@ -46,6 +46,19 @@ const api::ClusterMember* Situation::member(const std::string& name) const {
     return found == members.end() ? nullptr : &found->second;
 }
 
+const api::ClusterMember* Situation::serving_leader() const {
+    for (const auto& [name, member] : members)
+        if (member.role == api::ListedRole::standby_leader) return &member;
+    return primary_member();
+}
+
+SituationReader::SituationReader(std::string self, const JsonObject& bootstrap) {
+    situation_.self = std::move(self);
+    const Care first = read_care(bootstrap).value_or(Care{});
+    if (!first.site.link_file.empty() && first.site.source == SiteSource::repository)
+        first_backup_ = first.backup;
+}
+
 api::Change SituationReader::apply(std::string_view type, std::string_view data) {
     if (type == "order") {
         const auto event = parse_as<OrderEvent>(data);
@@ -56,6 +69,7 @@ api::Change SituationReader::apply(std::string_view type, std::string_view data)
     const api::Change change = api::apply_event(snapshot_, type, data);
     if (change == api::Change::none) return change;
     if (change == api::Change::config) take_config(situation_, snapshot_.config);
+    if (snapshot_.config.empty()) situation_.care.backup = first_backup_;
     situation_.members.clear();
     for (const api::ClusterMember& member : snapshot_.members) situation_.members[member.name] = member;
     situation_.primary = snapshot_.primary;

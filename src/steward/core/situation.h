@@ -31,18 +31,22 @@ struct Situation {
     bool beside_primary() const { return primary == self; }
     const api::ClusterMember* member(const std::string& name) const;
     const api::ClusterMember* primary_member() const { return primary ? member(*primary) : nullptr; }
+    // The primary, or the leader of a standby cluster.
+    const api::ClusterMember* serving_leader() const;
 };
 using SituationPtr = std::shared_ptr<const Situation>;
 
 class SituationReader {
   public:
-    explicit SituationReader(std::string self) { situation_.self = std::move(self); }
+    // `bootstrap`: the configuration that a new cluster begins with.
+    explicit SituationReader(std::string self, const JsonObject& bootstrap = {});
 
     // Changes the situation by one event.
     api::Change apply(std::string_view type, std::string_view data);
     const Situation& situation() const { return situation_; }
 
   private:
+    BackupWish first_backup_;  // a replica site may need it for its first copy, before the store has it
     api::ClusterSnapshot snapshot_;
     Situation situation_;
 };

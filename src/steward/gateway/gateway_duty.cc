@@ -102,7 +102,7 @@ class GatewayDuty : public Duty {
         if (!written_) written_ = stored_gateway_config(settings_);
         // The file is rewritten only afterwards, so that the next steward sees it too if this one dies.
         if (written_ && needs_restart(*written_, settings_)) PGHERD_CO_CHECK(co_await stop());
-        PGHERD_CO_CHECK(co_await find_login());
+        PGHERD_CO_CHECK(co_await find_login(now));
         PGHERD_CO_TRY(const bool changed, write_gateway_files(settings_, now, *login_));
         if (changed) {
             written_.reset();
@@ -122,8 +122,8 @@ class GatewayDuty : public Duty {
     }
 
     // A new password gets a role of its own. The former login is used until that role has arrived here.
-    Async<void> find_login() {
-        PGHERD_CO_TRY(const std::string password, pooler_password(settings_.agent));
+    Async<void> find_login(const Situation& now) {
+        PGHERD_CO_TRY(const std::string password, pooler_password(settings_.agent, now.config));
         if (!login_) login_ = stored_gateway_login(settings_);
         if (!login_ || login_->password != password || schedule_.last_failed()) {
             const Result<std::string> role = co_await find_pooler_role(tools_, password);
@@ -173,6 +173,9 @@ class GatewayDuty : public Duty {
         } else if (const std::optional<std::string> primary = settled_primary(now)) {
             report.text =
                 fmt::format("routes to {}{}", *primary, schedule_.verified() ? "" : " (not checked yet)");
+        } else if (const api::ClusterMember* leader = now.serving_leader();
+                   leader && now.config.standby_cluster) {
+            report.text = fmt::format("routes to {}, which is read-only", leader->name);
         } else {
             report.text = "waiting for a primary";
         }

@@ -7,6 +7,7 @@
 
 #include "cluster/client/member_client.h"
 #include "cluster/patroni/agent_config.h"
+#include "cluster/patroni/site_files.h"
 #include "cluster/spec/platform_settings.h"
 #include "lib/base/oom_score.h"
 #include "lib/base/service_manager.h"
@@ -52,7 +53,7 @@ class Steward {
                parse_log_level(settings_.agent.log.level).value_or(LogLevel::info),
                settings_.agent.log.json ? LogFormat::json : LogFormat::plain),
           agent_(loop_, settings_.agent.ctl, [this](const ServerEvent& event) { heard(event); }),
-          reader_(settings_.agent.name.text()),
+          reader_(settings_.agent.name.text(), settings_.agent.bootstrap.dcs),
           tasks_(loop_.context()) {}
 
     int run() {
@@ -145,7 +146,8 @@ class Steward {
         std::vector<std::string> files =
             agent_config_files(agent.source).value_or(std::vector<std::string>());
         files.insert(files.end(),
-                     {agent.source, agent.restapi.password_file, agent.postgres.replication.password_file});
+                     {agent.source, agent.restapi.password_file, agent.postgres.replication.password_file,
+                      site_secrets_path(agent.postgres)});
         return files;
     }
 

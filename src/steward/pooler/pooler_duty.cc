@@ -46,7 +46,10 @@ class PoolerDuty : public Duty {
         const SituationPtr now = news.latest();
         hold_.note(*now);
         if (tools_.settings.pooler.port == 0) co_return Report{.text = "not configured on this member"};
-        if (!now->care.pooler.enabled) co_return co_await stand_down(*now);
+        if (!now->care.pooler.enabled) co_return co_await stand_down(*now, "off");
+        // A refused connection makes a client try its next host, which a held one would not.
+        if (now->config.standby_cluster)
+            co_return co_await stand_down(*now, "off, because a standby cluster accepts no writes");
         const std::string& program = tools_.settings.pgbouncer;
         if (::access(program.c_str(), X_OK) != 0)
             co_return Report{
@@ -96,15 +99,15 @@ class PoolerDuty : public Duty {
                      after(2s), [](const Result<HttpClientResponse>&) {});
     }
 
-    Async<Report> stand_down(const Situation& now) {
+    Async<Report> stand_down(const Situation& now, std::string text) {
         hold_.stand_aside(now);
-        if (tools_.settings.supervisor_socket.empty()) co_return Report{.text = "off"};
+        if (tools_.settings.supervisor_socket.empty()) co_return Report{.text = std::move(text)};
         session_.follow(std::nullopt, {});
         probe_.repeat({});
-        files_->rest();
+        if (!now.care.pooler.enabled) files_->rest();
         prepared_statements_.reset();
         PGHERD_CO_CHECK(co_await pooler_.stop());
-        co_return Report{.text = "off"};
+        co_return Report{.text = std::move(text)};
     }
 
     // --- texts ---

@@ -48,14 +48,6 @@ bool is_own_login(const PoolerLogin& login) {
     return login.role.starts_with(prefix) && parse_uint(login.role.substr(prefix.size()));
 }
 
-// A standby cluster has no primary, and its leader has the passwords.
-std::optional<Endpoint> leader_of(const Situation& now) {
-    if (now.primary) return address_of(now.primary_member());
-    for (const auto& [name, member] : now.members)
-        if (member.role == api::ListedRole::standby_leader) return address_of(&member);
-    return std::nullopt;
-}
-
 }  // namespace
 
 PoolerFiles::PoolerFiles(const Tools& tools)
@@ -87,8 +79,8 @@ Async<void> PoolerFiles::update(SituationPtr now, bool refused) {
     }
     if (const int major = tools_.data_major(); major != 0) postgres_major_ = major;
     PGHERD_CO_CHECK(co_await program_.examine(now->care.pooler.settings, certificates(*now)));
-    PGHERD_CO_CHECK(co_await find_login(refused));
-    const std::optional<Endpoint> leader = leader_of(*now);
+    PGHERD_CO_CHECK(co_await find_login(*now, refused));
+    const std::optional<Endpoint> leader = address_of(now->serving_leader());
     passwords_.follow(leader ? session_on(*now, *leader, "passwords for") : sql::ConnectionParameters(),
                       !version().looks_up_centrally);
     certificate_files_.watch(certificates(*now));
@@ -179,8 +171,8 @@ void PoolerFiles::read_users() {
         (is_own_login(user) ? logins_ : hashes_).push_back(std::move(user));
 }
 
-Async<void> PoolerFiles::find_login(bool refused) {
-    PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent));
+Async<void> PoolerFiles::find_login(const Situation& now, bool refused) {
+    PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent, now.config));
     login_is_former_ = false;
     if (!logins_.empty() && login().password == password && !refused) co_return Status{};
     // Without an answer, the members of a new cluster know what the first login will be called.

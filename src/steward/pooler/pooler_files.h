@@ -61,7 +61,7 @@ class PoolerFiles {
 
     Async<void> update(SituationPtr now, bool refused);
     void read_users();
-    Async<void> find_login(bool refused);
+    Async<void> find_login(const Situation& now, bool refused);
     Status write_users();
     void look_again();
 

@@ -9,6 +9,7 @@
 #include "steward/policy/render_pgbouncer.h"
 #include "steward/pooler/pooler_duty.h"
 #include "steward/pooler/pooler_password.h"
+#include "steward/pooler/proxy_access.h"
 
 namespace pgherd::steward {
 namespace {
@@ -16,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kStatement = 10s;
+constexpr Duration kLookForRole = 2s;
 constexpr Duration kLookAtRoles = 30s;  // for what somebody has changed by SQL
 
 class PoolerLoginDuty : public Duty {
@@ -26,6 +28,7 @@ class PoolerLoginDuty : public Duty {
     Async<Report> attend(News& news) override {
         const SituationPtr now = news.latest();
         const bool enabled = now->care.pooler.enabled || now->care.gateway.enabled;
+        if (enabled && now->config.standby_cluster) co_return co_await find_replicated_role(*now);
         if (!enabled || !now->beside_primary()) login_.clear();
         if (!now->beside_primary()) {
             last_in_use_.reset();
@@ -35,7 +38,7 @@ class PoolerLoginDuty : public Duty {
         }
         if (!enabled && functions_are_gone_) co_return Report{.text = "off"};
         PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", after(kStatement)));
-        if (enabled) PGHERD_CO_CHECK(co_await care_for_roles(*session));
+        if (enabled) PGHERD_CO_CHECK(co_await care_for_roles(*now, *session));
         PGHERD_CO_TRY(const std::string users, co_await remove_functions(*session));
         std::string text = enabled ? "the poolers can look up user passwords" : "off";
         if (!users.empty()) text += "; function pgherd.login is kept for the earlier release on " + users;
@@ -45,8 +48,18 @@ class PoolerLoginDuty : public Duty {
     void show(api::DutyReport& shown) const override { shown.login = login_; }
 
   private:
-    Async<void> care_for_roles(sql::Connection& session) {
-        PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent));
+    // Gateways that run elsewhere learn its name from the leader.
+    Async<Report> find_replicated_role(const Situation& now) {
+        PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent, now.config));
+        const auto role = co_await find_pooler_role(tools_, password);
+        login_ = role.value_or(login_);
+        co_return Report{
+            .text = role ? "replicated from the source" : "waiting for the source to create the login",
+            .again = role ? kLookAtRoles : kLookForRole};
+    }
+
+    Async<void> care_for_roles(const Situation& now, sql::Connection& session) {
+        PGHERD_CO_TRY(const std::string password, pooler_password(tools_.settings.agent, now.config));
         PGHERD_CO_TRY(const sql::Table found,
                       co_await session.query(care::pooler_roles_query(kPoolerRole), after(kStatement)));
         const std::vector<care::PoolerRole> there = pooler_roles(found);

@@ -2,12 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/site_state.h"
 #include "postgres/scram/scram.h"
 #include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
 
-Result<std::string> pooler_password(const AgentConfig& agent) {
+Result<std::string> pooler_password(const AgentConfig& agent, const DynamicConfig& config) {
     const PostgresConfig& server = agent.postgres;
     const std::string& secret =
         server.replication.password.empty() ? server.superuser.password : server.replication.password;
@@ -15,7 +16,8 @@ Result<std::string> pooler_password(const AgentConfig& agent) {
         return fail(
             "the pooler requires a replication password (postgresql.authentication.replication), from which "
             "its own is derived");
-    return derived_password(secret, fmt::format("{} {}", kPoolerRole, agent.scope));
+    return derived_password(secret,
+                            fmt::format("{} {}", kPoolerRole, name_for_logins(config.site, agent.scope)));
 }
 
 std::vector<care::PoolerRole> pooler_roles(const sql::Table& answer) {

@@ -6,13 +6,14 @@
 #include <vector>
 
 #include "cluster/model/agent_config.h"
+#include "cluster/model/dynamic_config.h"
 #include "postgres/sql/connection.h"
 #include "steward/policy/pooler_login.h"
 
 namespace pgherd::steward {
 
 // Made from the password for replication, which all members have, so that nobody has to hand it on.
-Result<std::string> pooler_password(const AgentConfig& agent);
+Result<std::string> pooler_password(const AgentConfig& agent, const DynamicConfig& config);
 
 // What care::pooler_roles_query() gives.
 std::vector<care::PoolerRole> pooler_roles(const sql::Table& answer);

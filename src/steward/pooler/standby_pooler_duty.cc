@@ -47,7 +47,7 @@ class StandbyPoolerDuty : public Duty {
         if (!files_->knows_users()) co_return Report{.text = "waiting for user passwords"};
         std::vector<Endpoint> places =
             care::places_for_readers(standbys(*now), now->self, now->care.pooler.max_lag, places_,
-                                     address_of(now->primary_member()), takes_only_one_host(*now));
+                                     address_of(now->serving_leader()), takes_only_one_host(*now));
         if (places.empty())
             co_return Report{.text = "no server is available for read-only connections",
                              .again = kLookAtLags};
@@ -72,7 +72,7 @@ class StandbyPoolerDuty : public Duty {
             co_return port_is_taken(pooler_.port_trouble(), kLookAtLags);
         }
         probe_.repeat(files_->visit_of(tools_.settings.standby_pooler));
-        const bool on_primary = places_.front() == address_of(now->primary_member());
+        const bool on_primary = places_.front() == address_of(now->serving_leader());
         const bool soon = (on_primary && now->members.size() > 1) || files_->login_is_former();
         co_return Report{.text = describe(),
                          .again = soon ? kLookForPlace : kLookAtLags,
@@ -104,7 +104,7 @@ class StandbyPoolerDuty : public Duty {
     static std::vector<care::Reader> standbys(const Situation& now) {
         std::vector<care::Reader> standbys;
         for (const auto& [name, member] : now.members)
-            if (const auto address = address_of(&member); address && now.primary != name)
+            if (const auto address = address_of(&member); address && &member != now.serving_leader())
                 standbys.push_back(
                     {name, *address, member.streams(), member.replay_lag(), !member.takes_readers()});
         return standbys;

@@ -92,7 +92,7 @@ inline AgentState replica() {
     return state;
 }
 
-class NotedCommands : public Commands, public UpgradeCommands {
+class NotedCommands : public Commands, public UpgradeCommands, public SiteCommands {
   public:
     std::vector<std::string> calls;
     std::optional<FailoverRequest> handover;
@@ -109,6 +109,18 @@ class NotedCommands : public Commands, public UpgradeCommands {
         calls.emplace_back("cancel upgrade");
         answer(next);
     }
+    void add(api::SiteAddition site, Answer answer) override {
+        note(fmt::format("add {} to {}", site.other, site.name), answer);
+    }
+    void join(std::string link, Answer answer) override { note("join " + link, answer); }
+    void remove(Answer answer) override { note("remove the site", answer); }
+    void request_switchover(bool requested, Answer answer) override {
+        note(fmt::format("site switchover {}", requested), answer);
+    }
+    void fail_over(std::int64_t term, Answer answer) override {
+        note(fmt::format("site failover {}", term), answer);
+    }
+    void exchange(std::string message, Answer answer) override { note("exchange " + message, answer); }
     void piece(const std::string& secret, std::size_t number, Answer answer) override {
         calls.push_back(fmt::format("piece {} secret={}", number, secret));
         answer(next);
@@ -196,7 +208,7 @@ struct Api {
         request.encrypted = encrypted;
         request.client_certificate = certificate;
         std::optional<HttpResponse> answer;
-        RestApi(state, commands, commands).handle(std::move(request), [&](HttpResponse response) {
+        RestApi(state, commands, commands, commands).handle(std::move(request), [&](HttpResponse response) {
             answer = std::move(response);
         });
         return answer.value_or(HttpResponse{0, "no answer", {}, {}});

@@ -142,6 +142,15 @@ struct ShowAction {
     std::string operator()(const UpgradeBeside& a) const {
         return fmt::format("UpgradeBeside({})", step_name(a.step));
     }
+    std::string operator()(const WriteSite& a) const {
+        return fmt::format("WriteSite(leaving={} former={})", a.state.leaving.text(),
+                           a.state.former_data.size());
+    }
+    std::string operator()(const HandOverSite& a) const {
+        return fmt::format("HandOverSite(term={} to={} used={})", a.term.number, a.term.primary,
+                           a.term.used_timeline.value);
+    }
+    std::string operator()(const AskOtherSite&) const { return "AskOtherSite"; }
     std::string operator()(const EndAgent&) const { return "EndAgent"; }
     std::string operator()(const Exit&) const { return "Exit"; }
 };

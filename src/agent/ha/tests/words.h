@@ -1,7 +1,8 @@
-// The one list of all words with which a case changes its world. More are in upgrade_words.h and wal_words.h.
+// The one list of all words with which a case changes its world. More are in the other *_words.h.
 #pragma once
 
 #include "cluster/model/apply_delay.h"
+#include "site_words.h"
 #include "upgrade_words.h"
 #include "wal_words.h"
 #include "world.h"
@@ -399,6 +400,7 @@ inline void set_answer(World& w, std::vector<std::string> words) {
 }
 
 inline void set_upstream(World& w, std::vector<std::string> words) {
+    if (words.at(0) == "remote") words[0].clear();
     UpstreamAnswer answer{.member = words.at(0) == "former" ? former_upstream() : MemberName(words.at(0)),
                           .leader_revision = Revision(7),
                           .at = at(99.9),
@@ -525,6 +527,8 @@ inline void apply(World& world, const std::string& line) {
                                                       {"sync", plain.operator()<set_sync>()},
                                                       {"pg", plain.operator()<set_postgres>()},
                                                       {"wal", plain.operator()<set_wal>()},
+                                                      {"site", plain.operator()<set_site>()},
+                                                      {"other", plain.operator()<set_other_site>()},
                                                       {"running", set_running},
                                                       {"finished", set_finished},
                                                       {"round", plain.operator()<set_round>()},

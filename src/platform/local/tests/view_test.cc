@@ -85,6 +85,14 @@ TEST(LocalView, AClusterThatStartsLooksLikeThis) {
     expect_golden("starting", render(view(members, "starting: there is no leader"), {100, 50}));
 }
 
+TEST(LocalView, AReplicaSiteIsHealthyWithAStandbyLeader) {
+    std::vector<MemberView> members{{"member-1", 5432, "standby leader", "streaming"},
+                                    {"member-2", 5433, "replica", "streaming"}};
+    EXPECT_EQ(what_is_missing(members), "");
+    members[0].state = "starting";
+    EXPECT_EQ(what_is_missing(members), "member-1, the leader, is starting");
+}
+
 TEST(LocalView, LinesAreCutToTheTerminalButWhatIsCopiedIsNot) {
     expect_golden("narrow",
                   render(view(describe_members(three(), healthy_cluster(), {}), "healthy"), {40, 50}));

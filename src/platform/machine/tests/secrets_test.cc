@@ -4,23 +4,23 @@
 #include "lib/base/files.h"
 #include "lib/base/testing/temp_dir.h"
 #include "lib/base/text.h"
-#include "platform/machine/seal.h"
 #include "platform/machine/shared_files.h"
+#include "postgres/scram/seal.h"
 
 namespace pgherd::machine {
 namespace {
 
 TEST(Seal, OpensOnlyUnchangedAndWithItsKey) {
-    const std::string sealed = seal("passphrase", "key").value();
-    EXPECT_EQ(unseal(sealed, "key").value(), "passphrase");
+    const std::string sealed = seal("passphrase", "key", "test").value();
+    EXPECT_EQ(unseal(sealed, "key", "test").value(), "passphrase");
     EXPECT_FALSE(sealed.contains("passphrase"));
-    EXPECT_NE(sealed, seal("passphrase", "key").value());
-    EXPECT_FALSE(unseal(sealed, "other"));
+    EXPECT_NE(sealed, seal("passphrase", "key", "test").value());
+    EXPECT_FALSE(unseal(sealed, "other", "test"));
     for (std::size_t at = 0; at < sealed.size(); ++at) {
         std::string changed = sealed;
         changed[at] ^= 1;
-        EXPECT_FALSE(unseal(changed, "key"));
-        EXPECT_FALSE(unseal(sealed.substr(0, at), "key"));
+        EXPECT_FALSE(unseal(changed, "key", "test"));
+        EXPECT_FALSE(unseal(sealed.substr(0, at), "key", "test"));
     }
 }
 

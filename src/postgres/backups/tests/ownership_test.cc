@@ -37,6 +37,21 @@ TEST_F(Ownership, StaysWithAClusterThroughItsFailovers) {
     EXPECT_EQ(verdict(), Kind::own);
 }
 
+TEST_F(Ownership, PassesBetweenTwoSitesWithTheTerm) {
+    Seal seal = repository.seal.value_or(Seal{});
+    seal.link = "link";
+    seal.term = 3;
+    repository.seal = read_seal(write_seal(seal)).value();
+    cluster.home = "the other site";
+    promote();
+    EXPECT_NE(verdict(OwnersHome::there), Kind::own);
+    cluster.link = "link";
+    cluster.term = 4;
+    EXPECT_EQ(verdict(OwnersHome::there), Kind::own);
+    cluster.term = 2;
+    EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);
+}
+
 TEST_F(Ownership, NeverPassesToAnotherSystem) {
     cluster.system_id = 8;
     EXPECT_EQ(verdict(OwnersHome::gone), Kind::foreign);

@@ -1,5 +1,5 @@
 // The format is the nonce, the tag, and the ciphertext.
-#include "platform/machine/seal.h"
+#include "postgres/scram/seal.h"
 
 #include <memory>
 #include <optional>
@@ -9,7 +9,7 @@
 
 #include "postgres/scram/scram.h"
 
-namespace pgherd::machine {
+namespace pgherd {
 namespace {
 
 constexpr int kNonceSize = 12;
@@ -20,12 +20,11 @@ unsigned char* bytes_of(std::string& text) {
 }
 
 // Works in place on a text of that format.
-bool apply_cipher(std::string& text, std::string_view secret, bool encrypt) {
+bool apply_cipher(std::string& text, std::string key, bool encrypt) {
     if (text.size() < kNonceSize + kTagSize) return false;
     const std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> owner(EVP_CIPHER_CTX_new(),
                                                                                 EVP_CIPHER_CTX_free);
     EVP_CIPHER_CTX* context = owner.get();
-    std::string key = hmac_sha256(secret, "pgherd roster");
     unsigned char* nonce = bytes_of(text);
     unsigned char* tag = nonce + kNonceSize;
     unsigned char* body = tag + kTagSize;
@@ -40,17 +39,18 @@ bool apply_cipher(std::string& text, std::string_view secret, bool encrypt) {
 
 }  // namespace
 
-Result<std::string> seal(std::string_view plain, std::string_view secret) {
+Result<std::string> seal(std::string_view plain, std::string_view secret, std::string_view purpose) {
     std::string text = std::string(kNonceSize + kTagSize, '\0').append(plain);
-    if (!apply_cipher(text, secret, true)) return fail("OpenSSL cannot encrypt with AES-256-GCM");
+    if (!apply_cipher(text, hmac_sha256(secret, purpose), true))
+        return fail("OpenSSL cannot encrypt with AES-256-GCM");
     return text;
 }
 
-Result<std::string> unseal(std::string_view sealed, std::string_view secret) {
+std::optional<std::string> unseal(std::string_view sealed, std::string_view secret,
+                                  std::string_view purpose) {
     std::string text(sealed);
-    if (!apply_cipher(text, secret, false))
-        return fail("the roster in etcd is damaged, or belongs to another cluster of the same name");
+    if (!apply_cipher(text, hmac_sha256(secret, purpose), false)) return std::nullopt;
     return text.substr(kNonceSize + kTagSize);
 }
 
-}  // namespace pgherd::machine
+}  // namespace pgherd

@@ -1,0 +1,241 @@
+#include "agent/brain/sites.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/brain/site_report.h"
+#include "cluster/model/server_version.h"
+#include "cluster/patroni/dynamic_config.h"
+#include "cluster/patroni/site_files.h"
+#include "cluster/patroni/site_state.h"
+
+namespace pgherd::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr const char* kConfigRecord = "config";
+// The primary site asks only if the replica's questions do not arrive.
+constexpr Duration kReplicaAsks = 2s;
+constexpr Duration kPrimaryAsks = 3s;
+constexpr Duration kLookForBinaries = 10s;
+constexpr std::uint16_t kUsualApiPort = 8008;
+
+CommandAnswer config_is_busy() {
+    return {409, "Another change of the configuration is already in progress", api::Reason::busy};
+}
+
+}  // namespace
+
+Sites::Sites(AgentState& state, StoreMirror& mirror, Instance& instance, Ports ports,
+             std::function<void()> changed)
+    : state_(state),
+      mirror_(mirror),
+      instance_(instance),
+      ports_(ports),
+      changed_(std::move(changed)),
+      keyring_(state, ports.host),
+      contact_(ports.peers, ports.clock, changed_) {}
+
+// --- what is known
+
+const SiteReport* Sites::recent_report() const {
+    const auto& leader = contact_.leader();
+    return leader && ports_.clock.now() - contact_.rounds().heard < site::kSilence ? &leader->report
+                                                                                   : nullptr;
+}
+
+SiteReport Sites::own_report(const SiteState& site) const {
+    SiteReport report = describe_site(
+        state_, site, wish_, ports_.host ? ports_.host->lasting_addresses() : std::vector<std::string>());
+    const auto commit_age = state_.seen.pg.replayed_timestamp.transform(
+        [&](WallTime committed) { return Duration(state_.seen.wall - committed); });
+    if (!site.is_primary()) report.lag = lag_.at(ports_.clock.now(), recent_report() != nullptr, commit_age);
+    return report;
+}
+
+site::Picture Sites::picture(const SiteReport& own) const {
+    const Instant now = ports_.clock.now();
+    const auto& leader = contact_.leader();
+    return {.state = *site(),
+            .wish = wish_,
+            .own = own,
+            .other = leader ? &leader->report : nullptr,
+            .silent = now - (leader ? contact_.rounds().heard : speaks_since_.value_or(now)),
+            .error = contact_.error(),
+            .local_trouble = keyring_.trouble().empty() ? lacking_binaries_ : keyring_.trouble(),
+            .highest_term_heard = contact_.rounds().term};
+}
+
+site::OwnData Sites::own_data() const {
+    return {state_.seen.cluster->initialize.value_or(SystemId()),
+            {ha::unused_timeline(state_.seen).value - 1}};
+}
+
+std::string Sites::random_text() {
+    return fmt::format("{:016x}{:016x}", ports_.random.next(), ports_.random.next());
+}
+
+void Sites::follow_link() {
+    const std::string link = site() ? site()->link : "";
+    const std::int64_t term = site() ? site()->term.number : 0;
+    if (std::exchange(link_, link) != link) {
+        contact_.forget();
+        speaks_since_.reset();
+    }
+    if (std::exchange(term_, term) == term) return;
+    lag_ = {};
+    if (site())
+        ports_.log.info("site", fmt::format("{} is the primary site in term {}", site()->term.primary, term));
+}
+
+// Each member needs them before it gives up its data for a copy of another version.
+void Sites::prepare_version() {
+    const SiteReport* other = recent_report();
+    const int major = other && other->takes_writes ? other->major : site()->major;
+    const Instant now = ports_.clock.now();
+    const bool has_them = site()->is_primary() || major == 0 || major == prepared_major_ ||
+                          major == major_of(state_.seen.pg.server_version);
+    if (has_them || !ports_.host) return lacking_binaries_.clear();
+    if (!lacking_binaries_.empty() && now < prepare_again_) return;
+    prepare_again_ = now + kLookForBinaries;
+    const Status prepared = ports_.host->prepare_version(major);
+    if (prepared) prepared_major_ = major;
+    lacking_binaries_ =
+        prepared ? "" : fmt::format("cannot copy {}: {}", site()->other, prepared.error().message);
+}
+
+void Sites::measure_lag() {
+    if (site()->is_primary()) return;
+    const SiteReport* other = recent_report();
+    const Instant heard = contact_.rounds().heard;
+    if (other && other->takes_writes && std::exchange(sampled_, heard) != heard)
+        lag_.primary_is_at(other->position.lsn, heard);
+    const PostgresState& pg = state_.seen.pg;
+    // Positions on a diverged timeline, or of other data, prove nothing.
+    if (pg.standby() && other && pg.system_id == other->system_id && pg.timeline == other->position.timeline)
+        lag_.replica_is_at(pg.replayed);
+}
+
+void Sites::observe() {
+    follow_link();
+    keyring_.step();
+    ha::OtherSite& seen = state_.seen.other_site;
+    seen = contact_.rounds();
+    if (!site()) return;
+    prepare_version();
+    measure_lag();
+    seen.has_binaries = lacking_binaries_.empty();
+    const SiteReport* other = recent_report();
+    if (!other) return;
+    seen.report = *other;
+    if (!speaks_for_site(state_)) return;
+    seen.switchover_wanted = wants_switchover(*site(), site::wish_in_force(*site(), wish_), *other);
+    if (!seen.switchover_wanted) return;
+    const SiteReport own = own_report(*site());
+    seen.switchover_due = site::switchover_obstacle(picture(own)).empty();
+}
+
+// --- what is done
+
+void Sites::maintain() {
+    next_due_ = Instant::max();
+    if (!site() || !state_.seen.cluster) return state_.site.reset();
+    if (!speaks_for_site(state_))
+        speaks_since_.reset();
+    else if (!speaks_since_)
+        speaks_since_ = ports_.clock.now();
+    if (state_.seen.store_ok && !state_.seen.doubt) settle();
+    if (speaks_since_) keep_in_contact();
+    const SiteReport own = own_report(*site());
+    state_.site = site::describe(picture(own));
+}
+
+void Sites::settle() {
+    SiteState next = *site();
+    const site::OwnData data = own_data();
+    if (const auto& term = contact_.highest_term())
+        next = site::follow_term(next, *term, wish_, data.system_id);
+    if (speaks_since_) {
+        const SiteReport* other = recent_report();
+        if (other) next = site::note_other_site(next, *other);
+        next = site::drop_outdated_requests(next, wish_, state_.seen.wall);
+        // Only a site that takes writes has passwords that are known to be in force.
+        next.secrets =
+            keyring_.sealed(other && other->position.lsn.valid() ? &contact_.leader()->login : nullptr,
+                            !next.is_primary() && other && other->takes_writes);
+        const bool other_is_down = other ? !other->takes_writes : contact_.rounds().unanswered.has_value();
+        if (wish_.failover_term == next.next_own_term() && other_is_down && state_.seen.pg.standby())
+            next =
+                site::fail_over(next, wish_, data, contact_.leader() ? &contact_.leader()->report : nullptr);
+    }
+    // The leader also keeps `standby_cluster` in line with the spec.
+    if (speaks_since_ || next != *site()) write(std::move(next));
+}
+
+void Sites::keep_in_contact() {
+    const ha::OtherSite& rounds = contact_.rounds();
+    const SiteReport own = own_report(*site());
+    const std::string news = fmt::format("{} {} {} {} {} {}", own.term.number, own.takes_writes,
+                                         own.checkpointed, own.requests, own.wish, own.obstacle);
+    const Instant last =
+        std::max(rounds.asked.value_or(Instant{}), site()->is_primary() ? rounds.heard : Instant{});
+    const Instant due = last + (site()->is_primary() ? kPrimaryAsks : kReplicaAsks);
+    if (rounds.asking) return;
+    if (news == told_ && ports_.clock.now() < due) {
+        if (!site()->addresses.empty()) next_due_ = due;
+        return;
+    }
+    told_ = news;
+    ask();
+}
+
+void Sites::ask() {
+    if (!site() || !keyring_.secrets()) return;
+    std::vector<std::string> addresses = site()->addresses;
+    for (const std::string& peer : wish_.peers)
+        if (const auto endpoint = parse_endpoint(peer, kUsualApiPort))
+            addresses.push_back(site_api_url(*endpoint));
+    contact_.ask({own_report(*site()), keyring_.own_login(), random_text()}, *keyring_.secrets(),
+                 std::move(addresses));
+}
+
+void Sites::hand_over(const SiteTerm& term) {
+    write(site::enter_term(*site(), term, wish_));
+}
+
+void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
+    if (!answer) answer = [](const CommandAnswer&) {};
+    const ClusterView& view = *state_.seen.cluster;
+    JsonObject document = state_.seen.config.document;
+    write_site_state(document, site,
+                     {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});
+    if (document == state_.seen.config.document) return answer({200, ""});
+    // A new site has its configuration only in memory until the first copy is complete.
+    if (!view.config_revision && !view.initialize) {
+        if (auto config = parse_dynamic_config(document)) state_.seen.config = std::move(*config);
+        changed_();
+        return answer({200, ""});
+    }
+    if (!view.config || view.config->document != state_.seen.config.document ||
+        mirror_.writing(kConfigRecord))
+        return answer(config_is_busy());
+    mirror_.write({kConfigRecord, IfRevision{*view.config_revision}, to_text(document), {}}, kWriteLimit,
+                  [answer = std::move(answer)](Result<Revision> result) mutable {
+                      if (result) return answer({200, ""});
+                      if (result.error().code == ErrorCode::conflict) return answer(config_is_busy());
+                      answer({502, "Could not write to the store: " + result.error().message});
+                  });
+}
+
+void Sites::complete(Upstream& upstream) const {
+    if (!site() || !keyring_.secrets() || upstream.none()) return;
+    const SiteLogin& login = keyring_.secrets()->other;
+    upstream.options = {
+        {"sslmode", login.sslmode},
+        {"sslrootcert", login.sslmode == "verify-ca" ? site_authorities_path(state_.config.postgres) : ""}};
+}
+
+}  // namespace pgherd::agent

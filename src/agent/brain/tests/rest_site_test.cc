@@ -1,0 +1,29 @@
+// The routes below /site: what is refused, and who may call them.
+#include <gtest/gtest.h>
+
+#include "rest_state.h"
+
+namespace pgherd::agent {
+namespace {
+
+TEST(RestSite, AFailoverNeedsItsTerm) {
+    Api api{primary()};
+    for (const char* body : {"", "{}", R"({"term":"next"})", R"({"term":-2})"})
+        EXPECT_EQ(api.ask("POST", "/site/failover", body).status, 400) << body;
+    api.ask("POST", "/site/failover", R"({"term":2})");
+    EXPECT_EQ(api.commands.calls, std::vector<std::string>{"site failover 2"});
+}
+
+TEST(RestSite, OnlyTheSealedExchangeNeedsNoPassword) {
+    Api api{primary()};
+    api.state.config.restapi.username = "admin";
+    api.state.config.restapi.password = "sesame";
+    for (const char* path : {"/site", "/site/join", "/site/switchover", "/site/failover"})
+        EXPECT_EQ(api.ask("POST", path, "{}").status, 401) << path;
+    EXPECT_EQ(api.ask("DELETE", "/site").status, 401);
+    api.ask("POST", "/site/exchange", "sealed");
+    EXPECT_EQ(api.commands.calls, std::vector<std::string>{"exchange sealed"});
+}
+
+}  // namespace
+}  // namespace pgherd::agent

@@ -1,0 +1,33 @@
+// Encrypts what a site sends to the other, and what it keeps in its configuration.
+//
+// Messages use the link's own key instead of TLS and passwords, because they carry the news that those have
+// changed.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/model/agent_config.h"
+#include "cluster/model/site_secrets.h"
+
+namespace pgherd::site {
+
+struct Message {
+    SiteReport report;
+    SiteLogin login;
+    std::string question;  // a random text, which the answer repeats so that it cannot be replayed
+};
+
+Result<std::string> seal_message(const Message& message, const SiteSecrets& secrets);
+std::optional<Message> open_message(std::string_view text, const SiteSecrets& secrets);
+
+// For SiteState::secrets. The key is the site's own configured replication password, which each member has.
+Result<std::string> seal_secrets(SiteSecrets secrets, const PostgresConfig& config);
+std::optional<SiteSecrets> open_secrets(std::string_view text, const PostgresConfig& config);
+std::string sealing_password(const PostgresConfig& config);
+
+// The state and the secrets with which a cluster becomes the replica site of this link.
+Result<SiteLink> accept_link(SiteLink link, const PostgresConfig& config);
+
+}  // namespace pgherd::site

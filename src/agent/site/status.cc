@@ -1,0 +1,148 @@
+#include "agent/site/status.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace pgherd::site {
+namespace {
+
+struct Finding {
+    std::string text;
+    std::string hint;
+};
+
+std::int64_t whole_seconds(Duration duration) {
+    return std::chrono::floor<std::chrono::seconds>(duration).count();
+}
+
+bool is_reachable(const Picture& p) {
+    return p.other && p.silent < kSilence;
+}
+
+const std::string& replica_name(const SiteState& state) {
+    return state.is_primary() ? state.other : state.name;
+}
+
+void add_figures(const Picture& p, api::SiteStatus& status) {
+    const SiteReport* replica = p.state.is_primary() ? p.other : &p.own;
+    Duration lag = replica ? replica->lag : Duration::zero();
+    if (p.state.is_primary() && !status.reachable && !p.state.addresses.empty()) lag += p.silent;
+    status.lag_seconds = whole_seconds(lag);
+    status.delay_seconds = replica ? whole_seconds(replica->delay) : 0;
+    if (!p.other) return;
+    status.silent_seconds = whole_seconds(p.silent);
+    status.other_takes_writes = status.reachable && p.other->takes_writes;
+    const bool same_data = p.other->system_id == p.own.system_id;
+    status.in_step = status.reachable && same_data && p.other->term.number == p.state.term.number &&
+                     p.other->position.timeline == p.own.position.timeline &&
+                     p.own.position.timeline.known() && (p.own.takes_writes || p.other->takes_writes);
+    if (same_data && !p.state.is_primary())
+        status.missing_bytes = bytes_between(p.own.position.lsn, p.other->position.lsn);
+}
+
+Finding silence(const Picture& p, const api::SiteStatus& status) {
+    const std::string text = fmt::format("the site {} is unreachable", p.state.other);
+    const std::string why = p.error.empty() ? "" : fmt::format("Last error: {}. ", p.error);
+    if (p.state.is_primary())
+        return {text, fmt::format("{}It is at least {} s behind. If it is permanently lost, run `pgherd ctl "
+                                  "site remove`.",
+                                  why, status.lag_seconds)};
+    return {fmt::format("{}, and {} is a read-only replica", text, p.state.name),
+            fmt::format("{}This site is up to {} s behind. To accept writes here, run `pgherd ctl site "
+                        "failover`, or set site.failover_term to {}.",
+                        why, status.lag_seconds, status.failover_term)};
+}
+
+std::optional<Finding> failure(const Picture& p, const api::SiteStatus& status) {
+    const SiteState& state = p.state;
+    if (!p.local_trouble.empty()) return Finding{p.local_trouble, ""};
+    if (!status.reachable)
+        return p.silent >= kSilence && !state.addresses.empty() ? std::optional(silence(p, status))
+                                                                : std::nullopt;
+    if (p.highest_term_heard > state.term.number && p.other->term.primary == state.name &&
+        p.other->term.system_id != p.own.system_id)
+        return Finding{
+            fmt::format("{} expects this site to be the primary, but its data is gone", state.other),
+            fmt::format("Run `pgherd ctl site failover` on {}.", state.other)};
+    if (!p.wish.primary.empty() && p.wish.primary != state.name && p.wish.primary != state.other)
+        return Finding{fmt::format("site.primary is \"{}\", but the sites are {} and {}", p.wish.primary,
+                                   state.name, state.other),
+                       "Correct it in the cluster spec."};
+    if (status.lag_seconds > status.delay_seconds + whole_seconds(p.wish.max_lag))
+        return Finding{fmt::format("{} lags by more than site.max_lag", replica_name(state)),
+                       fmt::format("It is {} s behind. Run `pgherd ctl status` there.", status.lag_seconds)};
+    return std::nullopt;
+}
+
+std::optional<Finding> caution(const Picture& p, const api::SiteStatus& status) {
+    const SiteState& state = p.state;
+    if (state.addresses.empty())
+        return Finding{
+            fmt::format("{} has not connected yet", state.other),
+            "Start it with the link from `pgherd ctl site add`, and let it reach this site's REST API."};
+    if (!status.reachable) return Finding{fmt::format("connecting to {}", state.other), ""};
+    if (p.wish.failover_term == status.failover_term)
+        return Finding{fmt::format("this site will fail over as soon as {} accepts no writes", state.other),
+                       "Remove site.failover_term, unless that is intended."};
+    if (status.switchover) {
+        const std::string obstacle = switchover_obstacle(p);
+        const bool begun = p.own.leaving || p.other->leaving;
+        return Finding{begun || obstacle.empty() ? fmt::format("switching over to {}", replica_name(state))
+                                                 : fmt::format("the switchover to {} is waiting: {}",
+                                                               replica_name(state), obstacle),
+                       "`pgherd ctl site switchover --cancel` withdraws a request."};
+    }
+    if (!p.wish.primary.empty() && p.wish.primary != state.term.primary)
+        return Finding{
+            fmt::format("site.primary is {}, but the primary site is {}", p.wish.primary, state.term.primary),
+            p.own.wish.empty() ? fmt::format("Set it to {} on both sites.", state.term.primary)
+                               : fmt::format("To switch over, set it to the same on {}.", state.other)};
+    if (!state.is_primary() && !status.other_takes_writes)
+        return Finding{fmt::format("the primary site {} accepts no writes", state.other),
+                       "Run `pgherd ctl status` there."};
+    if (!status.in_step)
+        return Finding{fmt::format("{} is catching up with {}", replica_name(state), state.term.primary), ""};
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::string switchover_obstacle(const Picture& p) {
+    if (!is_reachable(p)) return fmt::format("{} is unreachable", p.state.other);
+    if (p.other->term.number != p.state.term.number) return "the previous change of sites has not finished";
+    for (const SiteReport* report : {&p.own, p.other})
+        if (!report->obstacle.empty()) return fmt::format("{} {}", report->site, report->obstacle);
+    if (p.other->system_id != p.own.system_id || p.other->position.timeline != p.own.position.timeline)
+        return fmt::format("{} has not caught up", replica_name(p.state));
+    return {};
+}
+
+api::SiteStatus describe(const Picture& p) {
+    const SiteState& state = p.state;
+    api::SiteStatus status{.name = state.name,
+                           .other = state.other,
+                           .primary = state.term.primary,
+                           .term = state.term.number,
+                           .failover_term = state.next_own_term(),
+                           .takes_writes = p.own.takes_writes,
+                           .reachable = is_reachable(p)};
+    add_figures(p, status);
+    status.switchover =
+        state.requested || (status.reachable && wants_switchover(state, p.own.wish, *p.other));
+    std::optional<Finding> finding = failure(p, status);
+    status.fails = finding.has_value();
+    if (!finding) finding = caution(p, status);
+    status.warning = finding && !status.fails;
+    if (finding) {
+        status.text = std::move(finding->text);
+        status.hint = std::move(finding->hint);
+        return status;
+    }
+    status.text = fmt::format("{} is the primary site, and {} follows it with a lag of {} s",
+                              state.term.primary, replica_name(state), status.lag_seconds);
+    if (status.delay_seconds > 0) status.text += fmt::format(" (site.delay is {} s)", status.delay_seconds);
+    return status;
+}
+
+}  // namespace pgherd::site

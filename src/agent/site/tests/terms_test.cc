@@ -1,0 +1,70 @@
+#include "agent/site/terms.h"
+
+#include <gtest/gtest.h>
+
+namespace pgherd::site {
+namespace {
+
+const SystemId kData(7);
+
+SiteState site_named(const std::string& name) {
+    return {.link = "link",
+            .name = name,
+            .other = name == "paris" ? "lyon" : "paris",
+            .term = {.primary = "paris"}};
+}
+
+SiteState failed_over(const SiteState& state, const SiteWish& wish = {}) {
+    return fail_over(state, wish, {kData, {3}}, nullptr);
+}
+
+TEST(Terms, OfTwoSitesThatBothFailOverDifferAndTheLaterWins) {
+    const SiteState paris = failed_over(site_named("paris"));
+    const SiteState lyon = failed_over(site_named("lyon"));
+    EXPECT_EQ(lyon.term.number, 2);
+    EXPECT_EQ(paris.term.number, 3);
+    EXPECT_GT(paris.term.used_timeline, lyon.term.used_timeline);
+    EXPECT_EQ(follow_term(paris, lyon.term, {}, kData), paris);
+    EXPECT_FALSE(follow_term(lyon, paris.term, {}, kData).is_primary());
+}
+
+TEST(Terms, NeverMakeASiteWithOtherDataThePrimary) {
+    const SiteTerm handed{.number = 2, .primary = "lyon", .system_id = kData};
+    EXPECT_TRUE(follow_term(site_named("lyon"), handed, {}, kData).is_primary());
+    EXPECT_FALSE(follow_term(site_named("lyon"), handed, {}, SystemId()).is_primary());
+}
+
+TEST(Terms, ASpecFromBeforeAFailoverDoesNotSwitchBack) {
+    const SiteWish old{.primary = "paris"};
+    SiteState lyon = failed_over(site_named("lyon"), old);
+    const SiteReport paris{.term = lyon.term, .wish = "paris"};
+    EXPECT_FALSE(wants_switchover(lyon, wish_in_force(lyon, old), paris));
+    lyon = drop_outdated_requests(lyon, {.primary = "lyon"}, {});
+    EXPECT_TRUE(wants_switchover(lyon, wish_in_force(lyon, old), paris));
+}
+
+TEST(Terms, OneSpecAloneSwitchesNothing) {
+    const SiteState paris = site_named("paris");
+    EXPECT_FALSE(wants_switchover(paris, "lyon", {.term = paris.term, .wish = "paris"}));
+    EXPECT_FALSE(wants_switchover(paris, "", {.term = paris.term, .wish = "lyon"}));
+    EXPECT_TRUE(wants_switchover(paris, "lyon", {.term = paris.term, .wish = "lyon"}));
+}
+
+TEST(Terms, ARequestExpires) {
+    SiteState paris = site_named("paris");
+    paris.requested = WallTime();
+    EXPECT_TRUE(drop_outdated_requests(paris, {}, WallTime() + std::chrono::minutes(10)).requested);
+    EXPECT_FALSE(drop_outdated_requests(paris, {}, WallTime() + std::chrono::minutes(11)).requested);
+}
+
+TEST(Terms, AddressesOfPodsThatAreGoneDoNotPileUp) {
+    SiteState paris = site_named("paris");
+    for (int pod = 0; pod < 100; ++pod)
+        paris = note_other_site(paris, {.addresses = {"service", std::to_string(pod)}});
+    EXPECT_EQ(paris.addresses.size(), 12U);
+    EXPECT_EQ(paris.addresses.front(), "service");
+    EXPECT_EQ(paris.addresses.back(), "99");
+}
+
+}  // namespace
+}  // namespace pgherd::site

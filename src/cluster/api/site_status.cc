@@ -1,0 +1,31 @@
+#include "cluster/api/site_status.h"
+
+namespace pgherd::api {
+
+void fields(Codec& codec, SiteStatus& status) {
+    codec.always("name", status.name);
+    codec.always("other", status.other);
+    codec.always("primary", status.primary);
+    codec.always("term", status.term);
+    codec.always("failover_term", status.failover_term);
+    codec.always("takes_writes", status.takes_writes);
+    codec.field("silent_seconds", status.silent_seconds);
+    codec.always("reachable", status.reachable);
+    codec.always("other_takes_writes", status.other_takes_writes);
+    codec.always("in_step", status.in_step);
+    codec.always("lag_seconds", status.lag_seconds);
+    codec.always("delay_seconds", status.delay_seconds);
+    codec.always("missing_bytes", status.missing_bytes);
+    codec.always("switchover", status.switchover);
+    codec.always("fails", status.fails);
+    codec.always("warning", status.warning);
+    codec.always("text", status.text);
+    codec.field("hint", status.hint);
+}
+
+void fields(Codec& codec, SiteAddition& addition) {
+    codec.always("name", addition.name);
+    codec.always("other", addition.other);
+}
+
+}  // namespace pgherd::api

@@ -1,0 +1,47 @@
+// The bodies below /site. docs/reference/rest-api.md describes each key.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "lib/json/codec.h"
+
+namespace pgherd::api {
+
+struct SiteStatus {
+    std::string name;
+    std::string other;
+    std::string primary;
+    std::int64_t term = 0;
+    std::int64_t failover_term = 0;  // that a failover to this site would begin
+    bool takes_writes = false;
+
+    // Only the leader is in contact with the other site.
+    std::optional<std::int64_t> silent_seconds;  // since it was last heard; absent if it never was
+    bool reachable = false;
+    bool other_takes_writes = false;
+    bool in_step = false;  // the replica site has reached this term, and replays the primary's timeline
+    std::int64_t lag_seconds = 0;
+    std::int64_t delay_seconds = 0;
+    std::uint64_t missing_bytes = 0;  // of WAL that the other site had when it was last heard
+    bool switchover = false;          // is requested or under way
+
+    bool fails = false;
+    bool warning = false;
+    std::string text;
+    std::string hint;
+
+    bool is_primary() const { return primary == name; }
+};
+
+// The body of POST /site, which answers with the link.
+struct SiteAddition {
+    std::string name;
+    std::string other;
+};
+
+void fields(Codec& codec, SiteStatus& status);
+void fields(Codec& codec, SiteAddition& addition);
+
+}  // namespace pgherd::api

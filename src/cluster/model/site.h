@@ -1,0 +1,96 @@
+// Two sites: two clusters with a store each, of which one takes writes and the other follows it.
+//
+// The sites share no store. Each keeps its own state in its configuration record, and reports it to the
+// other. docs/internals/sites.md has the design.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/endpoint.h"
+#include "lib/base/lsn.h"
+#include "lib/base/strong.h"
+#include "lib/base/time.h"
+
+namespace pgherd {
+
+// On the primary site, for the other one.
+inline constexpr const char* kSiteSlot = "pgherd_site";
+
+// A period in which one site is the primary site. The first site has the odd numbers and the second the even
+// ones, so the two never begin different terms with the same number. The higher number wins.
+struct SiteTerm {
+    std::int64_t number = 1;
+    std::string primary;
+    bool forced = false;  // by a failover, so the other site may have commits of its own
+    // The following two apply to data with this identifier.
+    SystemId system_id = {};
+    Timeline used_timeline = {};  // the primary site promotes only to later ones
+    // After a switchover: where the shutdown checkpoint of the former primary site begins.
+    std::optional<WalPosition> last_record = {};
+    bool operator==(const SiteTerm&) const = default;
+};
+
+// The key `site_state` of the configuration. Only agents write it.
+struct SiteState {
+    std::string link;  // identifies the pair of sites
+    std::string name;
+    std::string other;
+    SiteTerm term;
+    bool term_is_shared = false;  // the other site is known to have reached this term
+
+    // The other site, as it was last heard of. No addresses: it has never connected.
+    std::vector<std::string> addresses = {};  // of its REST APIs
+    Endpoint server = {};                     // its leader's PostgreSQL
+    bool other_streams = false;               // as a replica, so it needs a slot
+    int major = 0;                            // of PostgreSQL on the primary site
+
+    std::optional<WallTime> requested = {};  // an administrator has asked for a switchover in this term
+    // This member is stopping the primary to hand over. No member takes writes until that is withdrawn.
+    MemberName leaving = {};
+    // A value of `site.primary` from before this term. It must not switch the sites back.
+    std::string outdated_wish = {};
+    std::vector<SystemId> former_data = {};  // that was replaced by a copy of the other site's
+    std::string secrets = {};                // SiteSecrets, encrypted
+
+    bool is_primary() const { return term.primary == name; }
+    std::int64_t next_own_term() const { return term.number + (is_primary() ? 2 : 1); }
+    bool operator==(const SiteState&) const = default;
+};
+
+// What a member tells the other site.
+struct SiteReport {
+    std::string link;
+    std::string site;
+    SiteTerm term;
+    std::vector<std::string> addresses = {};
+    bool from_leader = false;
+
+    // Only the leader knows the rest.
+    Endpoint server = {};
+    bool takes_writes = false;
+    bool checkpointed = false;  // since its promotion, so it can be the source of a rewind
+    SystemId system_id = {};
+    int major = 0;
+    WalPosition position = {};
+    Lsn replayed = {};
+    Lsn slot = {};  // from where the primary site keeps WAL for the other
+    bool streams = false;
+    Duration lag = {};
+    Duration delay = {};
+
+    bool requests = false;      // see SiteState::requested
+    std::string wish = {};      // `site.primary`, unless it is outdated
+    bool leaving = false;       // see SiteState::leaving
+    std::string obstacle = {};  // why it cannot take part in a switchover now
+};
+
+// Either site has a request, or both specs name the replica site.
+inline bool wants_switchover(const SiteState& state, const std::string& wish, const SiteReport& other) {
+    const bool both_wish = wish == other.wish && wish == (state.is_primary() ? state.other : state.name);
+    return other.term.number == state.term.number && (state.requested || other.requests || both_wish);
+}
+
+}  // namespace pgherd
