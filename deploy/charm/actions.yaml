@@ -21,15 +21,23 @@ set-password:
       description: The new password. If omitted, one is generated.
 
 promote-to-primary:
-  description: Promotes the unit on which it is run to primary. The old primary becomes a standby.
+  description: Promotes the unit on which it is run to primary, or its application to the primary cluster. The old primary becomes a standby.
   params:
     scope:
       type: string
-      description: unit
+      description: unit or cluster
     force:
       type: boolean
-      description: Applies only to scope=cluster, which requires replication between clusters. This charm does not support that.
+      description: With scope=cluster, fails over if a switchover is impossible. That can lose commits.
   required: [scope]
+
+create-replication:
+  description: Starts replicating to the application that is related to replication-offer. That application's data is replaced.
+  params:
+    name:
+      type: string
+      default: default
+      description: The name of the replication, which is written to the relation data.
 
 set-tls-private-key:
   description: Requests a certificate for a new private key from the related CA. The unit keeps using the old key until the certificate is issued.

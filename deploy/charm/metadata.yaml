@@ -48,8 +48,16 @@ provides:
   grafana-dashboard:
     interface: grafana_dashboard
     optional: true
+  replication-offer:
+    interface: postgresql_async
+    limit: 1
+    optional: true
 
 requires:
+  replication:
+    interface: postgresql_async
+    limit: 1
+    optional: true
   certificates:
     interface: tls-certificates
     limit: 1

@@ -178,10 +178,10 @@ class Alone(Local):
 
 class Together(Local):
     """Several units, each on a host of its own."""
-    def __init__(self, count, prepare=lambda juju: None):
+    def __init__(self, count, prepare=lambda juju: None, net=Net):
         """`prepare`: changes Juju's state before there is a container."""
         units = [f"pgherd/{number}" for number in range(count)]
-        self.net = Net(["etcd", *(f"unit{number}" for number in range(count))])
+        self.net = net(["etcd", *(f"unit{number}" for number in range(count))])
         self.hosts = dict(zip(units, list(self.net.hosts.values())[1:]))
         self.folder = tempfile.mkdtemp(prefix="pgherd-etcd-")
         self.etcd = Etcd(self.net["etcd"], self.folder)

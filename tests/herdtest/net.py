@@ -63,8 +63,8 @@ class Host:
 
 
 class Net:
-    def __init__(self, names, ipv6=False, subnet=None):
-        """With `ipv6`, the hosts have no IPv4 address but that of loopback."""
+    def __init__(self, names, ipv6=False, subnet=None, first=0):
+        """With `ipv6`, the hosts have no IPv4 address but that of loopback. `first` is the number of the first host."""
         self.ipv6 = ipv6
         self.prefix = f"p{os.getpid() % 100000}x{next(_serial)}"
         self.subnet = subnet or f"10.{90 + os.getpid() % 100}.{next(_serial) % 200}"
@@ -73,7 +73,7 @@ class Net:
         sh("ip", "netns", "add", self.switch)
         sh("ip", "-n", self.switch, "link", "add", "br0", "type", "bridge")
         sh("ip", "-n", self.switch, "link", "set", "br0", "up")
-        for number, name in enumerate(names):
+        for number, name in enumerate(names, first):
             self.add(Host(self, name, number))
 
     def add(self, host):

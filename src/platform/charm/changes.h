@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/api/request.h"
 #include "platform/charm/facts.h"
 
 namespace pgherd::charm {
@@ -64,7 +65,8 @@ struct Changes {
     // A question to the agent that Pebble asks every second, such as "/mark?is=1f3a". Juju runs a hook when
     // the answer turns from yes to no or back, so the status is right within seconds. Empty = as it is.
     std::string watch;
-    JsonObject configuration;  // a merge patch for the cluster's; empty = none
+    JsonObject configuration;                  // a merge patch for the cluster's; empty = none
+    std::optional<api::Request> site_request;  // to this unit's agent
     std::vector<NewSecret> secrets;
     std::vector<ChangedSecret> changed_secrets;
     std::vector<std::string> removed_secrets;  // their ids

@@ -12,6 +12,7 @@
 #include "platform/charm/gateway.h"
 #include "platform/charm/options.h"
 #include "platform/charm/own_repository.h"
+#include "platform/charm/replication.h"
 #include "platform/charm/trust.h"
 #include "platform/rollout/pause.h"
 
@@ -146,6 +147,8 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);
     document.care.pooler.enabled = options.flag("pooler_enable");
+    if (facts.peers && facts.peers->own.contains(kRelatedLink))
+        document.care.site.peers = other_sites_addresses(facts);
     document.care.backup = {};
     choose_backups(facts, document.care.backup);
     JsonObject wanted = apply_document(document, live);

@@ -43,6 +43,11 @@ Status run_hook(World& world) {
             // given.
             if (done.error().code == ErrorCode::conflict || changes.delivery) changes.again = true;
         }
+    if (changes.site_request) {
+        const auto done = world.command(*changes.site_request);
+        if (!done) world.note(done.error().message);
+        if (done) changes.again = true;
+    }
     for (const NewSecret& secret : changes.secrets) PGHERD_CHECK(world.add_secret(secret));
     for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));
     for (const std::string& id : changes.removed_secrets) PGHERD_CHECK(world.remove_secret(id));

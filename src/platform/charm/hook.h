@@ -21,6 +21,7 @@ class World {
     virtual Status deliver(const Delivery& delivery) = 0;
     virtual Status watch(const std::string& question) = 0;
     virtual Status configure(const JsonObject& patch) = 0;
+    virtual Status command(const api::Request& request) = 0;
 
     virtual Status add_secret(const NewSecret& secret) = 0;
     virtual Status change_secret(const ChangedSecret& secret) = 0;

@@ -12,6 +12,7 @@
 #include "platform/charm/gateway.h"
 #include "platform/charm/offers.h"
 #include "platform/charm/own_repository.h"
+#include "platform/charm/replication.h"
 #include "platform/charm/status.h"
 #include "platform/charm/system_users.h"
 #include "platform/charm/tls.h"
@@ -119,6 +120,9 @@ void remove_former_secrets(const Facts& facts, Changes& changes) {
         const auto is_for = [&](const std::string& relation) {
             return label.starts_with(fmt::format("database.{}.", relation));
         };
+        const Relation* offer = replication_relation(facts, kReplicationOffer);
+        if (label.starts_with("async-replication-secret.") && !(offer && label == link_secret(*offer)))
+            changes.removed_secrets.push_back(id);
         if (label.starts_with("database.") && std::ranges::none_of(kept, is_for))
             changes.removed_secrets.push_back(id);
     }
@@ -205,6 +209,8 @@ Changes reconcile(const Facts& facts) {
             if (changes.questions.empty()) settle_configuration(facts, clients, *first, changes);
         }
     }
+    if (std::string blocked = settle_replication(facts, changes); trouble.empty())
+        trouble = std::move(blocked);
     request_certificates(facts, changes);
     if (trouble.empty()) trouble = refused_certificate(facts);
     if (const auto own = own_repository(facts); trouble.empty() && !own) trouble = own.error().message;

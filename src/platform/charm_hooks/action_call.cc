@@ -6,14 +6,10 @@
 #include "lib/base/text.h"
 
 namespace pgherd::juju {
-namespace {
 
-// This unit's own agent is called without TLS.
 std::string agent_of(Call& call, const api::ClusterMember& member) {
     return unit_name(member.name) == call.world.variable("JUJU_UNIT_NAME") ? kAgent : address_of(member);
 }
-
-}  // namespace
 
 std::string unit_name(std::string member) {
     if (const auto dash = member.rfind('-'); dash != std::string::npos) member[dash] = '/';

@@ -43,6 +43,8 @@ class ActionCaller : public api::Caller {
 };
 
 std::string unit_name(std::string member);
+// This unit's own agent is called without TLS.
+std::string agent_of(Call& call, const api::ClusterMember& member);
 Result<api::ClusterMember> primary_of(Call& call);
 Result<std::string> agents_password(Call& call);
 

@@ -19,6 +19,7 @@
 #include "platform/charm/tls.h"
 #include "platform/charm_hooks/action_call.h"
 #include "platform/charm_hooks/import_actions.h"
+#include "platform/charm_hooks/replication_actions.h"
 #include "platform/rollout/pause.h"
 
 namespace pgherd::juju {
@@ -51,7 +52,7 @@ Result<Results> get_password(Call& call) {
     if (password.empty() && user == "backup")
         return fail("The user backup has no password until you run set-password for it.");
     if (password.empty()) return fail("there is no password yet; the cluster is being initialized");
-    return Results{{"password", password}};
+    return Results{{"password", password_in_force(call, user, password)}};
 }
 
 // The members follow the new secret when the number in their relation changes.
@@ -92,7 +93,7 @@ Result<Results> set_password(Call& call) {
 
 Result<Results> promote(Call& call) {
     const std::string scope = call.text("scope");
-    if (scope == "cluster") return fail("This cluster is already the primary cluster.");
+    if (scope == "cluster") return promote_cluster(call, flag_in(call.parameters, "force"));
     if (scope != "unit") return fail("Scope should be either cluster or unit");
     if (const Json* force = call.parameters.if_contains("force"); force && *force == Json(true))
         return fail("Superfluous force flag with unit scope");
@@ -252,10 +253,11 @@ struct Action {
     std::string_view name;
     Result<Results> (*run)(Call& call);
 };
-constexpr std::array<Action, 17> kActions{{{"get-primary", get_primary},
+constexpr std::array<Action, 18> kActions{{{"get-primary", get_primary},
                                            {"get-password", get_password},
                                            {"set-password", set_password},
                                            {"promote-to-primary", promote},
+                                           {"create-replication", create_replication},
                                            {"set-tls-private-key", set_private_key},
                                            {"create-backup", create_backup},
                                            {"list-backups", list_backups},

@@ -33,7 +33,6 @@ namespace pgherd::juju {
 namespace {
 
 constexpr const char* kVolume = "/var/lib/postgresql";
-constexpr const char* kData = "/var/lib/postgresql/data";
 // Hooks in which it is worth a call of the Kubernetes API to see whether somebody has removed a Service.
 constexpr std::array<std::string_view, 4> kCloseLooks{"leader-elected", "upgrade-charm", "start",
                                                       "update-status"};
@@ -78,7 +77,7 @@ bool is_leaving(const Json& goal) {
 // A member that runs shows that the image has its version, so the container is seldom asked.
 int lacking_postgres(Container& container, const charm::Facts& facts) {
     if (!facts.cluster) {
-        const std::string text = container.read(fmt::format("{}/PG_VERSION", kData)).value_or("");
+        const std::string text = container.read(fmt::format("{}/PG_VERSION", kDataDirectory)).value_or("");
         const auto of_data = static_cast<int>(parse_int(trim(text)).value_or(0));
         if (of_data && container.lacks_postgres(of_data)) return of_data;
     }
@@ -116,7 +115,7 @@ Result<charm::Facts> HookWorld::gather() {
     facts.look_closely = std::ranges::find(kCloseLooks, variable("JUJU_HOOK_NAME")) != kCloseLooks.end();
     facts.secret_changed = variable("JUJU_HOOK_NAME") == "secret-changed";
     std::error_code unknown;  // what cannot be seen may be there
-    facts.has_data = std::filesystem::exists(kData, unknown) || unknown;
+    facts.has_data = std::filesystem::exists(kDataDirectory, unknown) || unknown;
     if (const auto space = std::filesystem::space(kVolume, unknown); !unknown)
         facts.volume = static_cast<std::int64_t>(space.capacity);
     struct sysinfo machine{};
@@ -131,7 +130,8 @@ Result<charm::Facts> HookWorld::gather() {
                read_relations(tools_, breaking ? variable("JUJU_RELATION_ID") : "", facts));
     for (const std::string& text : unreadable) note(text);
     if (const std::string hook = variable("JUJU_HOOK_NAME");
-        facts.leader && (hook == "database-relation-broken" || hook == "upgrade-charm"))
+        facts.leader && (hook == "database-relation-broken" || hook == "replication-offer-relation-broken" ||
+                         hook == "upgrade-charm"))
         PGHERD_CHECK(list_secrets(facts));
     facts.rootless = find_rootless(facts);
 
@@ -290,10 +290,12 @@ Status HookWorld::deliver(const charm::Delivery& delivery) {
 }
 
 Status HookWorld::configure(const JsonObject& patch) {
+    return command({"PATCH", "config", to_text(patch)});
+}
+
+Status HookWorld::command(const api::Request& request) {
     PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
-    const auto done =
-        api::accepted(agent_.call(kAgent, {"PATCH", "config", to_text(patch)}, std::string(trim(password))));
-    if (!done) return std::unexpected(done.error());
+    PGHERD_CHECK(api::accepted(agent_.call(kAgent, request, std::string(trim(password)))));
     return {};
 }
 

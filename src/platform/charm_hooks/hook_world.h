@@ -10,6 +10,8 @@
 
 namespace pgherd::juju {
 
+inline constexpr const char* kDataDirectory = "/var/lib/postgresql/data";
+
 inline constexpr const char* kContainerSocket = "/charm/containers/postgresql/pebble.socket";
 // Of the agents' REST API, in the container.
 inline constexpr const char* kAgentPassword = "/run/pgherd/charm/secrets/restapi-password";
@@ -24,6 +26,7 @@ class HookWorld : public charm::World {
     Status deliver(const charm::Delivery& delivery) override;
     Status watch(const std::string& question) override { return container_.watch(question); }
     Status configure(const JsonObject& patch) override;
+    Status command(const api::Request& request) override;
     Status add_secret(const charm::NewSecret& secret) override;
     Status change_secret(const charm::ChangedSecret& secret) override;
     Status remove_secret(const std::string& id) override;

@@ -19,7 +19,7 @@ struct Endpoint {
     bool remote_units = false;
 };
 constexpr const char* kPeers = "database-peers";
-constexpr std::array<Endpoint, 11> kEndpoints{{
+constexpr std::array<Endpoint, 13> kEndpoints{{
     {.name = "certificates", .own_unit = true},
     {.name = "client-certificates", .own_unit = true},
     {.name = "database", .leader_only = true, .has_users = true, .own_application = true},
@@ -34,6 +34,8 @@ constexpr std::array<Endpoint, 11> kEndpoints{{
     {.name = "metrics-endpoint", .own_application = true, .own_unit = true},
     {.name = "peer-certificates", .own_unit = true},
     {.name = "receive-ca-cert", .own_application = true, .remote_units = true},
+    {.name = "replication", .own_application = true, .own_unit = true, .remote_units = true},
+    {.name = "replication-offer", .own_application = true, .own_unit = true, .remote_units = true},
     {.name = "s3-parameters", .own_application = true},
 }};
 

@@ -280,6 +280,7 @@ class Double {
             around_.units.at(unit_).watched = question;
             return {};
         }
+        Status command(const api::Request& /*request*/) override { return fail("this cluster has one site"); }
         Status configure(const JsonObject& patch) override {
             step();
             if (!around_.configuration) return fail("no cluster");

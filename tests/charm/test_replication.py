@@ -1,0 +1,106 @@
+"""Two applications in two models as two sites."""
+import contextlib
+import functools
+
+from alone import Together
+
+from herdtest.net import Net
+from herdtest.wan import Wan
+
+UNIT = "pgherd/0"
+
+
+class Models:
+    """Carries relation data and granted secrets between the two controllers."""
+
+    def __init__(self, paris, lyon):
+        self.paris, self.lyon = paris, lyon
+        self.keys = {}
+
+    def relate(self, number):
+        self.keys = {self.paris: f"replication-offer:{number}", self.lyon: f"replication:{number}"}
+        for charm, offer in ((self.paris, "ours"), (self.lyon, "theirs")):
+            charm.juju.relate(self.keys[charm], "remote", {}, offer, _0={})
+            self._hook(charm, "changed")
+        self.carry()
+
+    def remove_by_force(self):
+        """No hook runs."""
+        for charm, key in self.keys.items():
+            charm.juju.unrelate(key)
+        self.keys = {}
+
+    def _hook(self, charm, event):
+        key = self.keys[charm]
+        charm.everywhere(f"{key.split(':')[0]}-relation-{event}", JUJU_RELATION_ID=key)
+
+    def carry(self):
+        for name, secret in self.paris.juju.state["secrets"].items():
+            if secret["access"] and "link" in secret["content"]:
+                self.lyon.juju.put_secret(name, secret["content"])
+        for source, target in zip(self.keys, reversed(self.keys), strict=True):
+            said = {"remote": source.juju.data(self.keys[source]), "remote/0": source.juju.data(self.keys[source], UNIT)}
+            state = target.juju.state
+            bags = state["relations"][self.keys[target]]["bags"]
+            if any(bags.get(whose) != bag for whose, bag in said.items()):
+                bags.update(said)
+                target.juju.change(relations=state["relations"])
+                self._hook(target, "changed")
+
+    def until(self, what, condition):
+        def carried():
+            self.paris.follow()
+            self.carry()
+            return condition()
+        self.lyon.until(what, carried, 120)
+
+    def wait_roles(self, primary, replica):
+        self.until("the roles", lambda: primary.statuses() + replica.statuses() == [("active", "Primary"), ("active", "Standby leader")])
+
+
+def ask(charm, statement):
+    password = charm.juju.action(UNIT, "get-password")[0]["password"]
+    return charm.psql(f"postgresql://operator:{password}@x/postgres", statement).stdout.strip()
+
+
+def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
+    with contextlib.ExitStack() as stack:
+        paris, lyon = (stack.enter_context(contextlib.closing(Together(1, net=functools.partial(Net, subnet="10.78.0", first=first))))
+                       for first in (0, 10))
+        stack.callback(Wan(paris.net, lyon.net, 0.002).close)
+        for number, charm in enumerate((paris, lyon)):
+            charm.juju.model = ("paris", "lyon")[number]
+            charm.until("an active unit", charm.is_active, 120)
+        models = Models(paris, lyon)
+        ask(paris, "create table t as select 1 as n")
+        assert "where the offer was created" in paris.juju.action(UNIT, "create-replication")[1]
+
+        models.relate(7)
+        assert paris.juju.action(UNIT, "create-replication")[1] is None
+        models.wait_roles(paris, lyon)
+        assert ask(lyon, "table t") == "1"
+        assert "already a replication" in paris.juju.action(UNIT, "create-replication")[1]
+        assert "already the primary" in paris.juju.action(UNIT, "promote-to-primary", scope="cluster")[1]
+        for new, old in ((lyon, paris), (paris, lyon)):
+            assert new.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] is None
+            ask(new, "insert into t values (2)")
+            models.wait_roles(new, old)
+        models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
+
+        models.remove_by_force()
+        models.relate(8)
+        assert paris.juju.action(UNIT, "create-replication")[1] is None
+        ask(paris, "insert into t values (3)")
+        models.until("the new link", lambda: "promoted-cluster-counter" in paris.juju.data("replication-offer:8")
+                     and lyon.juju.data("database-peers:0")["replication-link"] == paris.juju.data("database-peers:0")["replication-link"])
+        models.wait_roles(paris, lyon)
+        models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "8")
+
+        models.remove_by_force()
+        paris.containers[UNIT].end()
+        lyon.everywhere("update-status")
+        assert lyon.statuses() == [("blocked", "Standalone read-only cluster")]
+        lyon.until("a refusal", lambda: "force=true" in (lyon.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] or ""))
+        assert lyon.juju.action(UNIT, "promote-to-primary", scope="cluster", force=True)[1] is None
+        lyon.until("an active unit", lyon.is_active)
+        assert ask(lyon, "insert into t values (4) returning n").startswith("4")
