@@ -42,7 +42,7 @@ def free_ports(count):
 
 
 class Cluster:
-    def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False):
+    def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False, net=Net):
         self.scope, self.keep = scope, keep
         self.directory = tempfile.mkdtemp(prefix="pgherd-test-")
         os.chmod(self.directory, 0o755)
@@ -51,15 +51,15 @@ class Cluster:
         self.dcs = {**FAST, "postgresql": {"use_pg_rewind": True, "use_slots": True}, **(dcs or {})}
         try:
             if store == "etcd":
-                self._namespaces(names, agent, user, tags or {})
+                self._namespaces(names, agent, user, tags or {}, net)
             else:
                 self._loopback(names, agent, user, tags or {})
         except BaseException:
             self.close()
             raise
 
-    def _namespaces(self, names, agent, user, tags):
-        self.net = Net([*names, "store", "client"])
+    def _namespaces(self, names, agent, user, tags, net):
+        self.net = net([*names, "store", "client"])
         self.client = self.net["client"]
         self.etcd = Etcd(self.net["store"], os.path.join(self.directory, "etcd"))
         self.etcd.start()

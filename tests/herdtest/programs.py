@@ -127,6 +127,20 @@ def using(**choice):
             os.environ["POSTGRES_BIN"] = overruled
 
 
+@contextlib.contextmanager
+def beside(wanted):
+    """Meanwhile this PostgreSQL is installed beside the one that `using` has chosen."""
+    path = TABLE["postgres"].path
+    places = {major.partition(".")[0]: os.path.dirname(postgres_bin(major)) for major in (in_use("postgres"), version("postgres", wanted))}
+    sh("mount", "-t", "tmpfs", "-o", "mode=755", "none", path)
+    try:
+        for major, place in places.items():
+            os.symlink(place, os.path.join(path, major))
+        yield
+    finally:
+        sh("umount", "--lazy", path)
+
+
 def _mount(versions):
     for name, program in TABLE.items():
         wanted = versions.get(name, installed(name))

@@ -10,7 +10,9 @@ from .waiting import wait_for
 
 
 class Writer:
-    def __init__(self, host, dsn, directory, number, interval="10ms", table="pgherd_writes", patience="2s", duration="600s"):
+    def __init__(self, host, dsn, directory, number, interval="10ms", table="pgherd_writes", patience="2s", duration="600s",
+                 connect_timeout="300ms"):
+        self.connect_timeout = connect_timeout
         self.host, self.dsn, self.interval, self.table, self.patience, self.duration = host, dsn, interval, f"{table}_{number}", patience, duration
         self.report_file = os.path.join(directory, f"writes-{number}.json")
         self.log_file = os.path.join(directory, f"writes-{number}.log")
@@ -20,7 +22,7 @@ class Writer:
         log = open(self.log_file, "wb")
         self.process = subprocess.Popen(
             self.host.command([paths.PGHERD, "writes", "--dsn", self.dsn, "--interval", self.interval, "--table", self.table,
-                               "--statement-timeout", self.patience,
+                               "--statement-timeout", self.patience, "--connect-timeout", self.connect_timeout,
                                "--duration", self.duration, "--report", self.report_file, "--progress"]),
             stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         log.close()

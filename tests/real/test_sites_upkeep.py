@@ -1,0 +1,99 @@
+"""A replica site keeps up with what changes at the primary site."""
+import contextlib
+import pathlib
+import shutil
+
+import pytest
+
+from herdtest import programs, sites
+from herdtest.sites import wait_in_step
+from herdtest.waiting import wait_for
+
+ROWS = "select string_agg(n::text, ',' order by n) from t"
+STREAMS_WITH_TLS = "select count(*) from pg_stat_replication join pg_stat_ssl using (pid) where ssl and state = 'streaming'"
+
+
+def reconnect(paris, lyon, row):
+    """lyon has to log in again, and to verify the certificate."""
+    paris.sql("select pg_terminate_backend(pid, 5000) from pg_stat_replication", f"insert into t values ({row})")
+    lyon.wait_reads("select max(n) from t", str(row))
+
+
+def is_refused(site, ca_file):
+    try:
+        site.psql(site.dsn(members=[site.leader()], more=f"sslmode=verify-ca sslrootcert={ca_file}"), "select 1")
+    except ValueError as error:
+        return "certificate verify failed" in str(error)
+    return False
+
+
+def test_rotated_passwords_and_a_new_ca_follow_and_outlast_a_switchover():
+    with sites.local_pair(members=2, replica_name="other") as (paris, lyon):
+        paris.sql("create table t as select 1 as n")
+        verifier = "select rolpassword from pg_authid where rolname = 'replicator'"
+        former = paris.sql(verifier)
+        password = pathlib.Path(paris.directory, "replication.password").read_text().strip()
+        for file in pathlib.Path(paris.directory).glob("*/agent.yml"):
+            file.write_text(file.read_text().replace(password, "rotated"))
+        paris.ctl("reload", "--force")
+        wait_for("the new password", lambda: paris.sql(verifier) != former)
+        reconnect(paris, lyon, 2)
+        wait_for("a reader through the gateway", lambda: lyon.psql(lyon.dsn("standby_gateway_port"), ROWS) == "1,2")
+
+        first = shutil.copy(f"{paris.directory}/tls/ca.crt", paris.parent)
+        paris.configure(pgherd__tls__lifetime="15s", pgherd__tls__ca_lifetime="60s")
+        wait_for("a certificate from another CA", lambda: is_refused(paris, first), 150)
+        paris.configure(pgherd__tls__lifetime="30d", pgherd__tls__ca_lifetime="365d")
+        reconnect(paris, lyon, 3)
+        assert "sslmode=verify-ca" in lyon.psql(lyon.dsn(members=[lyon.leader()]), "show primary_conninfo").replace("'", "")
+
+        wait_in_step(paris, lyon)
+        lyon.ctl("site", "switchover", "--force")
+        reconnect(lyon, paris, 4)
+        wait_for("both streams", lambda: lyon.sql(STREAMS_WITH_TLS) == "2")
+
+
+def test_the_link_outlasts_a_failover_at_each_site():
+    with sites.local_pair(members=2) as (paris, lyon):
+        paris.sql("create table t as select 1 as n")
+        for row, site in enumerate((paris, lyon), 2):
+            wait_in_step(paris, lyon)
+            former = site.leader()
+            with site.without(former):
+                wait_for("another leader", lambda site=site, former=former: site.leader() != former)
+            site.wait_healthy()
+            paris.sql(f"insert into t values ({row})")
+            lyon.wait_reads("select max(n) from t", str(row))
+        paris.wait_reads("select count(*) from pg_replication_slots where slot_name = 'pgherd_site'", "1")
+
+
+def test_a_dead_replica_site_loses_its_slot_and_is_copied_again():
+    with sites.local_pair(parameters={"max_slot_wal_keep_size": "32MB", "wal_keep_size": 0}) as (paris, lyon):
+        lyon.stop()
+        paris.sql("create table t as select 1 as n")
+        first = paris.sql("select pg_walfile_name(pg_current_wal_lsn())")
+        write = ("delete from t", "insert into t values (2)", "select pg_switch_wal()", "checkpoint")
+        wait_for("the WAL to be removed", lambda: paris.sql(*write, f"select count(*) from pg_ls_waldir() where name = '{first}'") == "0")
+        wait_for("a failed check", lambda: "lyon is unreachable" in paris.try_ctl("status").stdout)
+        lyon.start()
+        lyon.wait_reads(ROWS, "2", 120)
+        wait_in_step(paris, lyon)
+
+
+@pytest.mark.programs(postgres=programs.UPGRADABLE)
+def test_a_major_upgrade_of_the_primary_site_is_followed_by_a_new_copy():
+    new = programs.version("postgres", "newest")
+    with contextlib.ExitStack() as stack, sites.local_pair(members=2) as (paris, lyon):
+        paris.sql("create table t as select 1 as n")
+        paris.patience = 600
+        paris.ctl("upgrade", "--to", new, "--postgres-bin", programs.postgres_bin("newest"), "--force")
+        paris.sql("insert into t values (2)")
+        wait_for("a failed check", lambda: f"PostgreSQL {new} is not installed" in lyon.try_ctl("status").stdout)
+        assert lyon.read(ROWS) == {"1"}
+        stack.enter_context(programs.beside(new))
+        lyon.wait_reads(ROWS, "1,2", 120)
+        assert lyon.read("select current_setting('server_version_num')::int / 10000") == {new}
+        wait_in_step(paris, lyon)
+        lyon.ctl("site", "switchover", "--force")
+        lyon.sql("insert into t values (3)")
+        paris.wait_reads(ROWS, "1,2,3")
