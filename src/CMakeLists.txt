@@ -35,7 +35,8 @@ pgherd_module(NAME postgres/sql DEPS lib/eventloop THIRD_PARTY openssl HIDDEN pq
 pgherd_module(NAME postgres/formats DEPS lib/eventloop postgres/sql)
 pgherd_module(NAME postgres/host DEPS lib/json lib/eventloop cluster/model postgres/backups postgres/guard)
 pgherd_module(NAME postgres/upgrade DEPS lib/json lib/eventloop cluster/model postgres/sql postgres/host)
-pgherd_module(NAME postgres/server DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
+pgherd_module(NAME postgres/server TEST_SHARDS 2
+  DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
   postgres/backups postgres/guard postgres/sql postgres/formats postgres/host postgres/upgrade)
 if(PGHERD_SANITIZE)
   # Its tests use up all file descriptors. UBSan needs one to check a vptr, and reports a valid one as invalid without it.

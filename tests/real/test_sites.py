@@ -1,4 +1,5 @@
 """Two sites of `pgherd up`, with their stewards, poolers and gateways."""
+import contextlib
 import glob
 import os
 import pathlib
@@ -72,7 +73,7 @@ def rows_of_kept_copy(copy):
 
 
 def test_a_lost_site_asks_before_it_takes_writes_and_keeps_its_own_commits():
-    with sites.backed_up_pair({"source": "streaming"}) as (paris, lyon):
+    with sites.backed_up_pair({"source": "streaming"}, members=2) as (paris, lyon):
         paris.sql("create table t as select 1 as n")
         lyon.wait_reads(ROWS, "1")
         lyon.stop()
@@ -86,14 +87,15 @@ def test_a_lost_site_asks_before_it_takes_writes_and_keeps_its_own_commits():
 
         lyon.start()
         refused = lyon.try_ctl("site", "failover")
-        assert refused.returncode == 2 and "may be lost" in refused.stdout and "--accept-loss" in refused.stderr
+        assert refused.returncode == 2 and "It is unknown how many commits" in refused.stdout and "--accept-loss" in refused.stderr
         lyon.ctl("site", "failover", "--accept-loss")
         lyon.sql("insert into t values (3)")
 
         paris.start()
         paris.wait_reads(ROWS, "1,3")
         wait_in_step(paris, lyon)
-        [copy] = glob.glob(f"{paris.directory}/member-1/data.before-term-2")
+        assert not glob.glob(f"{paris.directory}/*/data.failed")
+        copy = f"{paris.directory}/{paris.leader()}/data.before-term-2"
         assert copy in paris.try_ctl("status").stdout
         assert rows_of_kept_copy(copy) == "1,2"
         lyon.wait_backed_up()
@@ -122,6 +124,28 @@ def test_a_site_that_is_lost_for_good_is_removed_and_replaced():
         paris.begin(site={"link_file": "link"})
         paris.wait_reads(ROWS, "1,2")
         wait_in_step(paris, lyon)
+
+
+def test_a_running_cluster_joins_only_with_a_valid_link_and_takes_over_the_passwords():
+    with contextlib.closing(sites.LocalSite()) as paris, contextlib.closing(sites.LocalSite()) as lyon:
+        for site in (paris, lyon):
+            site.begin(users={"app": {}})
+        link = f"{paris.parent}/link"
+        paris.ctl("site", "add", "lyon", "--from", "paris", "--output", link)
+        paris.ctl("site", "remove", "--force")
+        assert "Nothing was changed" in lyon.try_ctl("site", "join", link, "--force").stderr
+        verifier = "select rolpassword from pg_authid where rolname = 'app'"
+        former = wait_for("the user", lambda: paris.sql(verifier))
+
+        paris.ctl("site", "add", "lyon", "--from", "paris", "--output", link)
+        lyon.ctl("site", "join", link, "--force")
+        wait_in_step(paris, lyon)
+        lyon.ctl("site", "switchover", "--force")
+        assert former in lyon.ctl("query", "-c", verifier)
+        lyon.stop()
+        lyon.start(lyon.document)
+        lyon.wait_report("accounts", "1 user")
+        assert lyon.sql(verifier) == former
 
 
 def test_a_site_follows_the_repository_alone_and_with_a_delay():

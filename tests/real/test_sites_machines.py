@@ -26,14 +26,14 @@ def test_a_site_loses_its_power_returns_and_is_then_lost_for_good():
         first.run(f"psql '{paris.dsn(machines=[second])}' -c 'select 1'")
 
         for machine in lyon.machines:
-            machine.power_off()
+            machine.cut_power()
         paris.run("pgherd ctl site failover --accept-loss")
         query(paris, "insert into t values (2)")
         booted.on_each(lyon.machines, booted.Machine.power_on)
         wait_well(paris, lyon)
         assert query(lyon, "select sum(n), pg_is_in_recovery() from t") == "3|t"
 
-        paris.machines[0].power_off()
+        paris.machines[0].cut_power()
         lyon.run("pgherd ctl site failover --accept-loss")
         lyon.run("pgherd ctl site remove --force")
         query(lyon, "insert into t values (3)")

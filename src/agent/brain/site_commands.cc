@@ -95,7 +95,14 @@ void Sites::join(std::string text, Commands::Answer answer) {
     if (site() && site()->is_primary()) return answer(already_linked(*site()));
     if (state_.paused()) return answer({409, "The cluster is paused. Run `pgherd ctl resume` first."});
     if (auto refused = refuse_earlier_release(*state_.seen.cluster)) return answer(std::move(*refused));
-    write(std::move(link->state), std::move(answer));
+    contact_.try_link(
+        *link, random_text(), [this, state = link->state, answer = std::move(answer)](Status works) mutable {
+            if (!works)
+                return answer(
+                    {409, fmt::format("Nothing was changed, because {} did not confirm the link: {}",
+                                      state.other, works.error().message)});
+            write(std::move(state), std::move(answer));
+        });
 }
 
 void Sites::remove(Commands::Answer answer) {
@@ -151,7 +158,7 @@ void Sites::exchange(std::string message, Commands::Answer answer) {
     const auto theirs =
         site() && keyring_.secrets() ? site::open_message(message, *keyring_.secrets()) : std::nullopt;
     if (!theirs || theirs->report.site != site()->other)
-        return answer({403, "that cluster is not linked with this site"});
+        return answer({403, "that cluster is not linked with this site, or has removed it"});
     contact_.hear_question(*theirs, site()->term.number);
     Then respond = [this, question = theirs->question, answer = std::move(answer)]() mutable {
         // An outdated term must not pass for permission to take writes.

@@ -1,5 +1,6 @@
 #include "agent/brain/site_contact.h"
 
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -37,6 +38,29 @@ void SiteContact::ask(const site::Message& own, const SiteSecrets& secrets,
                                       name = own.report.site](Result<std::string> text) {
                              if (round == round_)
                                  answered(address, open_answer(std::move(text), secrets, question, name));
+                         }));
+}
+
+void SiteContact::try_link(const SiteLink& link, const std::string& question, Done<void> done) {
+    const SiteState& own = link.state;
+    const auto sealed = site::seal_message(
+        {{.link = own.link, .site = own.name, .term = own.term}, {}, question}, link.secrets);
+    if (!sealed || own.addresses.empty()) return done(fail("the link has no addresses"));
+    struct Attempt {
+        std::size_t outstanding;
+        Done<void> done;
+    };
+    const auto attempt = std::make_shared<Attempt>(own.addresses.size(), std::move(done));
+    for (const std::string& address : own.addresses)
+        peers_.tell_site(address, *sealed, clock_.now() + kSiteAnswers,
+                         scope_.bind([attempt, link, question](Result<std::string> text) {
+                             auto answer =
+                                 open_answer(std::move(text), link.secrets, question, link.state.name);
+                             if (answer && answer->report.term.primary != link.state.other)
+                                 answer = fail("it is no longer the primary site");
+                             if (attempt->outstanding == 0 || (!answer && --attempt->outstanding > 0)) return;
+                             attempt->outstanding = 0;
+                             attempt->done(answer ? Status{} : std::unexpected(answer.error()));
                          }));
 }
 

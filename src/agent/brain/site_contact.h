@@ -24,6 +24,8 @@ class SiteContact {
     // round is under way.
     void ask(const site::Message& own, const SiteSecrets& secrets, std::vector<std::string> addresses);
     // A question has arrived. `own_term`: this site's.
+    // Succeeds if a member of the primary site knows this link.
+    void try_link(const SiteLink& link, const std::string& question, Done<void> done);
     void hear_question(const site::Message& theirs, std::int64_t own_term);
     void forget();
 

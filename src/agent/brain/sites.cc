@@ -23,6 +23,16 @@ constexpr Duration kPrimaryAsks = 3s;
 constexpr Duration kLookForBinaries = 10s;
 constexpr std::uint16_t kUsualApiPort = 8008;
 
+// A cluster that joins must not set its former passwords again when it becomes the primary site.
+void forget_users_passwords(JsonObject& config) {
+    std::error_code absent;
+    Json* care = config.if_contains("pgherd");
+    Json* users = care ? care->find_pointer("/users", absent) : nullptr;
+    if (!users || !users->is_object()) return;
+    for (auto& [name, user] : users->get_object())
+        if (user.is_object()) user.get_object().erase("password");
+}
+
 CommandAnswer config_is_busy() {
     return {409, "Another change of the configuration is already in progress", api::Reason::busy};
 }
@@ -210,6 +220,7 @@ void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
     if (!answer) answer = [](const CommandAnswer&) {};
     const ClusterView& view = *state_.seen.cluster;
     JsonObject document = state_.seen.config.document;
+    if (site && !site->is_primary() && !state_.seen.config.site) forget_users_passwords(document);
     write_site_state(document, site,
                      {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});
     if (document == state_.seen.config.document) return answer({200, ""});

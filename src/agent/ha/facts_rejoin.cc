@@ -187,6 +187,9 @@ void derive_rejoin(Facts& f) {
     // A leader that was restarted on a new timeline has another history than the one that was compared.
     const bool outdated = f.another_leads && f.seen.upstream && !rejoin.upstream_known;
     if (m.rewind == Memory::Rewind::needed && outdated && !f.busy) m.rewind = Memory::Rewind::check;
+    // So has one that was rewound or restored, which can keep this standby from starting at all.
+    if (m.rewind == Memory::Rewind::not_needed && outdated && f.down && !f.busy && m.failed_starts > 0)
+        m.rewind = Memory::Rewind::check;
     if (m.rewind == Memory::Rewind::check || m.rewind == Memory::Rewind::unknown) {
         if (rejoin.history == History::shared) m.rewind = Memory::Rewind::not_needed;
         if (rejoin.history == History::diverged) m.rewind = Memory::Rewind::needed;

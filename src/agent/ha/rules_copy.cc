@@ -101,7 +101,7 @@ constexpr Rule kNewCopy[] = {
      }},
 
     {"record-the-new-copy",
-     "The new copy has the primary site's system identifier, as after a major upgrade there. This member "
+     "The new copy has the primary site's system identifier. This member "
      "records it as the cluster's.",
      "Two sites", false, [](const Facts& f) { return f.copy.is_sources_data && f.lock_held; },
      record_new_data},

@@ -30,6 +30,9 @@ std::string_view what_goes_on(Operation operation) {
     return "A PostgreSQL operation is in progress.";
 }
 
+// A rewound standby becomes consistent only with WAL from its source.
+constexpr Duration kStartWithoutSource = std::chrono::seconds(15);
+
 constexpr Rule kInFlight[] = {
     {"stop-does-not-end",
      "The primary could not serve clients and was killed, but its processes have not exited because the disk "
@@ -45,6 +48,17 @@ constexpr Rule kInFlight[] = {
          const Operation operation = f.seen.running->operation;
          return f.seen.asked.to_reinitialize && f.seen.asked.by_force && f.seen.store_ok && f.another_leads &&
                 (operation == Operation::clone || operation == Operation::start);
+     },
+     [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
+
+    {"start-has-found-a-leader",
+     "This standby was started without a leader, and may be waiting for WAL. The agent stops waiting for it, "
+     "so that it can be configured to follow the new leader.",
+     "Two sites", false,
+     [](const Facts& f) {
+         return f.site.state && f.seen.running->rule == "start-without-a-leader" && f.starting &&
+                f.rejoin.leader_checkpointed && f.another_leads &&
+                f.now >= f.seen.running->since + kStartWithoutSource;
      },
      [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
 

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "cluster/api/site_loss.h"
+
 namespace pgherd::site {
 namespace {
 
@@ -27,7 +29,9 @@ const std::string& replica_name(const SiteState& state) {
 void add_figures(const Picture& p, api::SiteStatus& status) {
     const SiteReport* replica = p.state.is_primary() ? p.other : &p.own;
     Duration lag = replica ? replica->lag : Duration::zero();
-    if (p.state.is_primary() && !status.reachable && !p.state.addresses.empty()) lag += p.silent;
+    // A replica site that has neither heard the other nor replayed a commit since it started knows no more.
+    const bool counts_silence = p.state.is_primary() || (!p.other && lag == Duration::zero());
+    if (counts_silence && !status.reachable && !p.state.addresses.empty()) lag += p.silent;
     status.lag_seconds = whole_seconds(lag);
     status.delay_seconds = replica ? whole_seconds(replica->delay) : 0;
     if (!p.other) return;
@@ -37,21 +41,27 @@ void add_figures(const Picture& p, api::SiteStatus& status) {
     status.in_step = status.reachable && same_data && p.other->term.number == p.state.term.number &&
                      p.other->position.timeline == p.own.position.timeline &&
                      p.own.position.timeline.known() && (p.own.takes_writes || p.other->takes_writes);
-    if (same_data && !p.state.is_primary())
+    if (same_data && !p.state.is_primary() && p.own.position.lsn.valid())
         status.missing_bytes = bytes_between(p.own.position.lsn, p.other->position.lsn);
 }
 
 Finding silence(const Picture& p, const api::SiteStatus& status) {
     const std::string text = fmt::format("the site {} is unreachable", p.state.other);
     const std::string why = p.error.empty() ? "" : fmt::format("Last error: {}. ", p.error);
+    if (p.state.is_primary() && !status.takes_writes)
+        return {fmt::format("{}, and {} accepts no writes", text, p.state.name),
+                fmt::format("{}If {} certainly accepts none either, run `pgherd ctl site failover` here, or "
+                            "set site.failover_term to {}.",
+                            why, p.state.other, status.failover_term)};
     if (p.state.is_primary())
         return {text, fmt::format("{}It is at least {} s behind. If it is permanently lost, run `pgherd ctl "
                                   "site remove`.",
                                   why, status.lag_seconds)};
-    return {fmt::format("{}, and {} is a read-only replica", text, p.state.name),
-            fmt::format("{}This site is up to {} s behind. To accept writes here, run `pgherd ctl site "
-                        "failover`, or set site.failover_term to {}.",
-                        why, status.lag_seconds, status.failover_term)};
+    return {
+        fmt::format("{}, and {} is a read-only replica", text, p.state.name),
+        fmt::format(
+            "{}{} To accept writes here, run `pgherd ctl site failover`, or set site.failover_term to {}.",
+            why, api::possible_loss(status), status.failover_term)};
 }
 
 std::optional<Finding> failure(const Picture& p, const api::SiteStatus& status) {
@@ -85,6 +95,11 @@ std::optional<Finding> caution(const Picture& p, const api::SiteStatus& status) 
     if (p.wish.failover_term == status.failover_term)
         return Finding{fmt::format("this site will fail over as soon as {} accepts no writes", state.other),
                        "Remove site.failover_term, unless that is intended."};
+    if (p.wish.failover_term > status.failover_term)
+        return Finding{
+            fmt::format("site.failover_term is {}, but a failover to this site would begin term {}",
+                        p.wish.failover_term, status.failover_term),
+            "Correct or remove it, or it may cause a failover later."};
     if (status.switchover) {
         const std::string obstacle = switchover_obstacle(p);
         const bool begun = p.own.leaving || p.other->leaving;

@@ -7,6 +7,7 @@
 
 #include "cli/ctl/named_file.h"
 #include "cluster/patroni/agent_config.h"
+#include "cluster/patroni/site_files.h"
 #include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -82,6 +83,10 @@ Result<Location> from_directory(const std::filesystem::path& dir) {
     const JsonObject& superuser = object_or_empty(*document, "superuser");
     location.login.username = text_in(superuser, "username");
     PGHERD_TRY(location.login.password, password_of(dir, superuser));
+    PostgresConfig accounts{.data_dir = dir / "member-1" / "data"};
+    accounts.superuser = location.login;
+    use_kept_site_accounts(accounts);
+    location.login = accounts.superuser;
     return location;
 }
 
@@ -139,6 +144,7 @@ Result<Location> from_config(const std::string& path, const Environment& environ
         if (!relaxed) return std::unexpected(config.error());
         config = std::move(relaxed);
     }
+    if (of_an_agent) use_kept_site_accounts(config->postgres);
     Location location = location_in(*config, path);
     if (of_an_agent) location.login = config->postgres.superuser;
     if (of_an_agent) location.agent = *config;

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "cluster/api/site_loss.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -49,8 +50,8 @@ void describe_loss(Context& context, const api::SiteStatus& status) {
     if (status.silent_seconds)
         context.say("{} was last heard {} s ago, and had {} bytes of WAL that are missing here.",
                     status.other, *status.silent_seconds, status.missing_bytes);
-    context.say("Commits of the last {} s may be lost. They stay on the disks of {}, if those survive.",
-                status.lag_seconds + 1, status.other);
+    context.say("{} They stay on the disks of {}, if those survive.", api::possible_loss(status),
+                status.other);
 }
 
 }  // namespace
@@ -122,8 +123,8 @@ Status fail_over_to_this_site(Context& context, bool accepts_loss) {
     PGHERD_CHECK(
         call_site(context, {"POST", "site/failover", to_text(JsonObject{{"term", before.failover_term}})}));
     PGHERD_CHECK(await_sites(context, [](const api::SiteStatus& now) { return serves_at(now, now.name); }));
-    context.say("{} is the primary site, and accepts writes. {} will follow it once it is reachable",
-                before.name, before.other);
+    context.say("{} is the primary site, and accepts writes. {} will follow it{}", before.name, before.other,
+                before.reachable ? "" : " once it is reachable");
     return {};
 }
 

@@ -81,6 +81,8 @@ Status apply(Context& context, const ApplyOptions& options) {
     PGHERD_CHECK(compare_versions(context, document, live.view));
     const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
     const Care before = read_care(live.document).value_or(Care{});
+    // The link is needed only to create a cluster, so its file may be gone.
+    if (std::string& link = document.care.site.link_file; !link.empty()) link = before.site.link_file;
     const bool managed = context.agent && is_of_managed_machine(*context.agent);
     if (managed) keep_absent_passwords(context, document.care, before, folders.document);
     PGHERD_CHECK(settle_passwords(document.care.users, before.users, folders));
@@ -95,7 +97,7 @@ Status apply(Context& context, const ApplyOptions& options) {
                change_config(context, live, apply_document(document, live.document), change));
     if (!managed) compare_members(context, document, live.view);
     if (!changed) return {};
-    tell_what_is_left(context, document);
+    if (!live.view.config || !live.view.config->site) tell_what_is_left(context, document);
     context.say("The members are applying it; `pgherd ctl list` shows which of them need a restart");
     return {};
 }

@@ -1,7 +1,7 @@
 // Two sites: two clusters with a store each, of which one takes writes and the other follows it.
 //
 // The sites share no store. Each keeps its own state in its configuration record, and reports it to the
-// other. docs/internals/sites.md has the design.
+// other. docs/adr/0023-sites.md has the design.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ struct SiteTerm {
 
 // The key `site_state` of the configuration. Only agents write it.
 struct SiteState {
-    std::string link;  // identifies the pair of sites
+    std::string link;  // identifies the pair of sites: the first cluster's name, a slash, and a random text
     std::string name;
     std::string other;
     SiteTerm term;

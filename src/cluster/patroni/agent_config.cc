@@ -180,7 +180,7 @@ Result<AgentConfig> load_agent_config(const std::string& path, const Environment
         texts.push_back({file, std::move(text)});
     }
     PGHERD_TRY(AgentConfig config, combine(path, texts, environment, remarks));
-    if (const auto secrets = read_site_secrets(config.postgres)) use_site_accounts(config.postgres, *secrets);
+    use_kept_site_accounts(config.postgres);
     return config;
 }
 

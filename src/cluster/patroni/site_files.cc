@@ -103,4 +103,8 @@ void use_site_accounts(PostgresConfig& config, const SiteSecrets& secrets) {
     }
 }
 
+void use_kept_site_accounts(PostgresConfig& config) {
+    if (const auto secrets = read_site_secrets(config)) use_site_accounts(config, *secrets);
+}
+
 }  // namespace pgherd

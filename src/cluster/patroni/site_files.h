@@ -31,5 +31,7 @@ std::map<std::string, SiteAccount> site_accounts_of(const PostgresConfig& config
 void note_replaced_passwords(std::map<std::string, SiteAccount>& accounts, const PostgresConfig& config);
 // Replaces the configured accounts by the other site's, where those apply.
 void use_site_accounts(PostgresConfig& config, const SiteSecrets& secrets);
+// The same with the secrets beside the data directory, if there are any.
+void use_kept_site_accounts(PostgresConfig& config);
 
 }  // namespace pgherd

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/api/site_loss.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
 #include "platform/charm/replication.h"
@@ -91,9 +92,8 @@ Result<Results> promote_cluster(Call& call, bool force) {
                         " Pass `force=true` to promote anyway, which can lose commits.");
         force = !requested;
     } else if (!force) {
-        return fail(fmt::format(
-            "{} isn't reachable. Pass `force=true` to promote anyway. Commits of the last {} s may be lost.",
-            status.other, status.lag_seconds + 1));
+        return fail(fmt::format("{} isn't reachable. Pass `force=true` to promote anyway. {}", status.other,
+                                api::possible_loss(status)));
     }
     if (force)
         PGHERD_CHECK(

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/site_state.h"
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/keep_gateway.h"
 #include "cluster/spec/memory_sizing.h"
@@ -22,17 +23,28 @@ constexpr int kMemoryPercentPerMember = 5;
 
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
-Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given,
-              const Care& live) {
+Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given, const Care& live,
+              const std::optional<SiteState>& site) {
     PGHERD_CHECK(make_directory(directory.passwords()));
     const PasswordFolders folders{.made = directory.passwords().string()};
-    // No password is generated for a user that has the primary site's.
-    const bool replica = !document.care.site.link_file.empty();
     for (const auto& [name, password] : given) {
         PGHERD_CHECK(write_file_atomically(made_password_file(folders, name), password + "\n"));
-        document.care.users[name].password_file = replica ? made_password_file(folders, name) : "";
+        document.care.users[name].password_file.clear();
     }
-    return settle_passwords(document.care.users, live.users, replica ? PasswordFolders{} : folders);
+    // No password is generated for a user that has come from the other site.
+    const bool from_link = !document.care.site.link_file.empty();
+    const bool replica = site ? !site->is_primary() : from_link && live.site.link_file.empty();
+    UserWishes replicated;
+    for (const auto& [name, user] : document.care.users) {
+        const auto known = live.users.find(name);
+        const bool has_none =
+            known == live.users.end() ? replica : (site || from_link) && known->second.password.empty();
+        if (has_none && !given.contains(name)) replicated.emplace(name, user);
+    }
+    std::erase_if(document.care.users, [&](const auto& user) { return replicated.contains(user.first); });
+    PGHERD_CHECK(settle_passwords(document.care.users, live.users, folders));
+    document.care.users.merge(replicated);
+    return {};
 }
 
 // Those that count: a file may be older than a password that `ctl apply` has set.
@@ -83,7 +95,7 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
     if (document || !record) {
         ClusterDocument wanted = document ? *document : usual_document();
         const Care live = read_care(before).value_or(Care{});
-        PGHERD_CHECK(settle(directory, wanted, given, live));
+        PGHERD_CHECK(settle(directory, wanted, given, live, read_site_state(before)));
         keep_backups(wanted, live);
         if (record) keep_gateway(wanted, live);
         configuration.document = apply_document(wanted, before);

@@ -275,7 +275,10 @@ Status Directory::render(const Description& description, const std::string& post
     for (const MemberFile& file : member_files(cluster, installation))
         PGHERD_CHECK(write_file_atomically(file.path, file.text));
     Passwords logins = configuration.passwords;
-    logins["postgres"] = cluster.superuser_password.text;
+    PostgresConfig accounts{.data_dir = data(description.members.front().name)};
+    accounts.superuser.password = cluster.superuser_password.text;
+    use_kept_site_accounts(accounts);
+    logins["postgres"] = accounts.superuser.password;
     std::string lines;
     for (const auto& [user, secret] : logins)
         for (const char* host : {"127.0.0.1", "localhost"}) lines += passfile_line(host, user, secret);

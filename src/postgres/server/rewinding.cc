@@ -45,6 +45,24 @@ bool lost_its_connection(std::string_view output) {
         kWords, [&](std::string_view words) { return output.find(words) != std::string_view::npos; });
 }
 
+// pg_rewind takes the source's timeline from its last checkpoint. No agent brings that of a standby up to
+// date.
+Async<void> make_restartpoint(const AgentConfig& config, const Upstream& source) {
+    const Credentials& user = config.postgres.superuser;
+    auto parameters = replication_conninfo(config, source);
+    parameters["user"] = user.username;
+    parameters["password"] = user.password;
+    parameters["dbname"] = "postgres";
+    add_options(parameters, user, source);
+    const Instant deadline = after(std::chrono::minutes(5));
+    PGHERD_CO_TRY(const auto session,
+                  co_await sql::Connection::open(std::move(parameters), after(std::chrono::seconds(5))));
+    PGHERD_CO_TRY(const sql::Table role,
+                  co_await session->query("SELECT pg_catalog.pg_is_in_recovery() AS standby", deadline));
+    if (role.at(0, "standby") == "t") PGHERD_CO_CHECK(co_await session->query("CHECKPOINT", deadline));
+    co_return Status{};
+}
+
 }  // namespace
 
 Rewinding::Rewinding(Runtime& runtime, const Host& host, ControlFile& control, Process& process,
@@ -155,6 +173,9 @@ Async<void> Rewinding::rewind_in_place(const Upstream& source, const Postgres::P
         co_return removed;
     }
     if (progress) progress("rewinding");
+    if (settings_.dynamic().standby_cluster)
+        if (const Status made = co_await make_restartpoint(host_.config(), source); !made)
+            runtime_.log().warning("rewind", made.error().message);
     Status done = co_await rewind_without_common_wal(source, progress);
     if (const Status dropped = co_await files_.remove_files(drop_rewind_scratch); !dropped)
         runtime_.log().warning("rewind", dropped.error().message);

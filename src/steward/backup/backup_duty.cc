@@ -134,6 +134,8 @@ Async<Report> BackupDuty::attend_to_standby(SituationPtr now) {
         waits_since_.reset();
     else if (now->primary)
         orders_.refuse("this member is not the leader");
+    else if (const auto& site = now->config.site; site && !site->is_primary())
+        orders_.refuse(fmt::format("this is a replica site; run the command on {}", site->other));
     else if (!will_pass({.code = ErrorCode::conflict}))
         orders_.refuse("the cluster has no primary");
     PGHERD_CO_TRY(const bool again_soon, co_await archive_->prepare_to_lead(now));

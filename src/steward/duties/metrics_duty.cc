@@ -203,13 +203,14 @@ Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
 Async<std::string> MetricsDuty::serve_pooler(const Situation& now) {
     const Settings& settings = tools_.settings;
     const Endpoint listen = settings.pooler_metrics;
-    if (!now.care.monitoring.enabled || !now.care.pooler.enabled || settings.pooler.port == 0 ||
-        listen.port == 0) {
+    // A standby cluster runs only the pooler for readers.
+    const Endpoint& pooler = now.config.standby_cluster ? settings.standby_pooler : settings.pooler;
+    if (!now.care.monitoring.enabled || !now.care.pooler.enabled || pooler.port == 0 || listen.port == 0) {
         PGHERD_CO_CHECK(co_await ensure(pooler_, std::nullopt));
         co_return "";
     }
     const sql::ConnectionParameters console{{"host", settings.directory},
-                                            {"port", std::to_string(settings.pooler.port)}};
+                                            {"port", std::to_string(pooler.port)}};
     const Instant began = boottime_now();
     Status works = co_await ensure(pooler_, pooler_exporter_service(describe(pooler_, listen, console, "")));
     if (works && ::access(settings.pgbouncer.c_str(), X_OK) != 0) {

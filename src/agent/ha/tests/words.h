@@ -343,6 +343,7 @@ inline void set_running(World& w, std::vector<std::string> words) {
     RunningOperation running{pick(words.at(0), operations()), at(99), "test"};
     words.erase(words.begin());
     Words({{"primary", [&](auto&) { running.as_primary = true; }},
+           {"without_a_leader", [&](auto&) { running.rule = "start-without-a-leader"; }},
            {"since", [&](auto& v) { running.since = instant(v); }}})
         .apply(words);
     w.seen.running = running;

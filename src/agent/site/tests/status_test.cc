@@ -45,6 +45,15 @@ TEST(SiteStatus, CountsSilenceAsLag) {
     EXPECT_EQ(switchover_obstacle(sites.picture()), "lyon is unreachable");
 }
 
+TEST(SiteStatus, PromisesNoBoundForTheLossAfterARestart) {
+    TwoSites sites;
+    sites.state.term.primary = "lyon";
+    const api::SiteStatus status =
+        describe({.state = sites.state, .wish = sites.wish, .own = sites.paris, .silent = 9s});
+    EXPECT_TRUE(status.hint.starts_with("It is unknown how many commits may be lost")) << status.hint;
+    EXPECT_EQ(status.lag_seconds, 9);
+}
+
 TEST(SiteStatus, SaysWhatASwitchoverWaitsFor) {
     TwoSites sites;
     sites.paris.wish = sites.wish.primary = "lyon";
