@@ -862,6 +862,61 @@ spec:
                                 type: string
                                 pattern: "^[-._a-zA-Z0-9]+$"
                                 maxLength: 100
+              site:
+                type: object
+                description: Replication to or from a second site.
+                properties:
+                  linkSecretRef:
+                    type: object
+                    description: The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and has no effect on an existing cluster.
+                    required:
+                    - name
+                    properties:
+                      name:
+                        type: string
+                        pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"
+                        maxLength: 140
+                      key:
+                        type: string
+                        pattern: "^[-._a-zA-Z0-9]+$"
+                        maxLength: 100
+                        default: link
+                  primary:
+                    type: string
+                    description: The site that should accept writes. The sites switch over once both name the replica site. If omitted, they keep their roles.
+                  failoverTerm:
+                    type: integer
+                    description: "Consents to a failover to this site, which can lose commits. The status shows the number to set, and each number works once. Default: 0."
+                    minimum: 0
+                    maximum: 2147483647
+                  source:
+                    x-kubernetes-preserve-unknown-fields: true
+                    enum:
+                    - both
+                    - streaming
+                    - repository
+                    description: "Where this site gets WAL while it is the replica: streaming, repository, or both, which prefers streaming. Default: both."
+                  delay:
+                    x-kubernetes-int-or-string: true
+                    description: "How long this site waits before it applies a commit while it is the replica. Default: 0."
+                    pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
+                  maxLag:
+                    x-kubernetes-int-or-string: true
+                    description: "The lag beyond delay from which the status reports a failure. Default: 5min."
+                    pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
+                  address:
+                    type: string
+                    description: The host, or HOST:PORT, at which the other site reaches this site's leader, such as a load balancer. If omitted, the members' own addresses are used.
+                  apiPort:
+                    type: integer
+                    description: "The port of the REST API at address. Default: 8008."
+                    minimum: 1
+                    maximum: 65535
+                  peers:
+                    type: array
+                    description: Further addresses of the other site's REST API, as HOST or HOST:PORT. Needed only if all its addresses have changed.
+                    items:
+                      type: string
               image:
                 type: string
                 description: The members' image. If omitted, a new cluster and a major upgrade use the operator's image for that version, and the cluster then keeps it.
@@ -1298,6 +1353,26 @@ spec:
                   reopenSource:
                     type: string
                     description: The SQL that opens the source again after a cut-over.
+              site:
+                type: object
+                description: This site and the other one, as the leader sees them.
+                properties:
+                  name:
+                    type: string
+                  primary:
+                    type: string
+                    description: The site that accepts writes.
+                  term:
+                    type: integer
+                    description: Increases with each change of the primary site.
+                  failoverTerm:
+                    type: integer
+                    description: The value of spec.site.failoverTerm that fails over to this site.
+                  lagSeconds:
+                    type: integer
+                    description: How far the replica site is behind.
+                  message:
+                    type: string
               upgradeOrder:
                 type: object
                 description: The operator requests at most one major upgrade for each generation.

@@ -88,6 +88,11 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations: {summary: "{{ $labels.instance }} is serving data that is {{ $value | humanizeDuration }} old."}
+  - alert: PgherdSiteLags
+    expr: max by (namespace, scope) (pgherd_site_lag_seconds - pgherd_site_delay_seconds) > 180
+    for: 2m
+    labels: {severity: warning}
+    annotations: {summary: "The replica site of {{ $labels.scope }} is {{ $value | humanizeDuration }} behind."}
   - alert: PgherdNoSynchronousStandby
     expr: max by (namespace, scope) (pgherd_synchronous_mode) == 1 and sum by (namespace, scope) (patroni_sync_standby + patroni_quorum_standby) == 0 and max by (namespace, scope) (patroni_primary) == 1
     for: 1m

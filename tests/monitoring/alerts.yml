@@ -49,6 +49,9 @@ PgherdStandbyLagsBytes:
 PgherdStandbyLagsSeconds:
   fires: {pg_replication_lag_seconds: 61x180}
   quiet: {pg_replication_lag_seconds: 59x180}
+PgherdSiteLags:
+  fires: {pgherd_site_lag_seconds: 200x180, pgherd_site_delay_seconds: '0x180'}
+  quiet: {pgherd_site_lag_seconds: 3700x180, pgherd_site_delay_seconds: 3600x180}
 PgherdNoSynchronousStandby:
   fires: {pgherd_synchronous_mode: 1x180, patroni_sync_standby: '0x180', patroni_quorum_standby: '0x180', patroni_primary: 1x180}
   quiet: {pgherd_synchronous_mode: 1x180, patroni_sync_standby: '0x180', patroni_quorum_standby: 1x180}
