@@ -7,6 +7,7 @@
 #
 # SYNCHRONOUS: no Asio, thread, coroutine, clock or environment. PURE: no files either. tools/tidy checks both.
 # HIDDEN is third-party code whose headers no other module can include. OPTIMIZED_TESTS is for tests that compute for long.
+# TEST_SHARDS splits tests that wait for long into so many processes.
 add_library(pgherd_warnings INTERFACE)
 target_compile_options(pgherd_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wold-style-cast -Wunused -Woverloaded-virtual
@@ -102,13 +103,21 @@ function(pgherd_add_tests name target program folder label)
   target_include_directories(${program} PRIVATE ${folder} ${CMAKE_SOURCE_DIR}/src/lib/base/testing)
   target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${folder}/testdata" PGHERD_ROOT="${CMAKE_SOURCE_DIR}")
   add_dependencies(pgherd_${label}_tests ${program})
-  add_test(NAME ${label}.${name} COMMAND ${program})
-  # The timeout only ends a test program that hangs. On a loaded machine, a healthy one can take over ten minutes.
-  set_tests_properties(${label}.${name} PROPERTIES LABELS ${label} TIMEOUT 1800)
+  if(NOT M_TEST_SHARDS)
+    set(M_TEST_SHARDS 1)
+  endif()
+  foreach(shard RANGE 1 ${M_TEST_SHARDS})
+    string(REGEX REPLACE "\\.1$" "" test ${label}.${name}.${shard})
+    math(EXPR index "${shard} - 1")
+    add_test(NAME ${test} COMMAND ${program})
+    # The timeout only ends a test program that hangs. On a loaded machine, a healthy one can take over ten minutes.
+    set_tests_properties(${test} PROPERTIES LABELS ${label} TIMEOUT 1800
+                         ENVIRONMENT "GTEST_TOTAL_SHARDS=${M_TEST_SHARDS};GTEST_SHARD_INDEX=${index}")
+  endforeach()
 endfunction()
 
 function(pgherd_module)
-  cmake_parse_arguments(M "PURE;SYNCHRONOUS;OPTIMIZED_TESTS" "NAME" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
+  cmake_parse_arguments(M "PURE;SYNCHRONOUS;OPTIMIZED_TESTS" "NAME;TEST_SHARDS" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
   string(REPLACE "/" "_" id ${M_NAME})
   get_filename_component(wing ${M_NAME} DIRECTORY)
   set(dir ${CMAKE_SOURCE_DIR}/src/${M_NAME})

@@ -27,6 +27,8 @@ PROGRAM = {"PGHERD": os.path.abspath("build/package/unpacked/usr/bin/pgherd"), "
 SLOW_FILES = ("real/test_machine_faults.py", "real/test_machine_changes.py", "real/test_init_join.py",
               "real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
               "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
+# Their journeys take too much processor time for the suite `quick`.
+COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_sites.py", "test_readme.py")
 # Groups of tools/apt-packages.txt.
 COMPILERS = ("build", "libraries")
 SANITIZERS = (*COMPILERS, "sanitizers")
@@ -72,7 +74,7 @@ def _with_results(job: Job, **environment: str) -> Job:
 
 
 def _ctest(preset: str, label: str) -> tuple[str, ...]:
-    return "ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(CORES), "-L", label
+    return "ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(CORES + 1), "-L", label
 
 
 def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: Job, **environment: str) -> Job:
@@ -113,6 +115,11 @@ def _journeys(lane: str, files: Sequence[pathlib.Path], *needs: Job) -> list[Job
 def _sweep(lane: str, seeds: int, *options: str) -> Job:
     return _compute(lane, " ".join([f"{seeds} seeds", *options]), "build/release/sim/pgherd-sim", "--jobs", str(CORES),
                     "--seeds", str(seeds), *options, needs=SIMULATOR)
+
+
+def _sweeps(lane: str, scale: int) -> list[Job]:
+    kinds = ((50, ()), (3, ("--members", "7")), (15, ("--upgrades",)), (30, ("--lossy-disks",)), (8, ("--sites",)))
+    return [_sweep(lane, seeds * scale, *options) for seeds, options in kinds]
 
 
 def _unit(lane: str, preset: str, **environment: str) -> list[Job]:
@@ -170,13 +177,13 @@ LANES: Mapping[str, Lane] = {
     # The C library fills memory that is new or was freed with a pattern. So whoever reads it fails each time.
     "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
     "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
-    "journeys": Lane(_journeys("journeys", REAL, CHARM, FOR_JOURNEYS), CLUSTERS),
+    "journeys": Lane(_journeys("journeys", [path for path in REAL if path.name not in COSTLY_JOURNEYS], CHARM, FOR_JOURNEYS), CLUSTERS),
+    "tours": Lane(_journeys("tours", [path for path in REAL if path.name in COSTLY_JOURNEYS], CHARM, FOR_JOURNEYS), CLUSTERS),
     "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
     "real": Lane(_each_file("real", REAL), EVERYTHING),
     "package": Lane([_pytest("package", "contents", _test_files("package"))], CLUSTERS),
-    "sim": Lane([_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), _sweep("sim", 500),
-                 _sweep("sim", 30, "--members", "7"), _sweep("sim", 150, "--upgrades"), _sweep("sim", 300, "--lossy-disks"),
-                 _sweep("sim", 40, "--sites")]),
+    "sim": Lane([_compute("sim", "mutations", *_ctest("release", "sim"), needs=SIMULATOR), *_sweeps("sim", 2)]),
+    "seeds": Lane(_sweeps("seeds", 10)),
     "lint": Lane([_build("lint", "release", "pgherd_link_tests"), _compute("lint", "clang-tidy", "tools/check", "clang-tidy", needs=BUILD)],
                  (*COMPILERS, "lint")),
     "fuzz": Lane([_compute("fuzz", "all targets", "fuzz/run", needs=FUZZERS)], SANITIZERS),
@@ -194,9 +201,9 @@ LANES: Mapping[str, Lane] = {
                     _compute("strict", "clang-tidy", "tools/check", "clang-tidy", "--all", needs=BUILD)], (*COMPILERS, "lint")),
     "hunt": Lane([_compute("hunt", "all targets", "fuzz/run", "300", needs=FUZZERS)], SANITIZERS),
 }
-# `real` includes the lane `journeys`, and `kube` the lane `pods`.
+# `real` includes the lanes `journeys` and `tours`, and `kube` the lane `pods`.
 SIZES: Mapping[str, Sequence[str]] = {
     "quick": ("static", "unit", "sim", "package", "journeys"),
-    "full": ("static", "unit", "sim", "package", "real", "faults", "kube", "lint", "fuzz"),
+    "full": ("static", "unit", "sim", "seeds", "package", "real", "faults", "kube", "lint", "fuzz"),
     "long": ("soak", "install", "newest", "asan", "sweep", "strict", "hunt"),
 }
