@@ -37,6 +37,15 @@ def commands_in(listing):
     return [row[0] for row in rows]
 
 
+def help_below(words, text, environment):
+    texts = {}
+    for name in commands_in("".join(part for part in text.split("\n\n") if part.startswith("Commands:"))):
+        own = texts[(*words, name)] = output([*words, name, "--help"], environment)
+        if own != text:
+            texts |= help_below((*words, name), own, environment)
+    return texts
+
+
 def all_help(environment):
     """The help of every command and subcommand, by the words that follow `pgherd`."""
     overview = output(["--help"], environment)
@@ -50,8 +59,7 @@ def all_help(environment):
             listing = output([command, "help", "--all"], environment).split("\n\n")[-1]
             texts |= {(command, name): output([command, "help", name], environment) for name in commands_in(listing)}
         else:
-            listing = "".join(part for part in text.split("\n\n") if part.startswith("Commands:"))
-            texts |= {(command, name): output([command, name, "--help"], environment) for name in commands_in(listing)}
+            texts |= help_below((command,), text, environment)
     return texts
 
 
@@ -73,7 +81,7 @@ def page_of(texts):
     for words, text in texts.items():
         if len(words) == 1:
             family = {}
-        parts.append(f"{'###' if len(words) == 2 else '##'} {' '.join(['pgherd', *words])}\n")
+        parts.append(f"{'#' * max(2, len(words) + 1)} {' '.join(['pgherd', *words])}\n")
         if below := [link(other) for other in texts if other and other[:-1] == words]:
             parts.append(f"Commands: {', '.join(below)}.\n")
         same = [other for other in family if family[other] == text]
