@@ -265,9 +265,14 @@ void TwoSites::link() {
 
 void TwoSites::switch_over() {
     const int from = judge_.site_of(*primary());
-    const int strikes = strikes_left_ = 1 + static_cast<int>(dice_.below(3));
-    if (!ask(static_cast<int>(dice_.below(2)), "POST", "/site/switchover") && strikes_left_ == strikes)
-        return judge_.violation("a switchover is possible at rest", "it was refused");
+    strikes_left_ = 1 + static_cast<int>(dice_.below(3));
+    const int site = static_cast<int>(dice_.below(2));
+    const std::string body = to_text(JsonObject{{"to", kSiteNames.at(1 - from)}});
+    // A request fails while a store still suffers from the last fault, or from the first new one.
+    for (const Instant limit = clock_.now() + 90s;
+         !ask(site, "POST", "/site/switchover", body) && !judge_.found(); run_for(1s))
+        if (clock_.now() > limit)
+            return judge_.violation("a switchover is possible at rest", "it was refused");
     run_for(dice_.between(3s, 25s));
     if (dice_.chance(0.3)) expect_a_way_on();
     come_to_rest();

@@ -30,13 +30,14 @@ class Change:
     @contextlib.contextmanager
     def at_step(self, rule, which):
         """The block begins within milliseconds of the step. The command has been killed by then."""
-        with open(self.leader[which].log_file) as log:
-            log.seek(0, os.SEEK_END)
-            with subprocess.Popen(self.site["old"].ctl("site", "switchover", "--force")) as command:
-                try:
-                    wait_for(f"the step {rule}", lambda: f"rule={rule}\n" in log.read(), every=0.001)
-                finally:
-                    command.kill()
+        with contextlib.ExitStack() as stack:
+            logs = {member: stack.enter_context(open(member.log_file)) for member in self.site[which].members}
+            for log in logs.values():
+                log.seek(0, os.SEEK_END)
+            command = stack.enter_context(subprocess.Popen(self.site["old"].ctl("site", "switchover", "--force")))
+            stack.callback(command.kill)
+            self.leader[which] = wait_for(f"the step {rule}", every=0.001, condition=lambda: next(
+                (member for member, log in logs.items() if f"rule={rule}\n" in log.read()), None))
         yield
 
 

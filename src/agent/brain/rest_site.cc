@@ -32,6 +32,13 @@ void post_site_join(WriteCall call) {
 }
 
 void post_site_switchover(WriteCall call) {
+    const std::string to = text_in(body_of(call), "to");
+    if (const auto& site = call.state.seen.config.site; site && !to.empty()) {
+        if (to == site->term.primary)
+            return call.reply(text_answer(200, to + " is already the primary site"));
+        if (to != site->name && to != site->other)
+            return call.reply(text_answer(400, R"("to" names neither site)"));
+    }
     call.sites.request_switchover(true, as_answer(std::move(call.reply)));
 }
 

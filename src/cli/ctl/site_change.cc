@@ -90,7 +90,7 @@ Status switch_sites_over(Context& context, const std::string& to, bool force) {
                     "Are you sure you want to switch over from {} to {}? Clients will have to reconnect",
                     before.primary, target),
                 "switchover"));
-        PGHERD_CHECK(call_site(context, {.method = "POST", .path = "site/switchover"}));
+        PGHERD_CHECK(call_site(context, {"POST", "site/switchover", to_text(JsonObject{{"to", target}})}));
     }
     const std::string former = target == before.name ? before.other : before.name;
     PGHERD_TRY(const api::SiteStatus changed, await_sites(context, [&](const api::SiteStatus& now) {

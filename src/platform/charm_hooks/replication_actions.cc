@@ -86,7 +86,8 @@ Result<Results> promote_cluster(Call& call, bool force) {
     PGHERD_TRY(const api::SiteStatus status, status_of_sites(call));
     if (status.is_primary() && status.takes_writes) return fail(kIsPrimary);
     if (!status.is_primary() && status.other_takes_writes) {
-        const auto requested = ask_leader(call, {.method = "POST", .path = "site/switchover"});
+        const auto requested =
+            ask_leader(call, {"POST", "site/switchover", to_text(JsonObject{{"to", status.name}})});
         if (!requested && !force)
             return fail(requested.error().message +
                         " Pass `force=true` to promote anyway, which can lose commits.");

@@ -14,6 +14,16 @@ TEST(RestSite, AFailoverNeedsItsTerm) {
     EXPECT_EQ(api.commands.calls, std::vector<std::string>{"site failover 2"});
 }
 
+TEST(RestSite, ARepeatedSwitchoverDoesNotSwitchBack) {
+    Api api{primary()};
+    api.state.seen.config.site = SiteState{.name = "paris", .other = "lyon", .term = {.primary = "lyon"}};
+    EXPECT_EQ(api.ask("POST", "/site/switchover", R"({"to":"lyon"})").status, 200);
+    EXPECT_EQ(api.ask("POST", "/site/switchover", R"({"to":"nice"})").status, 400);
+    EXPECT_TRUE(api.commands.calls.empty());
+    api.ask("POST", "/site/switchover", R"({"to":"paris"})");
+    EXPECT_EQ(api.commands.calls, std::vector<std::string>{"site switchover true"});
+}
+
 TEST(RestSite, OnlyTheSealedExchangeNeedsNoPassword) {
     Api api{primary()};
     api.state.config.restapi.username = "admin";
