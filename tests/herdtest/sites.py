@@ -35,6 +35,10 @@ class LocalSite(BackedUpHerd):
     def leader(self) -> str:
         return {row["Role"].endswith("Leader"): name for name, row in self.members().items()}[True]
 
+    def sql(self, *commands: str, database: str = "postgres") -> str:
+        """Asks the leader alone: libpq tries no other host after a standby that is just being stopped for its rewind."""
+        return [self.psql(self.dsn(members=[self.leader()], more=f"dbname={database}"), command) for command in commands][-1]
+
     def site(self) -> Status:
         return json.loads(self.get("site"))
 

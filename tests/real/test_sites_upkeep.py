@@ -53,6 +53,26 @@ def test_rotated_passwords_and_a_new_ca_follow_and_outlast_a_switchover():
         wait_for("both streams", lambda: lyon.sql(STREAMS_WITH_TLS) == "2")
 
 
+def test_a_site_is_reached_at_the_address_that_it_names():
+    with sites.local_pair() as (paris, lyon):
+        ports = paris.ports["member-1"]
+        paris.configure(pgherd__site__address=f"localhost:{ports['port']}", pgherd__site__api_port=ports["rest_port"])
+        lyon.wait_reads("select sender_host from pg_stat_wal_receiver where status = 'streaming'", "localhost")
+        wait_in_step(paris, lyon)
+
+
+@pytest.mark.long
+def test_a_site_that_follows_the_repository_alone_follows_a_restore():
+    with sites.backed_up_pair({"source": "repository"}) as (paris, lyon):
+        paris.sql("create table t as select 1 as n")
+        moment = paris.now()
+        paris.sql("insert into t values (2)", "select pg_switch_wal()")
+        lyon.wait_reads(ROWS, "1,2")
+        paris.ctl("restore", "--force", "--to", moment)
+        paris.sql("insert into t values (3)", "select pg_switch_wal()")
+        lyon.wait_reads(ROWS, "1,3", 300)
+
+
 def test_the_link_outlasts_a_failover_at_each_site():
     with sites.local_pair(members=2) as (paris, lyon):
         paris.sql("create table t as select 1 as n")

@@ -92,7 +92,8 @@ def test_a_standby_cluster_of_two(clusters):
     wait_for("the slot to be used", lambda: primary.sql("SELECT active FROM pg_replication_slots WHERE slot_name = 'ours'") == "t", 30)
 
     # On its own, and back: what was written meanwhile is taken back.
-    ctl(ours, "promote-cluster", "--force")
+    promoted = subprocess.run(ours.ctl("promote-cluster", "--force"), capture_output=True, text=True, timeout=90, check=True)
+    assert "the source still accepts writes" in promoted.stderr
     leader = ours.wait_healthy()
     leader.sql("INSERT INTO t VALUES (2)")
     primary.sql("INSERT INTO t VALUES (3)")
