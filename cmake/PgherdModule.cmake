@@ -109,7 +109,9 @@ function(pgherd_add_tests name target program folder label)
   foreach(shard RANGE 1 ${M_TEST_SHARDS})
     string(REGEX REPLACE "\\.1$" "" test ${label}.${name}.${shard})
     math(EXPR index "${shard} - 1")
-    add_test(NAME ${test} COMMAND ${program})
+    # GTEST_OUTPUT names a folder, in which each shard needs a file of its own.
+    add_test(NAME ${test} COMMAND sh -c "GTEST_OUTPUT=\${GTEST_OUTPUT:+\${GTEST_OUTPUT}${program}.${shard}.xml} exec \"$0\""
+                                  $<TARGET_FILE:${program}>)
     # The timeout only ends a test program that hangs. On a loaded machine, a healthy one can take over ten minutes.
     set_tests_properties(${test} PROPERTIES LABELS ${label} TIMEOUT 1800
                          ENVIRONMENT "GTEST_TOTAL_SHARDS=${M_TEST_SHARDS};GTEST_SHARD_INDEX=${index}")

@@ -28,7 +28,8 @@ SLOW_FILES = ("real/test_machine_faults.py", "real/test_machine_changes.py", "re
               "real/test_faults.py", "real/test_backup_history.py", "real/test_restore.py", "charm/test_charm.py", "real/test_backup.py",
               "real/test_takeover.py", "charm/test_members.py", "real/test_backup_faults.py", "real/test_failsafe.py")
 # Their journeys take too much processor time for the suite `quick`.
-COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_sites.py", "test_readme.py")
+COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_sites.py", "test_readme.py", "test_charm.py",
+                   "test_backup.py", "test_pooler.py")
 # Groups of tools/apt-packages.txt.
 COMPILERS = ("build", "libraries")
 SANITIZERS = (*COMPILERS, "sanitizers")
