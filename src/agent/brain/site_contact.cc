@@ -82,7 +82,7 @@ void SiteContact::answered(const std::string& address, Result<site::Message> ans
     changed_();
 }
 
-// Anybody can replay a question. But one with a new term is as good as an answer.
+// A question can be replayed, so it counts as an answer only if it names a term that is new here.
 void SiteContact::hear_question(const site::Message& theirs, std::int64_t own_term) {
     if (theirs.report.term.number > std::max(own_term, rounds_.term)) rounds_.answered = clock_.now();
     hear(theirs);

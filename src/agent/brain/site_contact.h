@@ -23,9 +23,9 @@ class SiteContact {
     // Asks the member that has last answered as the leader, or else all `addresses`. Does nothing while a
     // round is under way.
     void ask(const site::Message& own, const SiteSecrets& secrets, std::vector<std::string> addresses);
-    // A question has arrived. `own_term`: this site's.
     // Succeeds if a member of the primary site knows this link.
     void try_link(const SiteLink& link, const std::string& question, Done<void> done);
+    // Notes a report that the other site has sent on its own initiative. `own_term` is this site's term.
     void hear_question(const site::Message& theirs, std::int64_t own_term);
     void forget();
 

@@ -45,8 +45,8 @@ bool lost_its_connection(std::string_view output) {
         kWords, [&](std::string_view words) { return output.find(words) != std::string_view::npos; });
 }
 
-// pg_rewind takes the source's timeline from its last checkpoint. No agent brings that of a standby up to
-// date.
+// pg_rewind reads the source's timeline from its last checkpoint. On a standby leader, that checkpoint stays
+// on the former timeline until the next restartpoint.
 Async<void> make_restartpoint(const AgentConfig& config, const Upstream& source) {
     const Credentials& user = config.postgres.superuser;
     auto parameters = replication_conninfo(config, source);

@@ -66,7 +66,8 @@ Async<Report> StandbyDuty::attend(News& news) {
     co_return Report{std::string(waits ? "" : step.rule), kLookAtStandby};
 }
 
-// The agent copies the other site again if neither it nor the repository has the WAL.
+// Decides whether a replica site fetches WAL from the repository. If the WAL is missing there too, the agent
+// copies the primary site again.
 Result<Report> StandbyDuty::feed_replica_site(const Situation& now, const api::ClusterMember& self) {
     const SiteSource source = now.care.site.source;
     silent_since_ = self.streams() ? Instant::max() : std::min(silent_since_, boottime_now());
