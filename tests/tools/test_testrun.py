@@ -73,6 +73,12 @@ def test_the_full_size_runs_every_file_of_tests_once():
     assert sorted(named) == sorted(files)
 
 
+def test_the_renewal_of_certificates_has_two_cores_to_itself_in_every_lane():
+    jobs = [job for lane in lanes.LANES.values() for job in lane.jobs if "tests/real/test_tls.py" in job.command]
+    assert {job.lane for job in jobs} >= {"tours", "real"}
+    assert {job.weight for job in jobs} == {2}
+
+
 def test_an_isolated_command_has_loopback_alone_and_keeps_its_exit_code():
     done = subprocess.run([os.path.join(paths.ROOT, "tools/isolated"), "sh", "-c", "ip -brief link show up; echo $PPID; exit 3"],
                           capture_output=True, text=True, check=False)

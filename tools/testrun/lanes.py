@@ -16,6 +16,9 @@ TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
 # The cores that a file of tests takes, by its folder. Most of the time it waits.
 WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
+# Its clients keep two cores busy with handshakes, while the stewards renew certificates that expire five seconds later.
+FILE_WEIGHTS = {"test_tls.py": 2.0}
+TOUR_WEIGHT = 1.0  # at least, for one of COSTLY_JOURNEYS beside the others
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
 MACHINES_WEIGHT = 1.0  # for a file that boots machines with systemd
 MACHINES_GUIDE = "docs/test_machines_guide.py"  # it has a time limit, so it runs alone
@@ -82,7 +85,8 @@ def _pytest(lane: str, name: str, words: Sequence[pathlib.Path | str], *needs: J
     """`words` begins with a file of tests. A job that hangs is interrupted, and shows where."""
     limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "30m")
     pytest = ("/usr/bin/python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", *map(str, words))
-    weight = WEIGHTS.get(pathlib.Path(words[0]).parts[1], USUAL_WEIGHT)
+    path = pathlib.Path(words[0])
+    weight = FILE_WEIGHTS.get(path.name, WEIGHTS.get(path.parts[1], USUAL_WEIGHT))
     return _with_results(Job(lane, name, ("tools/isolated", *limit, *pytest), TESTS, weight, needs=[PACKAGE, *needs]), **environment)
 
 
@@ -111,6 +115,11 @@ def _each_file(lane: str, files: Sequence[pathlib.Path], *needs: Job, **environm
 def _journeys(lane: str, files: Sequence[pathlib.Path], *needs: Job) -> list[Job]:
     return [_pytest(lane, str(path.relative_to("tests")), [path, "-m", "journey"], *needs)
             for path in files if "mark.journey" in path.read_text()]
+
+
+def _tours() -> list[Job]:
+    jobs = _journeys("tours", [path for path in REAL if path.name in COSTLY_JOURNEYS], CHARM, FOR_JOURNEYS)
+    return [dataclasses.replace(job, weight=max(job.weight, TOUR_WEIGHT)) for job in jobs]
 
 
 def _sweep(lane: str, seeds: int, *options: str) -> Job:
@@ -179,7 +188,7 @@ LANES: Mapping[str, Lane] = {
     "unit": Lane(_unit("unit", "release", MALLOC_PERTURB_="165"), CLUSTERS),
     "pods": Lane(_journeys("pods", _test_files("kube"), KUBERNETES, IMAGE), (*CLUSTERS, "image")),
     "journeys": Lane(_journeys("journeys", [path for path in REAL if path.name not in COSTLY_JOURNEYS], CHARM, FOR_JOURNEYS), CLUSTERS),
-    "tours": Lane(_journeys("tours", [path for path in REAL if path.name in COSTLY_JOURNEYS], CHARM, FOR_JOURNEYS), CLUSTERS),
+    "tours": Lane(_tours(), CLUSTERS),
     "faults": Lane(_each_file("faults", [FAULTS]), EVERYTHING),
     "real": Lane(_each_file("real", REAL), EVERYTHING),
     "package": Lane([_pytest("package", "contents", _test_files("package"))], CLUSTERS),
