@@ -20,6 +20,7 @@ namespace {
 struct Mutation {
     std::string rule;
     std::string backs_up;
+    bool sites = false;  // its seeds are those of `--sites`
     std::string without() const { return backs_up.empty() ? rule : rule + "," + backs_up; }
 };
 
@@ -36,7 +37,8 @@ struct Catch {
 std::vector<Mutation> all_mutations() {
     std::vector<Mutation> all;
     for (const auto& rule : ha::rules())
-        if (rule.safety) all.push_back({std::string(rule.name), std::string(rule.backs_up)});
+        if (rule.safety)
+            all.push_back({std::string(rule.name), std::string(rule.backs_up), rule.source == "Two sites"});
     for (const std::string_view other : {kGuard, kQualifiedNames}) all.push_back({std::string(other), ""});
     return all;
 }
@@ -65,16 +67,18 @@ class Search {
     std::optional<Catch> find(const Mutation& mutation, const Catch* remembered) {
         if (remembered != nullptr)
             if (auto how = attempt(mutation, *remembered)) return how;
-        for (const auto& name : scenario_names(options_.directory + "/scenarios"))
-            if (auto how = attempt(mutation, {name, 0, ""})) return how;
+        if (!mutation.sites)
+            for (const auto& name : scenario_names(options_.directory + "/scenarios"))
+                if (auto how = attempt(mutation, {name, 0, ""})) return how;
         for (std::uint64_t seed = options_.first; seed < options_.first + options_.seeds; ++seed)
             if (auto how = attempt(mutation, {"", seed, ""})) return how;
         return std::nullopt;
     }
 
   private:
-    std::optional<Violation> violation(const Catch& how, const std::string& without) {
+    std::optional<Violation> violation(const Catch& how, bool sites, const std::string& without) {
         RunOptions options;
+        options.sites = sites;
         options.without = without;
         options.seed = how.seed;
         if (!how.scenario.empty()) {
@@ -86,8 +90,8 @@ class Search {
     }
     // Without the rule something must break. With it, and without those that it backs up, nothing may.
     std::optional<Catch> attempt(const Mutation& mutation, Catch how) {
-        const auto broken = violation(how, mutation.without());
-        if (!broken || violation(how, mutation.backs_up)) return std::nullopt;
+        const auto broken = violation(how, mutation.sites, mutation.without());
+        if (!broken || violation(how, mutation.sites, mutation.backs_up)) return std::nullopt;
         how.invariant = broken->invariant;
         return how;
     }

@@ -4,6 +4,7 @@
 // at all rules takes seconds; only where that no longer notices is there a search. What notices must pass
 // with the rule in force. A rule that is a second line of defence is switched off together with the first
 // one, and must pass with only the first one off: then it is the second one that holds.
+// The rules for two sites are searched with the seeds of `--sites`.
 #pragma once
 
 #include <string>

@@ -148,6 +148,12 @@ inline bool failed_bootstrap(const Facts& f) {
     return f.seen.finished && f.seen.finished->operation == Operation::bootstrap && !f.seen.finished->ok;
 }
 
+inline constexpr std::string_view kStartWithoutALeader = "start-without-a-leader";
+
+inline bool starts_without_a_leader(const Facts& f) {
+    return f.busy && f.starting && f.seen.running->rule == kStartWithoutALeader;
+}
+
 inline void nothing(const Facts&, Decision&) {}
 
 }  // namespace pgherd::ha

@@ -36,11 +36,7 @@ constexpr Rule kEnding[] = {
     {"end-interrupts-a-start",
      "The agent is shutting down, and a standby that was started without a leader may be waiting for WAL. "
      "The agent stops waiting for it.",
-     "Two sites", false,
-     [](const Facts& f) {
-         return f.site.state && f.busy && f.seen.running->rule == "start-without-a-leader" && f.starting;
-     },
-     [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
+     "Trying again", false, starts_without_a_leader, [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
 
     {"end-waits-for-postgres",
      "The agent is shutting down, and PostgreSQL is stopping or has another operation in progress. The agent "

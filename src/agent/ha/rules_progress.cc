@@ -54,10 +54,9 @@ constexpr Rule kInFlight[] = {
     {"start-has-found-a-leader",
      "This standby was started without a leader, and may be waiting for WAL. The agent stops waiting for it, "
      "so that it can be configured to follow the new leader.",
-     "Two sites", false,
+     "Trying again", false,
      [](const Facts& f) {
-         return f.site.state && f.seen.running->rule == "start-without-a-leader" && f.starting &&
-                f.rejoin.leader_checkpointed && f.another_leads &&
+         return starts_without_a_leader(f) && f.rejoin.leader_checkpointed && f.another_leads &&
                 f.now >= f.seen.running->since + kStartWithoutSource;
      },
      [](const Facts&, Decision& d) { act(d, Interrupt{}); }},

@@ -27,7 +27,7 @@ constexpr Rule kPromotion[] = {
     {"site-asks-before-taking-writes",
      "This site has been down, and the other site may have taken over meanwhile. It is asked before "
      "PostgreSQL is promoted.",
-     "Two sites", false, [](const Facts& f) { return f.site.closed; },
+     "Two sites", true, [](const Facts& f) { return f.site.closed; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (!f.site.unanswered) return;
