@@ -35,6 +35,7 @@ TEST(Run, SeedsThatOnceFailedPass) {
         std::istringstream(line) >> options.seed >> options.members >> option;
         options.upgrades = option == "--upgrades";
         options.lossy_disks = option == "--lossy-disks";
+        options.sites = option == "--sites";
         EXPECT_EQ(complaint(options, run(options)), "") << line;
     }
 }

@@ -126,7 +126,9 @@ void Sites::request_switchover(bool requested, Commands::Answer answer) {
     if (auto refused = refusal(true)) return answer(std::move(*refused));
     SiteState next = *site();
     next.requested.reset();
-    if (!requested) return write(std::move(next), std::move(answer));
+    // Only the leader can tell that there is nothing to withdraw.
+    if (!requested && (site()->requested || state_.leads() || !state_.seen.cluster->leader))
+        return write(std::move(next), std::move(answer));
     if (!state_.leads()) return answer({409, "This member is not the leader."});
     const SiteReport own = own_report(next);
     if (const std::string obstacle = site::switchover_obstacle(picture(own)); !obstacle.empty())

@@ -24,6 +24,12 @@ TEST(RestSite, ARepeatedSwitchoverDoesNotSwitchBack) {
     EXPECT_EQ(api.commands.calls, std::vector<std::string>{"site switchover true"});
 }
 
+TEST(RestSite, OnlyTheLeaderSaysThatASwitchoverIsDone) {
+    Api api{replica()};
+    api.state.seen.config.site = SiteState{.name = "paris", .other = "lyon", .term = {.primary = "paris"}};
+    EXPECT_FALSE(api.ask("POST", "/site/switchover", R"({"to":"paris"})").body.contains("already"));
+}
+
 TEST(RestSite, OnlyTheSealedExchangeNeedsNoPassword) {
     Api api{primary()};
     api.state.config.restapi.username = "admin";
