@@ -868,7 +868,7 @@ spec:
                 properties:
                   linkSecretRef:
                     type: object
-                    description: The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and has no effect on an existing cluster.
+                    description: The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and cannot be added later.
                     required:
                     - name
                     properties:

@@ -10,6 +10,7 @@
 #include "cluster/model/server_version.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/keep_gateway.h"
+#include "cluster/spec/late_link.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::ctl {
@@ -81,6 +82,8 @@ Status apply(Context& context, const ApplyOptions& options) {
     PGHERD_CHECK(compare_versions(context, document, live.view));
     const PasswordFolders folders{.document = std::filesystem::path(options.file).parent_path().string()};
     const Care before = read_care(live.document).value_or(Care{});
+    const bool has_other_site = live.view.config && live.view.config->site;
+    PGHERD_CHECK(refuse_late_link(document.care, before, has_other_site));
     // The link is needed only to create a cluster, so its file may be gone.
     if (std::string& link = document.care.site.link_file; !link.empty()) link = before.site.link_file;
     const bool managed = context.agent && is_of_managed_machine(*context.agent);
@@ -97,7 +100,7 @@ Status apply(Context& context, const ApplyOptions& options) {
                change_config(context, live, apply_document(document, live.document), change));
     if (!managed) compare_members(context, document, live.view);
     if (!changed) return {};
-    if (!live.view.config || !live.view.config->site) tell_what_is_left(context, document);
+    if (!has_other_site) tell_what_is_left(context, document);
     context.say("The members are applying it; `pgherd ctl list` shows which of them need a restart");
     return {};
 }

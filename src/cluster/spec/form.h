@@ -262,8 +262,8 @@ void form(auto& show, BackupWish& backup) {
 
 void form(auto& show, SiteWish& site) {
     show("link_file", site.link_file,
-         "The file from `pgherd ctl site add`. It makes a new cluster a replica site, and has no effect on "
-         "an existing cluster.");
+         "The file from `pgherd ctl site add`. It makes a new cluster a replica site, and cannot be added "
+         "later.");
     show("primary", site.primary,
          "The site that should accept writes. The sites switch over once both name the replica site. If "
          "omitted, they keep their roles.");

@@ -7,6 +7,7 @@
 #include "cluster/patroni/site_state.h"
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/keep_gateway.h"
+#include "cluster/spec/late_link.h"
 #include "cluster/spec/memory_sizing.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
@@ -21,6 +22,16 @@ namespace {
 // Up to nine members share the machine with whatever else its user runs.
 constexpr int kMemoryPercentPerMember = 5;
 
+// No password is generated for a user that has come from the other site.
+bool has_replicated_password(const std::string& user, const Care& wanted, const Care& live,
+                             const std::optional<SiteState>& site) {
+    const bool from_link = !wanted.site.link_file.empty();
+    if (const auto known = live.users.find(user); known != live.users.end())
+        return (site || from_link) && known->second.password.empty();
+    const bool is_new_replica = from_link && live.site.link_file.empty();
+    return site ? !site->is_primary() : is_new_replica;
+}
+
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
 Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given, const Care& live,
@@ -31,16 +42,10 @@ Status settle(const Directory& directory, ClusterDocument& document, const Passw
         PGHERD_CHECK(write_file_atomically(made_password_file(folders, name), password + "\n"));
         document.care.users[name].password_file.clear();
     }
-    // No password is generated for a user that has come from the other site.
-    const bool from_link = !document.care.site.link_file.empty();
-    const bool replica = site ? !site->is_primary() : from_link && live.site.link_file.empty();
     UserWishes replicated;
-    for (const auto& [name, user] : document.care.users) {
-        const auto known = live.users.find(name);
-        const bool has_none =
-            known == live.users.end() ? replica : (site || from_link) && known->second.password.empty();
-        if (has_none && !given.contains(name)) replicated.emplace(name, user);
-    }
+    for (const auto& [name, user] : document.care.users)
+        if (!given.contains(name) && has_replicated_password(name, document.care, live, site))
+            replicated.emplace(name, user);
     std::erase_if(document.care.users, [&](const auto& user) { return replicated.contains(user.first); });
     PGHERD_CHECK(settle_passwords(document.care.users, live.users, folders));
     document.care.users.merge(replicated);
@@ -95,7 +100,9 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
     if (document || !record) {
         ClusterDocument wanted = document ? *document : usual_document();
         const Care live = read_care(before).value_or(Care{});
-        PGHERD_CHECK(settle(directory, wanted, given, live, read_site_state(before)));
+        const std::optional<SiteState> site = read_site_state(before);
+        if (record) PGHERD_CHECK(refuse_late_link(wanted.care, live, site.has_value()));
+        PGHERD_CHECK(settle(directory, wanted, given, live, site));
         keep_backups(wanted, live);
         if (record) keep_gateway(wanted, live);
         configuration.document = apply_document(wanted, before);

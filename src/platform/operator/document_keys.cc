@@ -38,8 +38,8 @@ constexpr auto kFileKeys = std::to_array<FileKey>({
      "32 bytes in base64 with which S3 encrypts the objects (SSE-C). Keep a copy of them elsewhere."},
     {"bind_password_file", "bindPasswordSecretRef", "The password for each rule with ldapbinddn."},
     {"link_file", "linkSecretRef",
-     "The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and has no effect on "
-     "an existing cluster."},
+     "The Secret from `kubectl pgherd site add`. It makes a new cluster a replica site, and cannot be added "
+     "later."},
     {"passphrase_file", "passphraseSecretRef",
      "The passphrase that encrypts the backups. Keep a copy of it elsewhere."},
 });

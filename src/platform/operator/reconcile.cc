@@ -4,7 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/site_state.h"
 #include "cluster/spec/hashes_apart.h"
+#include "cluster/spec/late_link.h"
 #include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/user_secret.h"
@@ -93,6 +95,15 @@ Refusal check_names(const Observed& observed, const Resource& resource) {
     }
     if (Refusal taken = foreign_record(observed)) return taken;
     return gateway_state(observed, resource).runs ? foreign_gateway_object(observed) : std::nullopt;
+}
+
+Refusal check_link(const Observed& observed, const Resource& resource) {
+    if (observed.config.empty()) return std::nullopt;
+    const Status allowed =
+        refuse_late_link(resource.document.care, read_care(observed.config).value_or(Care{}),
+                         observed.config.contains(kSiteStateKey));
+    if (allowed) return std::nullopt;
+    return Finding{"InvalidSpec", "spec.site.linkSecretRef: " + allowed.error().message};
 }
 
 // None of these changes depends on another one, or on the cluster spec.
@@ -220,7 +231,7 @@ Plan plan_spec(const Observed& observed) {
     if (!resource) return refuse(observed, {"InvalidSpec", resource.error().message});
     // Members are stopped on purpose, and the agents convert the configuration.
     if (observed.is_upgrading()) return refuse(observed, {"Upgrading", observed.upgrade->text});
-    for (const auto check : {check_version, check_certificate, check_inheritance, check_names})
+    for (const auto check : {check_version, check_certificate, check_inheritance, check_names, check_link})
         if (Refusal refusal = check(observed, *resource)) return refuse(observed, std::move(*refusal));
     if (std::optional<Plan> recovery = plan_start_without_volumes(observed, *resource)) return *recovery;
     return plan_changes(observed, std::move(*resource));

@@ -517,6 +517,13 @@ TEST_F(Verbs, ApplyRefusesAnotherVersionOfPostgresThanTheClusters) {
     EXPECT_EQ(run({"apply", DocumentFile("postgres: 15").path(), "--force"}), 0);
 }
 
+TEST_F(Verbs, ApplyRefusesALinkForAClusterThatExists) {
+    const std::string before = record("config");
+    EXPECT_EQ(run({"apply", DocumentFile("site: {link_file: lyon.link}").path(), "--force"}), 2);
+    EXPECT_TRUE(terminal.complaints.contains("pgherd ctl site join")) << terminal.complaints;
+    EXPECT_EQ(record("config"), before);
+}
+
 TEST_F(Verbs, ApplyRefusesAMistakeAndAnotherClustersDocument) {
     const std::string before = record("config");
     EXPECT_EQ(run({"apply", DocumentFile("memebrs: 3").path(), "--force"}), 2);

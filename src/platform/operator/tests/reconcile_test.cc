@@ -143,6 +143,7 @@ TEST(Reconcile, ChangesNothingForASpecThatCannotBeCarriedOut) {
         {"{postgres: 17, allowUpgradeTo: 16}", "UpgradeNotAllowed"},
         {"inheritedMetadata: {labels: {cluster-name: x}}", "InvalidSpec"},
         {"podTemplate: {spec: {serviceAccountName: other}}", "InvalidSpec"},
+        {"site: {linkSecretRef: {name: given, key: ca.crt}}", "InvalidSpec"},
         {"tls: {secretName: none}", "SecretMissing"},
         {"tls: {secretName: given}", "HibernationNeeded"}};
     for (const auto& [spec, reason] : cases) {
