@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "agent/brain/site_report.h"
+#include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/site_files.h"
@@ -21,7 +22,6 @@ constexpr const char* kConfigRecord = "config";
 constexpr Duration kReplicaAsks = 2s;
 constexpr Duration kPrimaryAsks = 3s;
 constexpr Duration kLookForBinaries = 10s;
-constexpr std::uint16_t kUsualApiPort = 8008;
 
 // A cluster that joins must not set its former passwords again when it becomes the primary site.
 void forget_users_passwords(JsonObject& config) {
@@ -206,7 +206,7 @@ void Sites::ask() {
     if (!site() || !keyring_.secrets()) return;
     std::vector<std::string> addresses = site()->addresses;
     for (const std::string& peer : wish_.peers)
-        if (const auto endpoint = parse_endpoint(peer, kUsualApiPort))
+        if (const auto endpoint = parse_endpoint(peer, kDefaultRestPort))
             addresses.push_back(site_api_url(*endpoint));
     contact_.ask({own_report(*site()), keyring_.own_login(), random_text()}, *keyring_.secrets(),
                  std::move(addresses));

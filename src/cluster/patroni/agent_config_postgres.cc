@@ -24,7 +24,7 @@ void read_listen(const Section& postgresql, PostgresConfig& config) {
         return postgresql.mistake("listen", fmt::format("expected host:port, got {}", describe(*value)));
     config.listen_hosts.clear();
     for (const auto& part : split(value->get_string(), ',')) {
-        auto endpoint = parse_endpoint(part, agent_keys::kPostgresPort);
+        auto endpoint = parse_endpoint(part, kDefaultPostgresPort);
         if (!endpoint)
             return postgresql.mistake("listen",
                                       fmt::format("expected host:port, but {}", endpoint.error().message));

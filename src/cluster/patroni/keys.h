@@ -7,6 +7,7 @@
 #pragma once
 
 #include "cluster/model/agent_config.h"
+#include "cluster/model/default_ports.h"
 #include "cluster/patroni/key_table.h"
 #include "cluster/patroni/steward_config.h"
 
@@ -42,8 +43,6 @@ Table standby_cluster(StandbyClusterSpec& remote);
 // keys_steward.cc
 Table steward(StewardConfig& config);
 
-inline constexpr std::uint16_t kRestPort = 8008;
-inline constexpr std::uint16_t kPostgresPort = 5432;
 inline constexpr std::uint16_t kEtcdPort = 2379;
 
 }  // namespace pgherd::agent_keys

@@ -27,8 +27,8 @@ Table top(AgentConfig& config) {
 
 Table restapi(RestApiConfig& config) {
     Table table{{
-        {"listen", Address{&config.listen, kRestPort}, "Where the REST API listens", kVariable},
-        {"connect_address", Address{&config.connect_address, kRestPort},
+        {"listen", Address{&config.listen, kDefaultRestPort}, "Where the REST API listens", kVariable},
+        {"connect_address", Address{&config.connect_address, kDefaultRestPort},
          "The address at which other members reach it. It defaults to `listen`, and is required if that is a "
          "wildcard address",
          kVariable},

@@ -7,11 +7,11 @@ Table postgresql(PostgresConfig& config) {
     Table table{{
         {"listen", Custom{"address", "127.0.0.1:5432"},
          "Where PostgreSQL listens. It may name several hosts: `host1,host2:port`", kVariable},
-        {"connect_address", Address{&config.connect_address, kPostgresPort},
+        {"connect_address", Address{&config.connect_address, kDefaultPostgresPort},
          "The address at which other members reach PostgreSQL. It defaults to `listen`, and is required if "
          "that has a wildcard or several hosts",
          kVariable},
-        {"proxy_address", Address{&config.proxy_address, kPostgresPort},
+        {"proxy_address", Address{&config.proxy_address, kDefaultPostgresPort},
          "The address of this member's pooler, which is published in the store", kVariable},
         {"data_dir", Line{&config.data_dir}, "The data directory", kRequired | kVariable},
         {"wal_dir", Custom{"string"},

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/default_ports.h"
 #include "cluster/patroni/site_state.h"
 #include "lib/base/endpoint.h"
 #include "lib/json/fields.h"
@@ -12,7 +13,6 @@ namespace pgherd::charm {
 namespace {
 
 constexpr std::size_t kLongestOwnSiteName = 38;
-constexpr std::uint16_t kAgentPort = 8008;
 
 bool is_replication(const Relation& relation) {
     return relation.endpoint == kReplicationOffer || relation.endpoint == kReplication;
@@ -113,7 +113,7 @@ std::vector<std::string> other_sites_addresses(const Facts& facts) {
     std::vector<std::string> addresses;
     for (const Relation& relation : facts.relations)
         for (const auto& [unit, bag] : relation.units) {
-            const std::string address = to_string(Endpoint{value_in(bag, "unit-address"), kAgentPort});
+            const std::string address = to_string(Endpoint{value_in(bag, "unit-address"), kDefaultRestPort});
             if (is_replication(relation) && bag.contains("unit-address") && parse_endpoint(address))
                 addresses.push_back(address);
         }

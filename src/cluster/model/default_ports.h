@@ -1,0 +1,11 @@
+// The ports of an address that names none.
+#pragma once
+
+#include <cstdint>
+
+namespace pgherd {
+
+inline constexpr std::uint16_t kDefaultPostgresPort = 5432;
+inline constexpr std::uint16_t kDefaultRestPort = 8008;
+
+}  // namespace pgherd
