@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from herdtest import programs, sites
+from herdtest.local import pgherd
 from herdtest.sites import wait_in_step
 from herdtest.waiting import wait_for
 
@@ -59,6 +60,26 @@ def test_a_site_is_reached_at_the_address_that_it_names():
         paris.configure(pgherd__site__address=f"localhost:{ports['port']}", pgherd__site__api_port=ports["rest_port"])
         lyon.wait_reads("select sender_host from pg_stat_wal_receiver where status = 'streaming'", "localhost")
         wait_in_step(paris, lyon)
+
+
+def test_a_switchover_warns_about_logical_slots():
+    with sites.local_pair(parameters={"wal_level": "logical"}) as (paris, lyon):
+        paris.sql("select pg_create_logical_replication_slot('orders', 'pgoutput')")
+        loss = "a change of sites loses the logical replication slot orders"
+        wait_for("the slot in both statuses", lambda: all(loss in site.ctl("site", "status") for site in (paris, lyon)))
+        assert f"Warning: {loss}" in lyon.ctl("site", "switchover", "--force")
+        wait_in_step(paris, lyon)
+        assert loss not in lyon.ctl("site", "status")
+
+
+def test_a_link_is_not_added_to_a_cluster_that_has_data():
+    with contextlib.closing(sites.LocalSite()) as paris:
+        paris.begin()
+        paris.stop()
+        spec = pathlib.Path(paris.parent, "replica.yml")
+        spec.write_text("members: 1\nsite: {link_file: link}\n")
+        refused = pgherd("up", "--detach", "--dir", paris.directory, str(spec), check=False)
+        assert refused.returncode != 0 and "pgherd ctl site join" in refused.stderr
 
 
 @pytest.mark.long

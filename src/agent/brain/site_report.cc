@@ -6,12 +6,11 @@
 
 #include "agent/ha/facts.h"
 #include "agent/site/terms.h"
+#include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
 
 namespace pgherd::agent {
 namespace {
-
-constexpr std::uint16_t kUsualPostgresPort = 5432;
 
 // Each text follows the name of the site.
 std::string_view own_switchover_obstacle(const AgentState& state, const SiteState& site,
@@ -42,6 +41,8 @@ void add_server(SiteReport& report, const AgentState& state) {
     report.replayed = pg.replayed;
     const auto slot = std::ranges::find(pg.slots, kSiteSlot, &SlotState::name);
     if (slot != pg.slots.end() && !slot->lost) report.slot = slot->restart_lsn.value_or(Lsn{});
+    for (const SlotState& each : pg.slots)
+        if (pg.primary() && each.logical && !each.lost) report.logical_slots.push_back(each.name);
 }
 
 }  // namespace
@@ -58,7 +59,7 @@ SiteReport describe_site(const AgentState& state, const SiteState& site, const S
                          const std::vector<std::string>& lasting) {
     SiteReport report{.link = site.link, .site = site.name, .term = site.term};
     report.server = state.config.postgres.connect_address;
-    if (const auto address = parse_endpoint(wish.address, kUsualPostgresPort);
+    if (const auto address = parse_endpoint(wish.address, kDefaultPostgresPort);
         !wish.address.empty() && address) {
         report.server = *address;
         report.addresses = {site_api_url({address->host, static_cast<std::uint16_t>(wish.api_port)})};

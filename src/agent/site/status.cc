@@ -143,6 +143,8 @@ api::SiteStatus describe(const Picture& p) {
                            .takes_writes = p.own.takes_writes,
                            .reachable = is_reachable(p)};
     add_figures(p, status);
+    if (const SiteReport* primary = state.is_primary() ? &p.own : p.other)
+        status.logical_slots = primary->logical_slots;
     status.switchover =
         state.requested || (status.reachable && wants_switchover(state, p.own.wish, *p.other));
     std::optional<Finding> finding = failure(p, status);
@@ -157,6 +159,7 @@ api::SiteStatus describe(const Picture& p) {
     status.text = fmt::format("{} is the primary site, and {} follows it with a lag of {} s",
                               state.term.primary, replica_name(state), status.lag_seconds);
     if (status.delay_seconds > 0) status.text += fmt::format(" (site.delay is {} s)", status.delay_seconds);
+    if (!status.logical_slots.empty()) status.text += "; " + api::slots_left_behind(status);
     return status;
 }
 

@@ -34,6 +34,12 @@ bool serves_at(const api::SiteStatus& status, const std::string& site) {
     return status.primary == site && (status.is_primary() ? status.takes_writes : status.other_takes_writes);
 }
 
+void warn_about_slots(Context& context, const api::SiteStatus& status) {
+    if (!status.logical_slots.empty())
+        context.say("Warning: {}. Consumers miss the changes that they have not received by then.",
+                    api::slots_left_behind(status));
+}
+
 void describe_loss(Context& context, const api::SiteStatus& status) {
     if (status.is_primary())
         return context.say(
@@ -52,6 +58,7 @@ void describe_loss(Context& context, const api::SiteStatus& status) {
                     status.other, *status.silent_seconds, status.missing_bytes);
     context.say("{} They stay on the disks of {}, if those survive.", api::possible_loss(status),
                 status.other);
+    warn_about_slots(context, status);
 }
 
 }  // namespace
@@ -83,6 +90,7 @@ Status switch_sites_over(Context& context, const std::string& to, bool force) {
         return invalid(
             fmt::format("there is no site \"{}\"; the sites are {} and {}", to, before.name, before.other));
     if (target == replica) {
+        warn_about_slots(context, before);
         if (!force)
             PGHERD_CHECK(confirm(
                 context.terminal,

@@ -17,6 +17,7 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.always("delay_seconds", status.delay_seconds);
     codec.always("missing_bytes", status.missing_bytes);
     codec.always("switchover", status.switchover);
+    codec.field("logical_slots", status.logical_slots);
     codec.always("fails", status.fails);
     codec.always("warning", status.warning);
     codec.always("text", status.text);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "lib/json/codec.h"
 
@@ -24,8 +25,9 @@ struct SiteStatus {
     bool in_step = false;  // the replica site has reached this term, and replays the primary's timeline
     std::int64_t lag_seconds = 0;
     std::int64_t delay_seconds = 0;
-    std::uint64_t missing_bytes = 0;  // of WAL that the other site had when it was last heard
-    bool switchover = false;          // is requested or under way
+    std::uint64_t missing_bytes = 0;              // of WAL that the other site had when it was last heard
+    bool switchover = false;                      // is requested or under way
+    std::vector<std::string> logical_slots = {};  // on the primary site; the replica site has no copies
 
     bool fails = false;
     bool warning = false;

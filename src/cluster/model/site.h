@@ -80,6 +80,7 @@ struct SiteReport {
     bool streams = false;
     Duration lag = {};
     Duration delay = {};
+    std::vector<std::string> logical_slots = {};  // of the primary
 
     bool requests = false;      // see SiteState::requested
     std::string wish = {};      // `site.primary`, unless it is outdated

@@ -1,5 +1,7 @@
 #include "cluster/patroni/site_state.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
@@ -37,9 +39,10 @@ void server_field(Codec& codec, Endpoint& server) {
 }
 
 void milliseconds_field(Codec& codec, std::string_view key, Duration& duration) {
+    constexpr std::int64_t kMost = std::chrono::years(100) / std::chrono::milliseconds(1);
     std::int64_t count = duration / std::chrono::milliseconds(1);
     codec.field(key, count);
-    if (codec.reads()) duration = std::chrono::milliseconds(count);
+    if (codec.reads()) duration = std::chrono::milliseconds(std::clamp<std::int64_t>(count, 0, kMost));
 }
 
 }  // namespace
@@ -100,6 +103,7 @@ void fields(Codec& codec, SiteReport& report) {
     codec.field("streams", report.streams);
     milliseconds_field(codec, "lag_ms", report.lag);
     milliseconds_field(codec, "delay_ms", report.delay);
+    codec.field("logical_slots", report.logical_slots);
     codec.field("requests", report.requests);
     codec.field("wish", report.wish);
     codec.field("leaving", report.leaving);

@@ -54,6 +54,16 @@ TEST(SiteStatus, PromisesNoBoundForTheLossAfterARestart) {
     EXPECT_EQ(status.lag_seconds, 9);
 }
 
+TEST(SiteStatus, NamesTheLogicalSlotsOfThePrimarySiteAtBothSites) {
+    TwoSites sites;
+    sites.paris.logical_slots = {"orders"};
+    EXPECT_TRUE(sites.said().ends_with("; a change of sites loses the logical replication slot orders"))
+        << sites.said();
+    sites.state.term.primary = "lyon";
+    sites.lyon.logical_slots = {"audit", "search"};
+    EXPECT_EQ(describe(sites.picture()).logical_slots, sites.lyon.logical_slots);
+}
+
 TEST(SiteStatus, SaysWhatASwitchoverWaitsFor) {
     TwoSites sites;
     sites.paris.wish = sites.wish.primary = "lyon";
