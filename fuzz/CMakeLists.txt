@@ -23,6 +23,7 @@ pgherd_fuzz(json_body MODULES supervisor_plan SOURCES supervisor/daemon/json_bod
 target_include_directories(fuzz_json_body PRIVATE ${CMAKE_BINARY_DIR}/include/supervisor_daemon)
 pgherd_fuzz(agent_config MODULES cluster_patroni)
 pgherd_fuzz(records MODULES cluster_patroni)
+pgherd_fuzz(site_link MODULES cluster_patroni)
 pgherd_fuzz(cluster_document MODULES cluster_spec)
 pgherd_fuzz(gateway_login MODULES gateway_auth)
 pgherd_fuzz(gateway_relay MODULES gateway_protocol)
