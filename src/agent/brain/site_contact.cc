@@ -46,9 +46,16 @@ void SiteContact::try_link(const SiteLink& link, const std::string& question, Do
     const auto sealed = site::seal_message(
         {{.link = own.link, .site = own.name, .term = own.term}, {}, question}, link.secrets);
     if (!sealed || own.addresses.empty()) return done(fail("the link has no addresses"));
+    // It ends with the first success, or with the last failure.
     struct Attempt {
         std::size_t outstanding;
         Done<void> done;
+
+        void take(const Status& result) {
+            if (outstanding == 0) return;
+            outstanding = result ? 0 : outstanding - 1;
+            if (outstanding == 0) done(result);
+        }
     };
     const auto attempt = std::make_shared<Attempt>(own.addresses.size(), std::move(done));
     for (const std::string& address : own.addresses)
@@ -58,9 +65,7 @@ void SiteContact::try_link(const SiteLink& link, const std::string& question, Do
                                  open_answer(std::move(text), link.secrets, question, link.state.name);
                              if (answer && answer->report.term.primary != link.state.other)
                                  answer = fail("it is no longer the primary site");
-                             if (attempt->outstanding == 0 || (!answer && --attempt->outstanding > 0)) return;
-                             attempt->outstanding = 0;
-                             attempt->done(answer ? Status{} : std::unexpected(answer.error()));
+                             attempt->take(answer ? Status{} : std::unexpected(answer.error()));
                          }));
 }
 
