@@ -1,57 +1,12 @@
 // Verbs against a cluster in memory: what they ask, send, write and print.
-#include <fstream>
+#include "verbs.h"
 
 #include <gtest/gtest.h>
 
 #include "lib/json/fields.h"
-#include "sample.h"
-#include "temp_dir.h"
 
 namespace pgherd::ctl {
 namespace {
-
-Result<api::Reply> answer(int status, const std::string& body) {
-    return api::read_reply(status, {}, body);
-}
-
-class Verbs : public testing::Test {
-  protected:
-    Verbs() { fill(remote, {}); }
-
-    int run(std::vector<std::string> words) {
-        CommandLine line;
-        if (auto over = line.parse(std::move(words))) return *over;
-        Context context{remote, terminal, "demo"};
-        auto done = line.chosen()(context);
-        if (!done) terminal.complain(done.error().message);
-        return done ? 0 : exit_code(done.error().code);
-    }
-    bool printed(const std::string& text) const { return terminal.printed.find(text) != std::string::npos; }
-    std::string record(const std::string& key) {
-        return remote.records.contains(key) ? remote.records[key].value : "(absent)";
-    }
-
-    void promote_b() {
-        remote.put("leader", "b");
-        remote.put_member(
-            "b", R"("state":"running","role":"primary","conn_url":"postgres://10.0.0.2:5432/postgres")");
-    }
-    // Only the primary a and its standby b are left. `others` answers what is not GET /patroni.
-    void make_whole(const std::function<Result<api::Reply>(const Member&)>& others) {
-        remote.records.erase("members/c");
-        remote.records.erase("members/d");
-        remote.answer = [this, others](const Member& member, const api::Request& call) {
-            if (call.path != "patroni") return others(member);
-            if (member.name == MemberName("b")) return answer(200, "{" + standby_says + "}");
-            return answer(200,
-                          R"({"state":"running","role":"primary","replication":[{"state":"streaming"}]})");
-        };
-    }
-
-    std::string standby_says = R"("state":"running","role":"replica","replication_state":"streaming")";
-    FakeRemote remote;
-    FakeTerminal terminal;
-};
 
 TEST_F(Verbs, SwitchoverAsksTheLeaderAndShowsTheListAfterwards) {
     remote.answer = [&](const Member&, const api::Request&) {
@@ -449,91 +404,6 @@ TEST_F(Verbs, EditConfigLosesAgainstAConcurrentChange) {
     ASSERT_FALSE(done);
     EXPECT_NE(done.error().message.find("modified concurrently"), std::string::npos) << done.error().message;
     EXPECT_EQ(record("config"), R"({"ttl":99})");
-}
-
-// A document that a verb can read.
-class DocumentFile {
-  public:
-    explicit DocumentFile(std::string_view text) { std::ofstream(path()) << text; }
-    std::string path() const { return directory_.file("shop.yml"); }
-
-  private:
-    TempDir directory_;
-};
-
-TEST_F(Verbs, ApplyShowsWhatTheDocumentChangesAndKeepsTheRest) {
-    const DocumentFile file(
-        "synchronous: off\npooler: off\nmonitoring: off\ndatabases: {shop: }\nmembers: 4");
-    EXPECT_EQ(run({"apply", file.path(), "--dry-run"}), 0) << terminal.complaints;
-    EXPECT_TRUE(printed("+pgherd:\n+  databases:\n+    shop: {}\n")) << terminal.printed;
-    EXPECT_EQ(record("config"), R"({"ttl":30,"loop_wait":10})");
-    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0) << terminal.complaints;
-    EXPECT_EQ(record("config"),
-              R"({"ttl":30,"loop_wait":10,"synchronous_mode":false,"pgherd":{"databases":{"shop":{}}}})");
-    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0);
-    EXPECT_TRUE(printed("Not changed"));
-}
-
-TEST_F(Verbs, ApplySwitchesTheGatewayOnlyIfTheSpecNamesIt) {
-    for (const auto& [spec, enabled] : {std::pair{"members: 4", false},
-                                        {"gateway: {max_clients: 5}", true},
-                                        {"members: 4", true},
-                                        {"gateway: off", false}}) {
-        EXPECT_EQ(run({"apply", DocumentFile(spec).path(), "--force"}), 0) << terminal.complaints;
-        EXPECT_EQ(record("config").contains(R"("gateway":{"enabled":true)"), enabled) << spec;
-    }
-}
-
-TEST_F(Verbs, TheGatewayIsRefusedWhileAMemberRunsAReleaseWithoutIt) {
-    std::string outdated = "b";
-    remote.answer = [&](const Member& member, const api::Request&) {
-        return answer(200, member.name.text() == outdated ? R"({"pooler":{"state":"well"}})"
-                                                          : R"({"gateway":{"state":"well"}})");
-    };
-    const std::string before = record("config");
-    EXPECT_EQ(run({"edit-config", "--force", "--set", "pgherd.gateway.enabled=true"}), 1);
-    EXPECT_TRUE(terminal.complaints.contains("on b has no gateway")) << terminal.complaints;
-    EXPECT_EQ(record("config"), before);
-    outdated.clear();
-    EXPECT_EQ(run({"edit-config", "--force", "--set", "pgherd.gateway.enabled=true"}), 0);
-}
-
-TEST_F(Verbs, ApplyTellsWhatTheConfigurationCannotChange) {
-    const DocumentFile file("members: 5\nusers: {shop: }");
-    EXPECT_EQ(run({"apply", file.path(), "--force"}), 0) << terminal.complaints;
-    EXPECT_TRUE(printed("The cluster has 4 members, but the spec has 5")) << terminal.printed;
-    EXPECT_TRUE(printed(R"(User "shop" has no password yet)")) << terminal.printed;
-}
-
-TEST_F(Verbs, ApplyRefusesAnotherVersionOfPostgresThanTheClusters) {
-    const std::string before = record("config");
-    remote.answer = [](const Member&, const api::Request&) {
-        return answer(200, R"({"state":"running","server_version":150008})");
-    };
-    EXPECT_EQ(run({"apply", DocumentFile("postgres: 16").path(), "--force"}), 2);
-    EXPECT_TRUE(terminal.complaints.contains("runs PostgreSQL 15. Run `pgherd ctl upgrade --to 16`"))
-        << terminal.complaints;
-    EXPECT_EQ(record("config"), before);
-    EXPECT_EQ(run({"apply", DocumentFile("postgres: 15").path(), "--force"}), 0);
-}
-
-TEST_F(Verbs, ApplyRefusesALinkForAClusterThatExists) {
-    const std::string before = record("config");
-    EXPECT_EQ(run({"apply", DocumentFile("site: {link_file: lyon.link}").path(), "--force"}), 2);
-    EXPECT_TRUE(terminal.complaints.contains("pgherd ctl site join")) << terminal.complaints;
-    EXPECT_EQ(record("config"), before);
-}
-
-TEST_F(Verbs, ApplyRefusesAMistakeAndAnotherClustersDocument) {
-    const std::string before = record("config");
-    EXPECT_EQ(run({"apply", DocumentFile("memebrs: 3").path(), "--force"}), 2);
-    EXPECT_NE(terminal.complaints.find("shop.yml:1: key \"memebrs\""), std::string::npos)
-        << terminal.complaints;
-    EXPECT_EQ(run({"apply", DocumentFile("name: shop").path(), "--force"}), 2);
-    EXPECT_NE(terminal.complaints.find(R"(describes cluster "shop", but this is cluster "demo")"),
-              std::string::npos);
-    EXPECT_EQ(run({"apply", "/nonexistent/shop.yml"}), 2);
-    EXPECT_EQ(record("config"), before);
 }
 
 TEST_F(Verbs, ShowConfigAndHistoryAndDsnReadTheStoreOnly) {
