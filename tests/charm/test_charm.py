@@ -408,7 +408,7 @@ def test_a_unit_opens_its_ports_when_it_starts(charm):
 
 def test_hooks_need_few_calls(charm):
     relations = len(charm.juju.state["relations"]) - 1
-    endpoints = 12
+    endpoints = 14  # in metadata.yaml; Juju lists the relations of each with a call of its own
     assert len(charm.juju.calls_of("pgherd/0", "update-status")) <= 5 + endpoints + 3 * relations
 
 
