@@ -1,6 +1,7 @@
 """What clients of the pooler notice when the primary changes: of a planned switchover nothing but a pause."""
 import concurrent.futures
 import contextlib
+import inspect
 import json
 import os
 import pathlib
@@ -8,10 +9,11 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 
 import pytest
 
-from herdtest import libpq, paths, processes, programs
+from herdtest import libpq, paths, processes, programs, slow_socket
 from herdtest.local import LocalHerd, kill
 from herdtest.waiting import wait_for
 
@@ -229,6 +231,37 @@ def test_without_suspend_no_new_client_is_refused_while_pgbouncer_logs_in_again(
         while not concurrent.futures.wait(answers[:1], 0.2).done:
             answers.append(clients.submit(herd.psql, dsn, "select 1"))
         assert {answer.result() for answer in answers} == {"1"}
+
+
+@contextlib.contextmanager
+def slow_console(herd, name):
+    """New connections take 0.4 s to arrive. The console admits only PgBouncer's own user, who may be unable to read the checkout."""
+    address = pathlib.Path(herd.directory, name, "steward", f".s.PGSQL.{herd.ports[name]['pooler_port']}")
+    with subprocess.Popen([sys.executable, "-c", inspect.getsource(slow_socket), address, "0.4"], user=address.stat().st_uid, cwd="/",
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as relay:
+        assert relay.stdout.readline()
+        yield
+
+
+def test_a_busy_pgbouncer_looks_up_passwords_again_after_a_login_was_broken_off(herd_that_looks_up_passwords):
+    herd = herd_that_looks_up_passwords
+    leader = herd.wait_healthy()
+    dsn = herd.dsn("pooler_port", [leader], "sslmode=disable")
+    log = pathlib.Path(herd.directory, "log", f"{leader}-pooler.log")
+    with concurrent.futures.ThreadPoolExecutor() as clients, libpq.Connection(herd.dsn(members=[leader])) as direct:
+        with slow_logins(herd, leader):
+            console(herd, leader, "PAUSE")
+            console(herd, leader, "RESUME")  # without any connection to the server
+            for _ in range(3):
+                clients.submit(herd.psql, f"{dsn} password=wrong", "select 1")
+            wait_for("a login for nobody", lambda: looks_up_passwords(herd, leader) == (0, 1, 1), 30)
+        direct.value("select pg_reload_conf()")
+        with slow_console(herd, leader):
+            known = len(log.read_text())
+            # The pause that follows aborts that login.
+            direct.value("select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'pgherd pooler %'")
+            wait_for("the end of the pause", lambda: "RESUME command issued" in log.read_text()[known:], 30)
+            assert [herd.psql(dsn, "select 1") for _ in range(3)] == ["1"] * 3
 
 
 def is_paused(herd, name):

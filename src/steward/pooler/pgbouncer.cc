@@ -1,5 +1,6 @@
 #include "steward/pooler/pgbouncer.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -11,6 +12,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/port_use.h"
+#include "lib/base/text.h"
 #include "steward/policy/render_pgbouncer.h"
 
 namespace pgherd::steward {
@@ -359,26 +361,33 @@ bool PgBouncer::uses_spare_lookup() const {
 // there.
 Async<void> PgBouncer::knock(const std::string& login) {
     if (!version_.looks_up_centrally) co_return Status{};
-    const Instant arrived = after(kArrival);
+    const auto pending = std::make_shared<int>(0);
+    std::int64_t expected = 0;
     for (bool first = true;; first = false) {
         PGHERD_CO_TRY(const sql::Table pools, co_await console_->query("SHOW POOLS", after(kCommand)));
-        bool all_wait = true;
+        std::int64_t waiting = 0;
         for (std::size_t row = 0; row < pools.rows.size(); ++row) {
-            if (pools.at(row, "user") != login || pools.at(row, "cl_waiting") != "0") continue;
-            if (pools.at(row, "database") == kSpareLookup) continue;
-            all_wait = false;
-            if (first) pausing_.spawn(knock_at(pools.at(row, "database")));
+            if (pools.at(row, "user") != login || pools.at(row, "database") == kSpareLookup) continue;
+            const std::int64_t clients = parse_int(pools.at(row, "cl_waiting")).value_or(0);
+            waiting += clients;
+            if (!first) continue;
+            // With the administrator's own auth_dbname, it waits in another pool than this one.
+            if (clients == 0) pausing_.spawn(knock_at(pools.at(row, "database"), pending));
+            expected += std::max<std::int64_t>(clients, 1);
         }
-        if (all_wait || boottime_now() > arrived) co_return Status{};
+        if (waiting >= expected) co_return Status{};
         co_await pause_for(kMoment);
+        if (*pending == 0) co_return Status{};  // they were answered, or have timed out
     }
 }
 
-asio::awaitable<void> PgBouncer::knock_at(std::string database) {
+asio::awaitable<void> PgBouncer::knock_at(std::string database, std::shared_ptr<int> pending) {
     sql::ConnectionParameters parameters = console_address();
     parameters["user"] = "pgherd_nobody";
     parameters["dbname"] = std::move(database);
-    co_await sql::Connection::open(std::move(parameters), after(kLogins));
+    ++*pending;
+    co_await sql::Connection::open(std::move(parameters), after(kCommand));
+    --*pending;
 }
 
 asio::awaitable<void> PgBouncer::suspend(std::unique_ptr<sql::Connection> console) {

@@ -93,7 +93,7 @@ class PgBouncer final : public HeldPooler {
     bool uses_spare_lookup() const;
     asio::awaitable<void> suspend(std::unique_ptr<sql::Connection> console);
     Async<void> knock(const std::string& login);
-    asio::awaitable<void> knock_at(std::string database);
+    asio::awaitable<void> knock_at(std::string database, std::shared_ptr<int> pending);
     asio::awaitable<bool> await_first_logins();
     asio::awaitable<void> hold(std::uint64_t number);
     Async<void> await_end_of_transactions(std::uint64_t number);
