@@ -16,9 +16,9 @@ TESTS = Pool(float(os.environ.get("DEV_TEST_CORES") or CORES), exclusive=True)
 # The cores that a file of tests takes, by its folder. Most of the time it waits.
 WEIGHTS = {"kube": 0.75, "supervisor": 0.25}
 USUAL_WEIGHT = 0.5
-# Its clients keep two cores busy with handshakes, while the stewards renew certificates that expire five seconds later.
+# The clients of test_tls.py keep two cores busy, while the stewards renew certificates that expire five seconds later.
 FILE_WEIGHTS = {"test_tls.py": 2.0}
-TOUR_WEIGHT = 1.0  # at least, for one of COSTLY_JOURNEYS beside the others
+TOUR_WEIGHT = 1.0  # the least that a file counts in the lane `tours`, where all files are costly
 FRAMEWORKS_WEIGHT = 0.75  # in addition, for a file that runs the applications in tests/real/frameworks
 MACHINES_WEIGHT = 1.0  # for a file that boots machines with systemd
 MACHINES_GUIDE = "docs/test_machines_guide.py"  # it has a time limit, so it runs alone

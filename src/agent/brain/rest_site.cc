@@ -34,7 +34,7 @@ void post_site_join(WriteCall call) {
 void post_site_switchover(WriteCall call) {
     const std::string to = text_in(body_of(call), "to");
     if (const auto& site = call.state.seen.config.site; site && !to.empty()) {
-        // Any other member may not have seen the latest change of sites.
+        // Only the leader may confirm this, as another member may have missed the latest change of sites.
         if (to == site->term.primary && call.state.leads())
             return call.reply(text_answer(200, to + " is already the primary site"));
         if (to != site->name && to != site->other)

@@ -46,7 +46,7 @@ void SiteContact::try_link(const SiteLink& link, const std::string& question, Do
     const auto sealed = site::seal_message(
         {{.link = own.link, .site = own.name, .term = own.term}, {}, question}, link.secrets);
     if (!sealed || own.addresses.empty()) return done(fail("the link has no addresses"));
-    // It ends with the first success, or with the last failure.
+    // The attempt succeeds as soon as one address confirms the link, and fails when all have failed.
     struct Attempt {
         std::size_t outstanding;
         Done<void> done;

@@ -371,13 +371,13 @@ Async<void> PgBouncer::knock(const std::string& login) {
             const std::int64_t clients = parse_int(pools.at(row, "cl_waiting")).value_or(0);
             waiting += clients;
             if (!first) continue;
-            // With the administrator's own auth_dbname, it waits in another pool than this one.
+            // Clients are counted over all pools, as a custom auth_dbname moves ours to another pool.
             if (clients == 0) pausing_.spawn(knock_at(pools.at(row, "database"), pending));
             expected += std::max<std::int64_t>(clients, 1);
         }
         if (waiting >= expected) co_return Status{};
         co_await pause_for(kMoment);
-        if (*pending == 0) co_return Status{};  // they were answered, or have timed out
+        if (*pending == 0) co_return Status{};  // all our logins were answered or have timed out
     }
 }
 
