@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/ports/testing/store_conformance.h"
+#include "lib/ports/testing/store_lost_answers.h"
 #include "sim/dice.h"
 
 namespace pgherd::sim {
@@ -158,8 +159,8 @@ TEST_F(SimStoreFaults, AStalledWatchIsStaleWithoutAWord) {
 }  // namespace pgherd::sim
 
 namespace pgherd {
-INSTANTIATE_TEST_SUITE_P(Sim, StoreConformance,
-                         ::testing::Values(StoreBackendCase{"prompt", sim::prompt},
-                                           StoreBackendCase{"slow", sim::slow}),
-                         store_backend_name);
+const auto kBackends =
+    ::testing::Values(StoreBackendCase{"prompt", sim::prompt}, StoreBackendCase{"slow", sim::slow});
+INSTANTIATE_TEST_SUITE_P(Sim, StoreConformance, kBackends, store_backend_name);
+INSTANTIATE_TEST_SUITE_P(Sim, RemoteStoreConformance, kBackends, store_backend_name);
 }  // namespace pgherd

@@ -1,6 +1,7 @@
 // etcd as a Store: what all backends must do, on a real etcd behind a proxy.
 #include "etcd_testing.h"
 #include "lib/ports/testing/store_conformance.h"
+#include "lib/ports/testing/store_lost_answers.h"
 
 namespace pgherd {
 namespace {
@@ -71,8 +72,9 @@ std::unique_ptr<StoreBackend> make_backend() {
     return std::make_unique<EtcdBackend>();
 }
 
-INSTANTIATE_TEST_SUITE_P(Etcd, StoreConformance, ::testing::Values(StoreBackendCase{"etcd", make_backend}),
-                         store_backend_name);
+const auto kBackends = ::testing::Values(StoreBackendCase{"etcd", make_backend});
+INSTANTIATE_TEST_SUITE_P(Etcd, StoreConformance, kBackends, store_backend_name);
+INSTANTIATE_TEST_SUITE_P(Etcd, RemoteStoreConformance, kBackends, store_backend_name);
 
 }  // namespace
 }  // namespace pgherd

@@ -1,4 +1,4 @@
-// Conformance of a Store: records, two clients that write at the same time, and answers that get lost.
+// Conformance of a Store: records, and two clients that write at the same time.
 #pragma once
 
 #include <array>
@@ -198,36 +198,6 @@ TEST_P(StoreConformance, TwoThatCountTogetherLoseNothing) {
     step[1]();
     ASSERT_TRUE(run_until([&] { return done[0] == kEach && done[1] == kEach; }, kLimit * 3));
     EXPECT_EQ(value(*a_, "counter"), std::to_string(2 * kEach));
-}
-
-TEST_P(StoreConformance, ASwapWhoseAnswerIsLostIsMaybeDoneAndARepetitionMayConflict) {
-    if (!backend_->lose_next_answer()) GTEST_SKIP() << "this backend loses no answers on demand";
-    const auto lost = swap(*a_, {"leader", IfAbsent{}, "m1", {}}, std::chrono::seconds(3));
-    ASSERT_FALSE(lost);
-    EXPECT_TRUE(lost.error().maybe_done()) << lost.error().message;
-    EXPECT_TRUE(lost.error().code == ErrorCode::timeout || lost.error().code == ErrorCode::unavailable)
-        << to_string(lost.error().code);
-    ASSERT_TRUE(run_until([&] { return load(*b_).has_value(); }));
-    EXPECT_EQ(value(*b_, "leader"), "m1");
-    EXPECT_TRUE(failed(swap(*b_, {"leader", IfAbsent{}, "m2", {}}), ErrorCode::conflict));
-}
-
-// Both may be repeated, and then succeed; what they must not say is that nothing was done.
-TEST_P(StoreConformance, AnAnswerThatIsLostDoesNotMakeARenewalOrAnEndUndone) {
-    const auto lease = grant(*a_, std::chrono::seconds(30));
-    ASSERT_TRUE(succeeded(lease));
-    if (!backend_->lose_next_answer()) GTEST_SKIP() << "this backend loses no answers on demand";
-    const Duration limit = std::chrono::seconds(3);
-    const auto kept =
-        wait<Duration>([&](Instant d, auto done) { a_->keep(*lease, d, std::move(done)); }, limit);
-    if (!kept) EXPECT_TRUE(kept.error().maybe_done()) << kept.error().message;
-    ASSERT_TRUE(run_until([&] { return keep(*a_, *lease).has_value(); }));
-    backend_->lose_next_answer();
-    const Status ended =
-        wait<void>([&](Instant d, auto done) { a_->revoke(*lease, d, std::move(done)); }, limit);
-    if (!ended) EXPECT_TRUE(ended.error().maybe_done()) << ended.error().message;
-    ASSERT_TRUE(run_until([&] { return load(*b_).has_value(); }));
-    EXPECT_TRUE(failed(keep(*b_, *lease), ErrorCode::not_found));
 }
 
 }  // namespace pgherd

@@ -260,7 +260,7 @@ TEST(LocalPorts, WhatAnotherUpHasChosenIsTakenBeforeItsMembersListen) {
 
 TEST(LocalPorts, RememberedPortsStayAndNewMembersGetTheNext) {
     std::uint16_t port = Listener().port();
-    if (!port_is_free(std::uint16_t(port + 1))) GTEST_SKIP() << "the next port is taken";
+    while (!port_is_free(std::uint16_t(port + 1))) port = Listener().port();
     auto choice = choose_ports({"--port", {}, {port}, 5432}, 2);
     ASSERT_TRUE(choice);
     EXPECT_EQ(choice->ports, (std::vector<std::uint16_t>{port, std::uint16_t(port + 1)}));

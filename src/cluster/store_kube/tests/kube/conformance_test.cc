@@ -5,6 +5,7 @@
 #include "lib/eventloop/testing/proxy.h"
 #include "lib/eventloop/testing/store_caller.h"
 #include "lib/ports/testing/store_conformance.h"
+#include "lib/ports/testing/store_lost_answers.h"
 
 namespace pgherd {
 namespace {
@@ -73,11 +74,11 @@ StoreBackendCase backend(std::string name, Mode mode) {
     return {std::move(name), [mode] { return std::make_unique<KubeBackend>(mode); }};
 }
 
-INSTANTIATE_TEST_SUITE_P(Kube, StoreConformance,
-                         ::testing::Values(backend("config_maps", Mode::config_maps),
-                                           backend("endpoints", Mode::endpoints),
-                                           backend("leases", Mode::leases)),
-                         store_backend_name);
+const auto kBackends =
+    ::testing::Values(backend("config_maps", Mode::config_maps), backend("endpoints", Mode::endpoints),
+                      backend("leases", Mode::leases));
+INSTANTIATE_TEST_SUITE_P(Kube, StoreConformance, kBackends, store_backend_name);
+INSTANTIATE_TEST_SUITE_P(Kube, RemoteStoreConformance, kBackends, store_backend_name);
 
 }  // namespace
 }  // namespace pgherd
