@@ -1,27 +1,72 @@
 import itertools
 import os
+import shutil
 import sys
+import tempfile
 
 import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from herdtest import backed_up, paths, programs, soaks  # noqa: E402
+from herdtest import backed_up, paths, privileges, programs, soaks  # noqa: E402
 
 if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration names no bin_dir
     os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
 
+OTHER_FORM = "short" if soaks.LONG else "long"  # the marker of the tests that belong to another suite
+ONLY_OTHER_FORMS = pytest.StashKey()
+
+
+def open_the_program_to_the_server_user(config):
+    """`up` runs the members as that user."""
+    if os.path.exists(paths.PGHERD) and not privileges.is_open_to_server_user(paths.PGHERD):
+        folder = tempfile.TemporaryDirectory(prefix="pgherd-")
+        config.add_cleanup(folder.cleanup)
+        paths.PGHERD = os.environ["PGHERD"] = shutil.copy(paths.PGHERD, folder.name)
+        for path in (folder.name, paths.PGHERD):
+            os.chmod(path, 0o755)
+
 
 def pytest_configure(config):
+    open_the_program_to_the_server_user(config)
     config.addinivalue_line("markers", "journey: part of ./dev test, or in tests/kube of the lane pods; see docs/internals/testing.md")
     config.addinivalue_line("markers", "long: runs only with PGHERD_LONG=1")
+    config.addinivalue_line("markers", "short: runs only without PGHERD_LONG=1, because a long form replaces it")
+    config.addinivalue_line("markers", "needs(PRIVILEGE): is skipped without it; see tests/herdtest/privileges.py")
     config.addinivalue_line("markers", "programs(NAME=VERSIONS, ...): runs once with each of these versions, as in pgbouncer=programs.ENDS")
     config.addinivalue_line("filterwarnings", "error::pytest.PytestUnhandledThreadExceptionWarning")
 
 
-def pytest_runtest_setup(item):
-    if item.get_closest_marker("long") and not soaks.LONG:
-        pytest.skip("a long form, which PGHERD_LONG=1 runs")
+def pytest_collection_modifyitems(config, items):
+    other_forms = [item for item in items if item.get_closest_marker(OTHER_FORM)]
+    config.hook.pytest_deselected(items=other_forms)
+    items[:] = [item for item in items if item not in other_forms]
+    config.stash[ONLY_OTHER_FORMS] = bool(other_forms) and not items
+    for item in items:
+        for marker in list(item.iter_markers("needs")):
+            if reason := privileges.reason_to_skip(*marker.args):
+                item.add_marker(pytest.mark.skip(reason))
+
+
+def pytest_report_collectionfinish(config):
+    if config.stash.get(ONLY_OTHER_FORMS, False):
+        return f"The {OTHER_FORM} forms run only {'without' if soaks.LONG else 'with'} PGHERD_LONG=1."
+
+
+def pytest_sessionfinish(session):
+    if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and session.config.stash.get(ONLY_OTHER_FORMS, False):
+        session.exitstatus = pytest.ExitCode.OK
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport():
+    """With all privileges, CI skips nothing."""
+    report = (yield).get_result()
+    if report.skipped and not hasattr(report, "wasxfail") and os.environ.get("CI") == "true" and not privileges.lacking():
+        report.outcome, report.longrepr = "failed", f"with CI=true no test may be skipped: {report.longrepr[2]}"
+
+
+pytest_make_collect_report = pytest_runtest_makereport  # for a file that skips itself as a whole
 
 
 def pytest_generate_tests(metafunc):
@@ -36,8 +81,6 @@ def pytest_generate_tests(metafunc):
 def program():
     if not os.path.exists(paths.PGHERD):
         pytest.exit(f"{paths.PGHERD} is missing: ./dev build", returncode=2)
-    if os.geteuid() != 0:
-        pytest.exit("these tests make network namespaces and need root", returncode=2)
     with programs.using(**programs.parse(os.environ.get("PGHERD_PROGRAMS", ""))):
         yield paths.PGHERD
 

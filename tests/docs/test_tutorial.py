@@ -1,5 +1,6 @@
-"""The commands of docs/tutorial.md work as they are written. Only the cluster's directory is replaced."""
+"""The commands of docs/tutorial.md work as they are written. Only the cluster's directory is replaced, and a port that is taken."""
 import contextlib
+import json
 import os
 import re
 import subprocess
@@ -7,12 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from herdtest import paths
+from herdtest import paths, privileges
 from herdtest.local import LocalHerd, pgherd
 from herdtest.waiting import wait_for
 
 # A block of commands, and the rows that the page shows as the end of its output.
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", re.DOTALL | re.MULTILINE)
+GATEWAY_PORT = 7432
 
 
 def run(herd, commands):
@@ -21,6 +23,13 @@ def run(herd, commands):
     done = subprocess.run(["bash", "-e", "-c", script], cwd=herd.parent, input="", capture_output=True, text=True, timeout=180, check=False)
     assert done.returncode == 0, f"{commands}\n{done.stdout}{done.stderr}"
     return done.stdout
+
+
+def gateway_port(herd):
+    """In a network of the test's own, nobody has taken the page's."""
+    port = json.loads(Path(herd.directory, "cluster.json").read_text())["members"][0]["gateway_port"]
+    assert port == GATEWAY_PORT or "namespaces" in privileges.lacking()
+    return port
 
 
 def wait_for_leader(herd, other_than):
@@ -40,9 +49,10 @@ def test_the_tutorial_keeps_its_rows_through_a_switchover_a_failover_and_a_resto
     with contextlib.closing(LocalHerd()) as herd:
         Path(herd.parent, "pgherd").symlink_to(os.path.abspath(paths.PGHERD))
         Path(herd.parent, "variables").write_text(f"PATH={herd.parent}:$PATH\n")
-        leader = None
+        leader = port = None
         for commands, rows in steps:
-            assert run(herd, commands).endswith(rows)
+            assert run(herd, commands.replace(f":{GATEWAY_PORT}/", f":{port}/")).endswith(rows)
+            port = gateway_port(herd)
             leader = wait_for_leader(herd, other_than=leader if re.search("ctl switchover|kill ", commands) else None)
         run(herd, last)
         assert not os.path.exists(herd.directory)

@@ -4,12 +4,11 @@ import datetime
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import urllib.request
 
-from . import paths
+from . import paths, privileges
 from .local import pgherd
 from .moments import RestoredHerd
 from .waiting import wait_for
@@ -92,7 +91,7 @@ def folder():
     """For repositories and tablespaces, which outlive a cluster."""
     with tempfile.TemporaryDirectory(prefix="pgherd-") as path:
         os.chmod(path, 0o755)
-        shutil.chown(path, "postgres")
+        privileges.give_to_server_user(path)
         yield pathlib.Path(path)
 
 

@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
-from . import booted_root, cache, cgroups, fresh_debian, processes
+from . import booted_root, cache, cgroups, fresh_debian, privileges, processes
 from .etcd import Etcd
 from .namespaces import sh
 from .net import Host, Net
@@ -249,6 +249,7 @@ class Site:
 @contextlib.contextmanager
 def site(on_disk: bool = False) -> Iterator[Site]:
     """The machines' disks are in memory, or with `on_disk` on the file system of the cache."""
+    privileges.require("namespaces")
     booted_root.root()
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pgherd-booted-", dir=cache.ROOT if on_disk else None))

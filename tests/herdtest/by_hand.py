@@ -4,20 +4,20 @@ import shutil
 import subprocess
 import tempfile
 
-from . import paths
+from . import paths, privileges
 from .cluster import free_ports
 
 
 class ByHand:
     def __init__(self, *names, superuser="postgres"):
         self.directory = tempfile.mkdtemp(prefix="pgherd-by-hand-")
-        shutil.chown(self.directory, "postgres", "postgres")
+        privileges.give_to_server_user(self.directory)
         self.ports = dict(zip(names, free_ports(len(names))))
         self.superuser = superuser
 
     def run(self, program, *words):
         """Of PostgreSQL's programs, or of others by their path."""
-        done = subprocess.run(["runuser", "-u", "postgres", "--", os.path.join(paths.postgres_bin(), program), *words], stdin=subprocess.DEVNULL,
+        done = subprocess.run(privileges.as_server_user(os.path.join(paths.postgres_bin(), program), *words), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=self.directory, timeout=120)
         assert done.returncode == 0, f"{program} {' '.join(words)}: {done.stdout}"
         return done.stdout

@@ -8,19 +8,14 @@ import hashlib
 import os
 import pathlib
 import shutil
-import stat
 import subprocess
 
-
-def _is_open_to_all(path):
-    folders = [folder for folder in (pathlib.Path(path), *pathlib.Path(path).parents) if folder.exists()]
-    return all(folder.stat().st_mode & stat.S_IXOTH for folder in folders)
-
+from . import privileges
 
 ROOT = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "pgherd")
 KUBE = os.path.join(ROOT, "kube")
-# For programs that run as the user postgres, who cannot enter root's home.
-PUBLIC = ROOT if _is_open_to_all(ROOT) else "/var/cache/pgherd"
+# For programs that root runs as the user postgres, who cannot enter root's home.
+PUBLIC = ROOT if privileges.is_open_to_server_user(ROOT) else "/var/cache/pgherd"
 _COMPLETE = ".complete"
 
 

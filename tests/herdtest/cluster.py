@@ -1,11 +1,11 @@
-"""Three members with a store, in network namespaces (etcd) or on loopback (SQLite)."""
+"""Three members with a store: etcd and a host for each, or SQLite and loopback for all."""
 import json
 import os
 import shutil
 import socket
 import tempfile
 
-from . import paths
+from . import paths, privileges
 from .etcd import Etcd
 from .member import PASSWORDS, Member, configuration
 from .net import Loopback, Net
@@ -41,8 +41,38 @@ def free_ports(count):
     raise AssertionError(f"no {count} free ports")
 
 
+class _HostWithoutCable(Loopback):
+    def cut(self, *_):
+        privileges.require("namespaces")
+
+    cut_one_way = cut_from = cut
+
+    def heal(self):
+        pass
+
+
+class _LoopbackNet:
+    def __init__(self, names):
+        self.hosts = {name: _HostWithoutCable() for name in names}
+
+    def __getitem__(self, name):
+        return self.hosts[name]
+
+    def ports(self, *usual):
+        return free_ports(len(usual))
+
+    def close(self):
+        pass
+
+
+def any_net(names):
+    """Without namespaces all hosts are on loopback, and a test that cuts a cable is skipped."""
+    return _LoopbackNet(names) if "namespaces" in privileges.lacking() else Net(names)
+
+
 class Cluster:
-    def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False, net=Net):
+    def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False,
+                 net=any_net):
         self.scope, self.keep = scope, keep
         self.directory = tempfile.mkdtemp(prefix="pgherd-test-")
         os.chmod(self.directory, 0o755)
@@ -51,25 +81,25 @@ class Cluster:
         self.dcs = {**FAST, "postgresql": {"use_pg_rewind": True, "use_slots": True}, **(dcs or {})}
         try:
             if store == "etcd":
-                self._namespaces(names, agent, user, tags or {}, net)
+                self._with_etcd(names, agent, user, tags or {}, net)
             else:
-                self._loopback(names, agent, user, tags or {})
+                self._with_sqlite(names, agent, user, tags or {})
         except BaseException:
             self.close()
             raise
 
-    def _namespaces(self, names, agent, user, tags, net):
+    def _with_etcd(self, names, agent, user, tags, net):
         self.net = net([*names, "store", "client"])
         self.client = self.net["client"]
-        self.etcd = Etcd(self.net["store"], os.path.join(self.directory, "etcd"))
+        self.etcd = Etcd(self.net["store"], os.path.join(self.directory, "etcd"), *self.net.ports(2379, 2380))
         self.etcd.start()
         store = {"etcd3": {"hosts": [self.etcd.endpoint]}}
-        self.members = [self._member(name, self.net[name], 5432, 8008, store, agent, user, tags) for name in names]
+        self.members = [self._member(name, self.net[name], *self.net.ports(5432, 8008), store, agent, user, tags) for name in names]
 
-    def _loopback(self, names, agent, user, tags):
+    def _with_sqlite(self, names, agent, user, tags):
         host = self.client = Loopback()
         os.mkdir(os.path.join(self.directory, "store"))
-        shutil.chown(os.path.join(self.directory, "store"), "postgres", "postgres")
+        privileges.give_to_server_user(os.path.join(self.directory, "store"))
         self.store_file = os.path.join(self.directory, "store", "store.db")
         store = {"sqlite": {"path": self.store_file}}
         ports = free_ports(2 * len(names))

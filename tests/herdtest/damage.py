@@ -3,6 +3,8 @@ import contextlib
 import os
 import subprocess
 
+from . import privileges
+
 
 def corrupt(path):
     """The file keeps its size and its time, so that only reading it shows the damage."""
@@ -26,6 +28,7 @@ def delete(path):
 @contextlib.contextmanager
 def volume(path, size):
     """A small file system of PostgreSQL's user at this path."""
+    privileges.require("namespaces")
     path.mkdir(exist_ok=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},uid=postgres,mode=755", "volume", path], check=True)
     try:

@@ -35,6 +35,7 @@ from . import (
     other_images,
     paths,
     patroni,
+    privileges,
     programs,
     registry,
     s3,
@@ -43,6 +44,12 @@ from . import (
 )
 
 SKIPPED = 77
+
+
+def _oldest():
+    if "namespaces" not in privileges.lacking():  # the journeys mount them
+        programs.postgres_bin("oldest")
+        programs.helpers("oldest")
 
 
 def _kube():
@@ -54,7 +61,7 @@ def _kube():
 
 
 GROUPS = {
-    "journeys": [ops.environment, functools.partial(programs.postgres_bin, "oldest"), functools.partial(programs.helpers, "oldest")],
+    "journeys": [ops.environment, _oldest],
     "s3": [s3.program],
     "servers": [azurite.program, sftp.root, ldap.root, registry.program],
     "kube": [_kube, helm.program],

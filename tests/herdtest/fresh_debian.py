@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from . import cache, paths
+from . import cache, paths, privileges
 
 GUIDE = pathlib.Path(paths.ROOT, "docs/install/packages.md")
 OTHER_PACKAGES = ("fish", "zsh", "patroni", "pebble", "systemd")
@@ -82,6 +82,7 @@ class Debian:
 
 @contextlib.contextmanager
 def fresh_debian() -> Iterator[Debian]:
+    privileges.require("namespaces")
     lower = base()
     folder = tempfile.mkdtemp(prefix="pgherd-debian-")
     os.chmod(folder, 0o755)

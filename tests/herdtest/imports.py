@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import threading
 
-from . import paths
+from . import paths, privileges
 from .cluster import free_ports
 from .libpq import Connection, Refused
 from .waiting import CommandFailed, meanwhile, wait_for
@@ -50,6 +50,7 @@ class Source:
     """Its superuser needs no password on the Unix socket. `inside` wraps the command that starts it."""
 
     def __init__(self, binaries, inside=list, **parameters):
+        privileges.require("root")  # the superuser is named after the user who runs initdb
         self.binaries, self.inside, self.port = binaries, inside, free_ports(1)[0]
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pgherd-source-"))
         shutil.chown(self.folder, "postgres")

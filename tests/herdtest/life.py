@@ -11,7 +11,7 @@ import signal
 import subprocess
 import time
 
-from . import processes
+from . import privileges, processes
 from .backed_up import BackedUpHerd, heir
 from .libpq import Refused
 from .local import kill
@@ -79,7 +79,7 @@ class Directories:
     def __init__(self, folder):
         self.folder = folder / "repositories"
         self.folder.mkdir()
-        shutil.chown(self.folder, "postgres")
+        privileges.give_to_server_user(self.folder)
 
     def repository(self, path):
         return {"path": str(self.folder / path)}
@@ -181,7 +181,7 @@ class Life:
     def tablespace(self):
         name = f"space_{len(list(self.folder.iterdir()))}"
         (self.folder / name).mkdir()
-        shutil.chown(self.folder / name, "postgres")
+        privileges.give_to_server_user(self.folder / name)
         self.herd.sql(f"create tablespace {name} location '{self.folder / name}'", f"alter table writes set tablespace {name}")
 
     def backup(self, kind=None):
@@ -192,8 +192,8 @@ class Life:
         self.backup("full")
         self.herd.wait_backed_up()
         configuration = f"{self.herd.directory}/{self.herd.leader()}/steward/pgbackrest.conf"
-        subprocess.run(["runuser", "-u", "postgres", "--", "pgbackrest", f"--config={configuration}", "--stanza=shop", "expire",
-                        "--repo1-retention-full-type=count", "--repo1-retention-full=1"], check=True, cwd="/")
+        subprocess.run(privileges.as_server_user("pgbackrest", f"--config={configuration}", "--stanza=shop", "expire",
+                                                 "--repo1-retention-full-type=count", "--repo1-retention-full=1"), check=True, cwd="/")
         self.claims = [claim for claim in self.claims if claim[0] != self.path]
 
     def outage(self):

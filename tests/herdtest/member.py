@@ -4,12 +4,11 @@ import contextlib
 import json
 import os
 import pwd
-import shutil
 import subprocess
 import urllib.error
 import urllib.request
 
-from . import paths, processes
+from . import paths, privileges, processes
 from .net import sh
 from .waiting import wait_for
 
@@ -59,11 +58,11 @@ class Member:
     def write_configuration(self, config):
         for directory in (self.directory, self.disk):
             os.makedirs(directory, exist_ok=True)
-            shutil.chown(directory, "postgres", "postgres")
+            privileges.give_to_server_user(directory)
             os.chmod(directory, 0o755)
         with open(self.config_file, "w") as file:
             json.dump(config, file, indent=1)
-        shutil.chown(self.config_file, "postgres", "postgres")
+        privileges.give_to_server_user(self.config_file)
         os.chmod(self.config_file, 0o600)
 
     # --- a disk of its own, that can be full or hang -------------------------------------------------------------------
@@ -73,6 +72,7 @@ class Member:
 
     def mount_disk(self, size):
         """Before the first start: the data directory lies on a file system of this size."""
+        privileges.require("namespaces")
         sh("mount", "-t", "tmpfs", "-o", f"size={size},uid={pwd.getpwnam('postgres').pw_uid},mode=0755", "none", self.disk)
         self.mounted = True
 
@@ -88,13 +88,14 @@ class Member:
 
     def mount_image(self, size):
         """The same on a file system in a file, which can hang."""
+        privileges.require("namespaces")
         image = os.path.join(self.directory, "disk.img")
         sh("truncate", "-s", size, image)
         sh("mkfs.ext4", "-q", image)
         sh("mount", "-o", "loop", image, self.disk)
         self.mounted = True
         os.rmdir(os.path.join(self.disk, "lost+found"))
-        shutil.chown(self.disk, "postgres", "postgres")
+        privileges.give_to_server_user(self.disk)
 
     def hang_disk(self):
         """Whoever writes there waits, and cannot even be killed."""
@@ -108,6 +109,7 @@ class Member:
     def start(self):
         words = [*self.agent, self.config_file]
         if self.user:
+            privileges.require("root")
             words = ["setpriv", f"--reuid={self.user}", f"--regid={self.user}", "--init-groups", *words]
         log = open(self.log_file, "ab")
         self.process = subprocess.Popen(self.host.command(words), stdout=log, stderr=log, stdin=subprocess.DEVNULL,

@@ -6,6 +6,7 @@ import itertools
 import os
 import subprocess
 
+from . import privileges
 from .namespaces import call_inside, sh
 
 _serial = itertools.count()
@@ -65,6 +66,7 @@ class Host:
 class Net:
     def __init__(self, names, ipv6=False, subnet=None, first=0):
         """With `ipv6`, the hosts have no IPv4 address but that of loopback. `first` is the number of the first host."""
+        privileges.require("namespaces")
         self.ipv6 = ipv6
         self.prefix = f"p{os.getpid() % 100000}x{next(_serial)}"
         self.subnet = subnet or f"10.{90 + os.getpid() % 100}.{next(_serial) % 200}"
@@ -93,6 +95,10 @@ class Net:
 
     def __getitem__(self, name):
         return self.hosts[name]
+
+    def ports(self, *usual):
+        """The ports for servers on one of the hosts."""
+        return usual
 
     def close(self):
         for host in self.hosts.values():

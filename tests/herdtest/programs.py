@@ -18,7 +18,7 @@ import os
 import re
 import typing
 
-from . import cache, conda, debian
+from . import cache, conda, debian, privileges
 from .namespaces import sh
 
 
@@ -130,6 +130,7 @@ def using(**choice):
 @contextlib.contextmanager
 def beside(wanted):
     """Meanwhile this PostgreSQL is installed beside the one that `using` has chosen."""
+    privileges.require("namespaces")
     path = TABLE["postgres"].path
     places = {major.partition(".")[0]: os.path.dirname(postgres_bin(major)) for major in (in_use("postgres"), version("postgres", wanted))}
     sh("mount", "-t", "tmpfs", "-o", "mode=755", "none", path)
@@ -149,6 +150,7 @@ def _mount(versions):
         if _mounted.pop(name, None):
             sh("umount", "--lazy", program.path)
         if wanted != installed(name):
+            privileges.require("namespaces")
             end = "oldest" if wanted == program.oldest else "newest"
             source = _alone(wanted) if name == "postgres" else helpers(end) + program.path
             _own_mounts()

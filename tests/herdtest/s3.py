@@ -7,7 +7,7 @@ import ssl
 import subprocess
 import urllib.request
 
-from . import conda, processes
+from . import conda, privileges, processes
 from .cluster import free_ports
 from .servers import certify
 from .waiting import wait_for
@@ -107,6 +107,7 @@ class S3Server:
     @contextlib.contextmanager
     def disk(self, size):
         """A disk of its own, which can be filled. To be called before it starts."""
+        privileges.require("namespaces")
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", self.data], check=True)
         os.makedirs(os.path.join(self.data, "backups"))
         try:

@@ -1,7 +1,7 @@
 """OpenSSH's server with SFTP. It runs as the user postgres, and admits only that user with one key."""
 import subprocess
 
-from . import cache, debian
+from . import cache, debian, privileges
 from .servers import Server
 
 _PROGRAMS = {"openssh-server": "/usr/sbin/sshd", "openssh-client": "/usr/bin/ssh-keygen"}
@@ -14,6 +14,7 @@ def root():
 class SftpServer(Server):
     def new_key(self, name):
         """Gives the public key."""
+        privileges.require("root")
         subprocess.run([root() + _PROGRAMS["openssh-client"], "-q", "-t", "ed25519", "-N", "", "-f", self.folder / name], check=True)
         subprocess.run(["chown", "-R", "postgres", self.folder], check=True)
         return (self.folder / f"{name}.pub").read_text().strip()

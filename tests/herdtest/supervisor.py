@@ -7,7 +7,7 @@ import signal
 import subprocess
 import tempfile
 
-from . import ops, paths, processes, unix_http
+from . import ops, paths, privileges, processes, unix_http
 from .waiting import wait_for
 
 IN_NAMESPACE = ["unshare", "--pid", "--fork", "--kill-child=KILL", "--mount-proc"]
@@ -17,6 +17,8 @@ class Supervisor:
     """`layers`: file name -> content (a text, or a document). `namespace`: it is PID 1 of a PID namespace of its own."""
 
     def __init__(self, *words, layers=None, environment=None, namespace=False, program=None):
+        if namespace:
+            privileges.require("namespaces")
         self.directory = tempfile.mkdtemp(prefix="pgherd-supervisor-")
         os.chmod(self.directory, 0o755)
         self.home = os.path.join(self.directory, "pebble")

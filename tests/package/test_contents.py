@@ -124,6 +124,7 @@ def test_bash_completes_commands_options_and_choices(unpacked):
     (["postrm", "remove"], True, ["--quiet is-active pgherd.service"]),
     (["postrm", "remove"], False, ["--quiet is-active pgherd.service", "--system daemon-reload"]),
     (["postrm", "purge"], True, [])])
+@pytest.mark.needs("namespaces")
 def test_its_scripts_start_and_stop_nothing(unpacked, tmp_path, words, active, expected):
     assert sorted(os.listdir(unpacked / "DEBIAN")) == ["conffiles", "control", "md5sums", "postinst", "postrm"]
     (tmp_path / "calls").touch()

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from herdtest import libpq, programs, soaks
+from herdtest import libpq, programs
 from herdtest.by_hand import ByHand
 from herdtest.cluster import Cluster
 from herdtest.waiting import wait_for
@@ -134,7 +134,7 @@ def run(cluster, subscriber, changes):
         raise AssertionError(f"{error}\n{cluster.story()}") from None
 
 
-@pytest.mark.skipif(soaks.LONG, reason="the long form runs instead")
+@pytest.mark.short
 @pytest.mark.programs(postgres="newest")
 def test_two_switchovers_and_a_failover(cluster, subscriber):
     run(cluster, subscriber, [switch_over, switch_over, fail_over])

@@ -87,6 +87,7 @@ def test_a_running_cluster_goes_over_to_waiting_for_the_lease(cluster):
 
 
 @pytest.mark.journey
+@pytest.mark.needs("namespaces")
 def test_a_leader_whose_host_is_lost_is_replaced_before_its_lease_ends(cluster):
     leader = settled_leader(cluster)
     writer = cluster.writes()

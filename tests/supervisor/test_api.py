@@ -11,7 +11,7 @@ import time
 import pytest
 from ops import pebble
 
-from herdtest import unix_http
+from herdtest import privileges, unix_http
 from herdtest.cluster import free_ports
 
 pytestmark = pytest.mark.journey
@@ -153,6 +153,7 @@ for method, path, body in requests:
 
 
 def as_nobody(daemon, *requests):
+    privileges.require("root")
     done = subprocess.run([sys.executable, "-c", AS_NOBODY, daemon.socket, json.dumps(requests)], capture_output=True, text=True,
                           env={"PYTHONPATH": ":".join(sys.path)}, check=True)
     return [int(word) for word in done.stdout.split()]
@@ -179,9 +180,16 @@ def test_notices_of_a_user_are_his_own(daemon, client):
 @pytest.fixture
 def on_tcp(make):
     port = free_ports(1)[0]
-    daemon = make("--http", f":{port}")
+    daemon = make("--http", f"127.0.0.1:{port}")
     daemon.tcp = ("127.0.0.1", port)
     return daemon
+
+
+@pytest.mark.needs("namespaces")  # or it would listen on the machine's network
+def test_a_port_without_a_host_means_every_address(make):
+    port = free_ports(1)[0]
+    make("--http", f":{port}")
+    assert unix_http.request(("127.0.0.2", port), "GET", "/v1/health").status == 200
 
 
 def basic(user, password):

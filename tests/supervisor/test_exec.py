@@ -53,6 +53,7 @@ def test_output_is_streamed_while_the_command_runs(client):
     process.wait()
 
 
+@pytest.mark.needs("root")
 def test_environment_directory_and_user_are_the_requested_ones(daemon, client):
     os.chmod(daemon.scratch, 0o777)
     out, _ = client.exec(["sh", "-c", "echo $A $PWD $(id -un) $USER $LANG"], environment={"A": "b"}, working_dir=daemon.scratch,
@@ -60,6 +61,7 @@ def test_environment_directory_and_user_are_the_requested_ones(daemon, client):
     assert out.split() == ["b", daemon.scratch, "nobody", "nobody", os.environ.get("LANG") or "C.UTF-8"]
 
 
+@pytest.mark.needs("root")
 def test_a_service_lends_its_environment_directory_and_user(daemon, client):
     os.chmod(daemon.scratch, 0o777)
     daemon.add(services={"a": {"command": "sleep 600", "environment": {"FROM": "service", "BOTH": "service"}, "working-dir": daemon.scratch,

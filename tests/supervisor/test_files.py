@@ -50,6 +50,7 @@ def test_a_stream_of_megabytes_arrives_whole(client, place):
     assert client.pull(f"{place}/big", encoding=None).read() == content
 
 
+@pytest.mark.needs("root")
 def test_permissions_and_owner_are_set_whatever_the_umask(client, place):
     client.push(f"{place}/private", "x", permissions=0o777, user="nobody", group="nogroup")
     assert mode(place, "private") == 0o777
@@ -110,7 +111,7 @@ def test_list_tells_all_about_each_entry_in_order(client, place):
         ("a", "directory"), ("b.txt", "file"), ("c", "symlink"), ("d", "named-pipe")]
     file = listed[1]
     assert (file.path, file.size, file.permissions, file.user, file.user_id, file.group_id) == (
-        f"{place}/b.txt", 4, 0o644, "root", 0, 0)
+        f"{place}/b.txt", 4, 0o644, pwd.getpwuid(os.geteuid()).pw_name, os.geteuid(), os.getegid())
     assert listed[0].size is None and file.last_modified.year > 2000
 
 
@@ -132,6 +133,7 @@ def test_listing_what_is_not_there_is_404_with_its_kind(daemon, client, place):
     assert daemon.get("/v1/files?action=list&path=/&pattern=[").status == 400
 
 
+@pytest.mark.needs("root")
 def test_directories_are_made_with_mode_owner_and_parents(client, place):
     client.make_dir(f"{place}/a/b/c", make_parents=True, permissions=0o750, user="nobody", group="nogroup")
     assert [mode(place, path) for path in ("a", "a/b", "a/b/c")] == [0o750] * 3

@@ -253,6 +253,7 @@ def test_no_shell_expands_a_command(daemon):
     assert daemon.read("out") == "$HOME\n"
 
 
+@pytest.mark.needs("root")
 def test_a_user_gets_his_home_his_group_and_no_others(daemon):
     os.chmod(daemon.scratch, 0o777)
     daemon.add(services={"a": {"command": "sh -c 'echo $(id -un) $(id -gn) $(id -G) $HOME $USER > out; exec sleep 600'", "user": "nobody"}})
