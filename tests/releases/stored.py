@@ -10,7 +10,7 @@ import os
 import pathlib
 import typing
 
-from herdtest import programs, unix_http
+from herdtest import privileges, programs, unix_http
 from herdtest.cluster import Cluster
 from herdtest.etcd import Etcd
 from herdtest.local import LocalHerd
@@ -61,6 +61,7 @@ def releases():
 @contextlib.contextmanager
 def empty_place():
     """Meanwhile this thread, and all that it starts, has an empty PLACE, a loopback of its own, and the host name `example`."""
+    privileges.require("namespaces")
     PLACE.mkdir(exist_ok=True)
     with open("/proc/thread-self/ns/net") as network, open("/proc/thread-self/ns/uts") as names:
         if _libc.unshare(_CLONE_NEWNS | _CLONE_NEWUTS | _CLONE_NEWNET):
