@@ -1,85 +1,106 @@
-"""The runner of `./dev test` hides no failure."""
+"""The scheduler of `./dev test` hides no failure, and starts the right job next."""
 import os
-import pathlib
-import subprocess
+import signal
 
 import pytest
 
-from herdtest import paths
-from testrun import lanes, report
-from testrun.jobs import Job, Pool, Scheduler, Verdict, with_all_they_need
+from testrun import report
+from testrun.jobs import Job, Pool, Verdict
+from testrun.scheduler import Scheduler
+from testrun.times import Times
 
 pytestmark = pytest.mark.journey
-POOL = Pool(2)
+POOL = Pool(cores=2)
 
 
-def job(name, script, pool=POOL, **more):
-    return Job("lane", name, ["sh", "-c", script], pool, **more)
+def job(name, script="true", pool=POOL, cores=1, **more):
+    return Job("lane", name, ["sh", "-c", script], pool, cores=cores, **more)
 
 
-def run(folder, jobs):
-    return Scheduler(folder, lambda outcome: None).run(jobs)
+@pytest.fixture
+def scheduler(tmp_path):
+    """scheduler(NAME=(seconds, CPU seconds), …)"""
+    def make(lacking=(), **measured):
+        (tmp_path / "times").write_text("".join(["\n", *(f"lane: {name}\t{wall}\t{cpu}\n" for name, (wall, cpu) in measured.items())]))
+        return Scheduler(tmp_path, Times(tmp_path / "times", tmp_path / "own"), lacking, lambda outcome: outcome)
+    return make
 
 
 def verdicts(outcomes):
     return {outcome.job.name: outcome.verdict for outcome in outcomes}
 
 
-def test_a_failure_stops_only_what_needs_it_and_is_counted(tmp_path):
+def began(outcome):
+    return outcome.ended - outcome.seconds
+
+
+def order_of(outcomes):
+    return [outcome.job.name for outcome in sorted(outcomes, key=began)]
+
+
+def test_a_failure_stops_only_what_needs_it_and_is_counted(scheduler):
     broken = job("broken", "exit 1")
-    outcomes = run(tmp_path, [job("dependent", "true", needs=[broken]), job("killed", "kill -9 $$"), job("other", "true")])
+    outcomes = scheduler().run([job("dependent", needs=[broken]), job("killed", "kill -9 $$"), job("other")])
     assert verdicts(outcomes) == {"broken": Verdict.FAILED, "dependent": Verdict.NOT_RUN, "killed": Verdict.FAILED, "other": Verdict.PASSED}
-    assert report.summary(outcomes, tmp_path).endswith("\n0 passed, 2 failed, 1 skipped")
+    assert report.summary(outcomes).endswith("\n0 passed, 2 failed, 1 skipped")
 
 
 @pytest.mark.parametrize(("ci", "expected"), [("", [Verdict.SKIPPED, Verdict.SKIPPED, Verdict.PASSED]),
                                               ("true", [Verdict.FAILED, Verdict.NOT_RUN, Verdict.NOT_RUN])])
-def test_a_missing_program_skips_what_needs_it_except_in_ci(tmp_path, monkeypatch, ci, expected):
+def test_a_missing_program_skips_what_needs_it_except_in_ci(scheduler, monkeypatch, ci, expected):
     monkeypatch.setenv("CI", ci)
     missing = job("missing", "exit 77")
-    outcomes = run(tmp_path, [job("needs", "true", needs=[missing]), job("after", "true", after=[missing])])
+    outcomes = scheduler().run([job("needs", needs=[missing]), job("after", after=[missing])])
     assert [outcome.verdict for outcome in outcomes] == expected
 
 
-def test_jobs_run_side_by_side_as_far_as_their_pool_has_room(tmp_path):
+def test_a_lacking_privilege_skips_what_needs_it_and_is_named(scheduler):
+    privileged = job("privileged", "exit 1", privileges=["root"])
+    outcomes = scheduler(lacking=["root"]).run([job("needs", needs=[privileged]), job("other", privileges=["namespaces"])])
+    assert [(outcome.verdict, outcome.remark) for outcome in outcomes] == [
+        (Verdict.SKIPPED, "needs root"), (Verdict.SKIPPED, "needs lane: privileged"), (Verdict.PASSED, "")]
+
+
+def test_jobs_run_side_by_side_as_far_as_their_measured_use_leaves_room(scheduler, tmp_path):
     os.mkfifo(tmp_path / "pipe")
-    pair = [job("writer", f"timeout 60 sh -c 'echo >{tmp_path}/pipe'"), job("reader", f"timeout 60 cat {tmp_path}/pipe")]
-    *both, third = run(tmp_path, [*pair, job("third", "true")])
+    pair = [job("writer", f"timeout 60 sh -c 'echo >{tmp_path}/pipe'", cores=None),
+            job("reader", f"timeout 60 cat {tmp_path}/pipe", cores=None)]
+    *both, third = scheduler(writer=(100, 150), reader=(100, 40), third=(10, 2)).run([*pair, job("third", cores=None)])
     assert {outcome.verdict for outcome in both} == {Verdict.PASSED}
-    assert third.began >= min(outcome.ended for outcome in both)
+    assert began(third) >= min(outcome.ended for outcome in both)
 
 
-def test_a_heavy_job_waits_for_room_and_one_that_is_too_heavy_runs_alone(tmp_path):
-    light, heavy, too_heavy = run(tmp_path, [job(str(weight), "true", weight=weight) for weight in (0.5, 2, 3)])
-    assert light.ended <= heavy.began <= heavy.ended <= too_heavy.began
+def test_the_longest_job_starts_first_and_a_build_counts_with_what_waits_for_it(scheduler):
+    serial = Pool()
+    build = job("build", pool=serial)
+    jobs = [job("short", pool=serial), job("long", pool=serial), *(job(name, pool=serial, needs=[build]) for name in "ab")]
+    outcomes = scheduler(short=(1, 1), long=(50, 1), build=(2, 1), a=(30, 1), b=(40, 1)).run(jobs)
+    assert order_of(outcomes) == ["build", "long", "b", "a", "short"]
 
 
-def test_a_job_of_an_exclusive_pool_waits_for_the_others_and_runs_beside_none(tmp_path):
-    exclusive = Pool(2, exclusive=True)
-    short = job("short", "true", exclusive)
-    jobs = [short, job("long", "sleep 0.2", exclusive), job("before", "true"), job("after", "true", needs=[short])]
-    short, long, before, after = run(tmp_path, jobs)
-    assert before.ended <= min(short.began, long.began)
-    assert long.ended <= after.began
+def test_no_lighter_job_takes_the_room_that_a_heavy_one_is_waiting_for(scheduler):
+    jobs = [job("first"), job("heavy", cores=1.5), job("light", cores=0.5)]
+    first, heavy, light = scheduler(first=(30, 1), heavy=(20, 1), light=(10, 1)).run(jobs)
+    assert first.ended <= began(heavy) <= began(light)
 
 
-def jobs_of(size):
-    return with_all_they_need([job for name in lanes.SIZES[size] for job in lanes.LANES[name].jobs])
+def test_a_job_that_is_too_heavy_for_its_pool_runs_alone_and_first(scheduler):
+    long, too_heavy = scheduler(long=(30, 1), heavy=(1, 1)).run([job("long"), job("heavy", cores=3)])
+    assert too_heavy.ended <= began(long)
 
 
-def test_the_full_size_runs_every_file_of_tests_once():
-    named = [word for job in jobs_of("full") for word in job.command if word.endswith(".py")]
-    files = [str(path.relative_to(paths.ROOT)) for path in pathlib.Path(paths.ROOT, "tests").rglob("test_*.py")]
-    assert sorted(named) == sorted(files)
+def test_a_background_job_has_the_lowest_priority(scheduler):
+    usual, background = scheduler().run([job("usual", "nice"), job("background", "nice", Pool(background=True))])
+    assert (int(usual.output), int(background.output)) == (os.nice(0), 19)
 
 
-def test_the_renewal_of_certificates_has_two_cores_to_itself_in_every_lane():
-    jobs = [job for lane in lanes.LANES.values() for job in lane.jobs if "tests/real/test_tls.py" in job.command]
-    assert {job.lane for job in jobs} >= {"tours", "real"}
-    assert {job.weight for job in jobs} == {2}
-
-
-def test_an_isolated_command_has_loopback_alone_and_keeps_its_exit_code():
-    done = subprocess.run([os.path.join(paths.ROOT, "tools/isolated"), "sh", "-c", "ip -brief link show up; echo $PPID; exit 3"],
-                          capture_output=True, text=True, check=False)
-    assert ([line.split()[0] for line in done.stdout.splitlines()], done.returncode) == (["lo", "1"], 3)
+def test_an_interrupted_job_has_no_verdict_and_nothing_starts_after_it(scheduler, tmp_path):
+    made = scheduler(done=(3, 1), interrupted=(2, 1), later=(1, 1))
+    former = signal.signal(signal.SIGUSR1, lambda *_: made.interrupt())
+    try:
+        outcomes = made.run([job("done", pool=(serial := Pool())), job("later", f"touch {tmp_path}/ran", serial),
+                             job("interrupted", f"kill -USR1 $PPID; sleep 20; touch {tmp_path}/ran", serial)])
+    finally:
+        signal.signal(signal.SIGUSR1, former)
+    assert verdicts(outcomes) == {"done": Verdict.PASSED, "interrupted": Verdict.NOT_RUN, "later": Verdict.NOT_RUN}
+    assert not (tmp_path / "ran").exists()

@@ -1,1 +1,5 @@
-"""What `./dev test` runs: lanes.py lists the jobs, jobs.py runs them side by side, and report.py tells what came of them."""
+"""What `./dev test` runs, and how.
+
+lanes.py lists the jobs, and selection.py chooses among them. They run in a copy of the checkout (snapshot.py), side by side and the
+longest first (scheduler.py, times.py). verdicts.py keeps each result under a hash of the job's inputs (sources.py), and report.py
+prints it."""
