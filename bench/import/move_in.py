@@ -13,6 +13,7 @@ import time
 from typing import Any
 
 from herdtest import backed_up, imports, paths
+from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
 
 Figures = dict[str, Any]
@@ -32,13 +33,13 @@ def load(source: imports.Source, tables: int, gb: float) -> None:
         end loop; end $$""", "vacuum analyze", "reset role", "checkpoint")
 
 
-def settle(herd: backed_up.BackedUpHerd) -> None:
+def settle(herd: LocalHerd) -> None:
     position = herd.sql("checkpoint", "select pg_current_wal_flush_lsn()")
     behind = f"select count(*) from pg_stat_replication where replay_lsn < '{position}'"
     wait_for("the standbys to catch up", lambda: herd.sql(behind) == "0", PATIENCE, every=0.5)
 
 
-def dump_and_restore(source: imports.Source, herd: backed_up.BackedUpHerd) -> float:
+def dump_and_restore(source: imports.Source, herd: LocalHerd) -> float:
     """Without compression, which is fastest here."""
     herd.sql("create role app", "create database by_hand")
     with tempfile.TemporaryDirectory(prefix="pgherd-dump-") as folder:
@@ -57,7 +58,7 @@ def peak_mb(pid: int) -> float:
     return int(found[1]) / 1024 if found else 0
 
 
-def move_in(source: imports.Source, herd: backed_up.BackedUpHerd) -> Figures:
+def move_in(source: imports.Source, herd: LocalHerd) -> Figures:
     """The copy ends when the subscription starts. Only then does the writer begin, so that both copies have an idle source."""
     source.sql("set role app", "create table pgherd_writes_0 (run text not null, value bigint not null, written timestamptz default now())")
     began = time.monotonic()

@@ -3,13 +3,13 @@ import contextlib
 import pathlib
 
 from . import wire
-from .backed_up import BackedUpHerd
+from .local import LocalHerd
 from .waiting import wait_for
 
 PASSWORD = "secret"
 
 
-class GatewayHerd(BackedUpHerd):
+class GatewayHerd(LocalHerd):
     def begin(self, users=None, **document):
         password = pathlib.Path(self.parent, "password")
         password.write_text(PASSWORD)

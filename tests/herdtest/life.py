@@ -12,9 +12,9 @@ import subprocess
 import time
 
 from . import privileges, processes
-from .backed_up import BackedUpHerd, heir
+from .backed_up import heir
 from .libpq import Refused
-from .local import kill
+from .local import LocalHerd, kill
 from .moments import iso
 from .s3 import S3Server
 from .waiting import meanwhile, wait_for
@@ -115,7 +115,7 @@ class Life:
     def __init__(self, seed, storage, folder):
         self.random, self.storage, self.folder = random.Random(seed), storage, folder
         self.members = 3 if seed % 2 else 1
-        self.herd, self.path = BackedUpHerd(), "first"
+        self.herd, self.path = LocalHerd(), "first"
         self.claims = []  # path, first and last moment of each window that pgherd has shown
 
     def begin(self):

@@ -1,45 +1,11 @@
-"""A cluster that is brought back to earlier moments, and a writer that knows what was there at each."""
+"""A writer that knows what was there at each moment, and restores to such moments."""
 import contextlib
 import datetime
-import json
 import random
 import time
 
-from .libpq import Connection, Refused
-from .local import LocalHerd
+from .libpq import Refused
 from .waiting import meanwhile, wait_for
-
-
-class RestoredHerd(LocalHerd):
-    def healthy(self):
-        """Also that everybody is on one timeline: after a restore, the standbys have to come back to the leader's."""
-        return super().healthy() if len({row["TL"] for row in self.members().values()}) == 1 else None
-
-    def session(self):
-        """A session with the leader. Each member is asked by itself, because libpq gives its search up at the first server that closes a
-        new connection without a word. A standby does that when it is being stopped, for its rewind after a restore, say."""
-        refusals = []
-        for name in self.ports:
-            try:
-                return Connection(self.dsn(members=[name],
-                                           more="target_session_attrs=read-write connect_timeout=5 options='-c client_min_messages=warning'"))
-            except Refused as refusal:
-                refusals.append(str(refusal))
-        raise Refused("\n".join(refusals))
-
-    def restore(self, moment):
-        """Brings the cluster back. Gives the seconds to the first write, and to three members."""
-        began = time.monotonic()
-        self.ctl("restore", "--force", "--to", moment)
-        with self.session() as session:
-            session.value("create table if not exists after_restore (n int); insert into after_restore values (1) returning n")
-        writable = time.monotonic() - began
-        self.wait_healthy(120)
-        return writable, time.monotonic() - began
-
-    def shown(self):
-        """What the steward beside the leader says of backups."""
-        return json.loads(self.ctl("backups", "--format", "json"))
 
 
 class Moments:

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import backed_up
-from .backed_up import BackedUpHerd
 from .cluster import Cluster
+from .local import LocalHerd
 from .member import PASSWORDS, Member
 from .net import Net
 from .waiting import CommandFailed, wait_for
@@ -25,7 +25,7 @@ def is_well(status: Status) -> bool:
     return True
 
 
-class LocalSite(BackedUpHerd):
+class LocalSite(LocalHerd):
     def healthy(self) -> str | None:
         rows = self.members()
         leaders = [name for name, row in rows.items() if row["Role"].endswith("Leader") and row["State"] not in ("starting", "stopped")]

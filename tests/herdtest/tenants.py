@@ -1,11 +1,11 @@
 """A cluster with a pooler, as the users of its document see it."""
 import contextlib
 
-from .backed_up import BackedUpHerd
+from .local import LocalHerd
 from .waiting import wait_for
 
 
-class TenantHerd(BackedUpHerd):
+class TenantHerd(LocalHerd):
     def write_document(self, **document):
         super().write_document(**{"pooler": True, **document})
 

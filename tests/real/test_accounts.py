@@ -1,17 +1,15 @@
 """Databases and users of the cluster document, on a cluster of `pgherd up`."""
+import contextlib
 import glob
 import json
 import os
-import shutil
 import subprocess
-import tempfile
 import time
-import urllib.request
 
 import pytest
 
 from herdtest import paths
-from herdtest.local import pgherd
+from herdtest.local import LocalHerd, pgherd
 from herdtest.waiting import wait_for
 
 # Made by PostgreSQL 15.
@@ -20,33 +18,21 @@ VERIFIER = ("SCRAM-SHA-256$4096:tjqtcMHbVqjQ+VmmTjt3pQ==$Aqd1oMBFCACVylBOFIlNj2E
 PASSWORD = "pencil"
 
 
-class Herd:
-    def __init__(self, directory):
-        self.directory = directory
-
-    def pgherd(self, *words, text=""):
-        return pgherd(*words, "--dir", self.directory, text=text).stdout
-
-    def start(self):
-        self.pgherd("up", "--detach", "--members", "2")
-        with open(os.path.join(self.directory, "cluster.json")) as file:
-            members = json.load(file)["members"]
-        self.ports = {member["name"]: member["port"] for member in members}
-        self.rest_ports = {member["name"]: member["rest_port"] for member in members}
-
+class Herd(LocalHerd):
     def change(self, care=None, **others):
         """Merges a section `pgherd`, or others, into the configuration."""
-        self.pgherd("ctl", "edit-config", "--quiet", "--force", "--apply", "-", text=json.dumps({"pgherd": care or {}, **others}))
+        pgherd("ctl", "--dir", self.directory, "edit-config", "--quiet", "--force", "--apply", "-",
+               text=json.dumps({"pgherd": care or {}, **others}))
 
     def leader(self):
-        rows = json.loads(self.pgherd("ctl", "list", "--format", "json"))
-        return next((row["Member"] for row in rows if row["Role"] == "Leader" and row["State"] == "running"), None)
+        return next((name for name, row in self.members().items() if row["Role"] == "Leader" and row["State"] == "running"), None)
 
     def psql(self, sql, user="postgres", database="postgres", member=None, host="127.0.0.1"):
         """As the superuser over its passfile, as others with PASSWORD."""
         member = member or wait_for("a leader", self.leader)
         secret = {"PGPASSFILE": os.path.join(self.directory, "pgpass")} if user == "postgres" else {"PGPASSWORD": PASSWORD}
-        done = subprocess.run(["psql", "-XAtqw", "-v", "ON_ERROR_STOP=1", "-h", host, "-p", str(self.ports[member]), "-U", user, "-d", database],
+        port = str(self.ports[member]["port"])
+        done = subprocess.run(["psql", "-XAtqw", "-v", "ON_ERROR_STOP=1", "-h", host, "-p", port, "-U", user, "-d", database],
                               input=sql, capture_output=True, text=True, timeout=20, env={**os.environ, **secret})
         if done.returncode:
             raise ValueError(done.stderr.strip())
@@ -62,27 +48,19 @@ class Herd:
 
     def users_in_place(self):
         """Those who can log in by now, as the steward beside the leader says."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.rest_ports[self.leader()]}/steward", timeout=20) as answer:
-            return json.load(answer)["accounts"].get("users", [])
+        return self.duty("accounts").get("users", [])
 
-    def duty(self):
+    def steward_log(self):
         """What the steward beside the leader says of its duty."""
-        logs = os.path.join(self.directory, "log", f"{self.leader()}-steward.log")
-        with open(logs, errors="replace") as file:
+        with open(os.path.join(self.directory, "log", f"{self.leader()}-steward.log"), errors="replace") as file:
             return file.read()
 
 
 @pytest.fixture(scope="module")
 def herd():
-    parent = tempfile.mkdtemp(prefix="pgherd-accounts-")
-    os.chmod(parent, 0o755)
-    herd = Herd(os.path.join(parent, "herd"))
-    try:
-        herd.start()
+    with contextlib.closing(Herd()) as herd:
+        herd.start("--members", "2")
         yield herd
-    finally:
-        subprocess.run([paths.PGHERD, "down", "--dir", herd.directory, "--purge"], capture_output=True)
-        shutil.rmtree(parent, ignore_errors=True)
 
 
 SHOP = {"databases": {"shop": {"owner": "shop", "extensions": ["pg_trgm"]}},
@@ -123,7 +101,7 @@ def test_rights_hold_for_tables_that_anybody_makes_later(shop):
 @pytest.mark.parametrize("name", ["alone", "with_reader"])
 def test_an_owner_restores_its_own_dump(herd, name, tmp_path):
     def tool(*words):
-        subprocess.run([*words, "-h", "127.0.0.1", "-p", str(herd.ports[herd.leader()]), "-U", name, "-d", name],
+        subprocess.run([*words, "-h", "127.0.0.1", "-p", str(herd.ports[herd.leader()]["port"]), "-U", name, "-d", name],
                        check=True, env={**os.environ, "PGPASSWORD": PASSWORD})
 
     extensions = ["pg_trgm"] if name == "with_reader" else ["pg_trgm", "pg_buffercache"]
@@ -200,7 +178,7 @@ def test_a_user_who_cannot_go_holds_nobody_up(shop):
     shop.psql("alter database closed allow_connections false")
     shop.change({"users": {"stuck": {"absent": True}, "next": {"password": VERIFIER}}})
     wait_for("the next user", lambda: "next" in shop.users_in_place())
-    wait_for("the reason", lambda: 'database "closed" is not currently accepting connections' in shop.duty())
+    wait_for("the reason", lambda: 'database "closed" is not currently accepting connections' in shop.steward_log())
     shop.psql("alter database closed allow_connections true")
     wait_for("the user to go", lambda: shop.psql("select count(*) from pg_roles where rolname = 'stuck'") == "0")
 
@@ -218,7 +196,7 @@ def test_the_steward_works_also_where_sessions_only_read(shop):
 def test_one_wish_that_cannot_be_fulfilled_does_not_hold_up_the_others(shop):
     shop.change({"databases": {"odd": {"extensions": ["no_such_extension"]}}, "users": {"odd": {"password": VERIFIER, "reads": ["odd"]}}})
     wait_for("the user to get in", lambda: shop.psql("select 1", "odd", "odd"))
-    wait_for("the reason", lambda: "no_such_extension" in shop.duty())
+    wait_for("the reason", lambda: "no_such_extension" in shop.steward_log())
     wait_for("the steward to say that the user is there", lambda: "odd" in shop.users_in_place())
     shop.change({"databases": {"odd": {"extensions": None}}})
 

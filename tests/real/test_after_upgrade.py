@@ -10,8 +10,8 @@ import time
 import pytest
 
 from herdtest import backed_up, libpq, programs
-from herdtest.backed_up import BackedUpHerd, cluster, heir, into
-from herdtest.local import kill, pgherd
+from herdtest.backed_up import cluster, heir, into
+from herdtest.local import LocalHerd, kill, pgherd
 from herdtest.waiting import wait_for
 
 pytestmark = pytest.mark.programs(postgres=programs.UPGRADABLE, pgbackrest="newest")
@@ -151,7 +151,7 @@ def test_a_stanza_upgrade_that_was_interrupted_is_completed(repository):
 @pytest.mark.long
 @pytest.mark.parametrize("of", ["backups", "files"])
 def test_an_upgraded_copy_leaves_the_repository_to_its_original(repository, of):
-    with cluster(backup=into(repository)) as original, contextlib.closing(BackedUpHerd()) as copy:
+    with cluster(backup=into(repository)) as original, contextlib.closing(LocalHerd()) as copy:
         begin_notes(original)
         if of == "files":
             original.stop()

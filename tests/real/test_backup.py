@@ -20,13 +20,13 @@ import pytest
 from herdtest import processes
 from herdtest.backed_up import cluster
 from herdtest.local import LocalHerd
-from herdtest.moments import RestoredHerd, restore_to_random_moments
+from herdtest.moments import restore_to_random_moments
 from herdtest.waiting import wait_for
 
 
 @pytest.fixture(scope="module")
 def herd():
-    herd = RestoredHerd()
+    herd = LocalHerd()
     try:
         herd.start()
         herd.wait_healthy()
@@ -296,7 +296,7 @@ def test_a_restore_stands_when_its_leader_is_lost_before_anybody_has_followed(he
 
 
 def main(count):
-    herd = RestoredHerd()
+    herd = LocalHerd()
     try:
         herd.start()
         herd.ctl("backup")

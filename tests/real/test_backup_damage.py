@@ -9,6 +9,7 @@ import pytest
 from herdtest import backed_up, damage, programs
 from herdtest.backed_up import cluster, into
 from herdtest.life import Bucket
+from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
 
 
@@ -154,7 +155,7 @@ def test_a_backup_with_an_invalid_page_is_restored_if_there_is_no_other():
 
 
 def test_a_repository_that_has_become_empty_is_left_alone_until_it_is_claimed(repository):
-    with contextlib.closing(backed_up.BackedUpHerd()) as herd:
+    with contextlib.closing(LocalHerd()) as herd:
         with damage.volume(repository, "100m"):
             herd.begin(members=2, backup=into(repository)).wait_backed_up()
             notes = [herd.data().parent.parent / name / "steward/pgbackrest/used-repositories.json" for name in herd.ports]

@@ -17,8 +17,8 @@ if __name__ == "__main__":
 import pytest
 
 from herdtest import backed_up, paths, programs
-from herdtest.local import kill
-from herdtest.moments import Moments, RestoredHerd, iso
+from herdtest.local import LocalHerd, kill
+from herdtest.moments import Moments, iso
 from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
 
@@ -33,7 +33,7 @@ def place():
 def cluster_with_bucket(secret, disk="200m"):
     """The cluster, and the S3 server that it backs up to."""
     with contextlib.ExitStack() as ends:
-        herd = ends.enter_context(contextlib.closing(RestoredHerd()))
+        herd = ends.enter_context(contextlib.closing(LocalHerd()))
         server = S3Server(os.path.join(herd.parent, "s3"))
         ends.enter_context(server.disk(disk))
         ends.callback(herd.purge)  # while the bucket still takes the last WAL, for which PostgreSQL would wait

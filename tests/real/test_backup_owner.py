@@ -8,7 +8,8 @@ import time
 import pytest
 
 from herdtest import backed_up
-from herdtest.backed_up import BackedUpHerd, cluster, heir, into
+from herdtest.backed_up import cluster, heir, into
+from herdtest.local import LocalHerd
 from herdtest.moments import iso
 from herdtest.waiting import wait_for
 
@@ -72,7 +73,7 @@ def test_a_copy_from_the_backups_writes_nothing_while_the_original_is_there(orig
 def test_a_copy_of_the_directory_writes_nothing(original, repository):
     original.stop()
     before = files(repository)
-    with contextlib.closing(BackedUpHerd()) as copy:
+    with contextlib.closing(LocalHerd()) as copy:
         subprocess.run(["cp", "-a", original.directory, copy.directory], check=True)
         copy.start()
         refuses(copy, "belongs to another copy of this cluster")
@@ -91,7 +92,7 @@ def test_wal_that_waits_for_a_foreign_repository_does_not_fill_the_disk(original
 
 def test_a_directory_that_was_moved_goes_on(original, repository):
     original.stop()
-    with contextlib.closing(BackedUpHerd()) as moved:
+    with contextlib.closing(LocalHerd()) as moved:
         os.rename(original.directory, moved.directory)
         moved.start()
         goes_on(moved, repository, "before,later")

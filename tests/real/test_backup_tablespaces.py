@@ -6,7 +6,6 @@ import shutil
 import pytest
 
 from herdtest.local import LocalHerd
-from herdtest.moments import RestoredHerd
 from herdtest.waiting import wait_for
 
 # The WAL record of a long path has another format. `before` is in the backup; the others are created after it.
@@ -50,7 +49,7 @@ def each(state):
 @pytest.fixture
 def herd():
     """The archive has the old rows. The new ones are in the tablespaces only, so a replay there would undo them."""
-    herd = RestoredHerd()
+    herd = LocalHerd()
     try:
         start(herd)
         create(herd, "before", PLACES["before"])

@@ -13,8 +13,8 @@ import urllib.request
 import pytest
 
 from herdtest import libpq, paths, programs
-from herdtest.backed_up import BackedUpHerd, folder
-from herdtest.local import kill
+from herdtest.backed_up import folder
+from herdtest.local import LocalHerd, kill
 from herdtest.waiting import wait_for
 
 ODD = "o'dd \"one\"\n\\! ü"
@@ -46,7 +46,7 @@ def herd(locales, monkeypatch):
     """Its servers know the locale en_US.utf8, and initdb imports it: it asks the program `locale`, which ignores LOCPATH."""
     monkeypatch.setenv("LOCPATH", str(locales))
     monkeypatch.setenv("PATH", str(locales), prepend=os.pathsep)
-    with contextlib.closing(BackedUpHerd()) as herd:
+    with contextlib.closing(LocalHerd()) as herd:
         yield herd
 
 

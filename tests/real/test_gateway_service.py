@@ -6,7 +6,6 @@ import pathlib
 import shlex
 import signal
 import socket
-import urllib.request
 
 import pytest
 
@@ -16,25 +15,19 @@ from herdtest.local import LocalHerd, kill, pgherd
 from herdtest.waiting import wait_for
 
 
-class Herd(LocalHerd):
-    said = ""
+def gateway_of(herd, member):
+    return herd.duty("gateway", member)
 
-    def hint(self, name):
-        return next(line for line in self.said.splitlines() if line.startswith(f"{name}:")).removeprefix(f"{name}:").strip()
 
-    def duty(self, member, name="gateway"):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.ports[member]['rest_port']}/steward", timeout=5) as answer:
-            return json.load(answer).get(name, {})
-
-    def wait_checked(self, login="pgherd_pooler_1"):
-        for member in self.ports:
-            wait_for(f"a login through the gateway of {member}", lambda member=member: self.duty(member).get("login") == login, 60)
+def wait_checked(herd, login="pgherd_pooler_1"):
+    for member in herd.ports:
+        wait_for(f"a login through the gateway of {member}", lambda member=member: gateway_of(herd, member).get("login") == login, 60)
 
 
 @pytest.fixture(scope="module")
 def herd():
-    with contextlib.closing(Herd()) as herd:
-        herd.said = herd.start("--members", "2")
+    with contextlib.closing(LocalHerd()) as herd:
+        herd.start("--members", "2")
         yield herd
 
 
@@ -60,8 +53,8 @@ def test_a_session_outlives_the_steward_and_changes_of_tls_and_of_the_login(herd
         # A login whose password was changed by SQL is replaced by another one.
         herd.ctl("psql", "-c", "alter role pgherd_pooler_1 password 'other'")
         kill(herd.stewards())
-        herd.wait_checked("pgherd_pooler_2")
-        assert herd.duty(leader, "pooler_login")["login"] == "pgherd_pooler_2"
+        wait_checked(herd, "pgherd_pooler_2")
+        assert herd.duty("pooler_login", leader)["login"] == "pgherd_pooler_2"
         herd.configure(pgherd__tls__required=True, pgherd__gateway__drain="1min")
         assert session.value("select pg_backend_pid()") == backend
     herd.configure(pgherd__tls__required=False, pgherd__gateway__drain="3s")
@@ -73,7 +66,7 @@ def test_a_switchover_is_no_failure_and_a_killed_gateway_comes_back(herd):
     old, log = herd.wait_healthy(), pathlib.Path(herd.directory, "log", "member-1-steward.log")
     seen = len(log.read_text())
     herd.ctl("switchover", "--force")
-    wait_for("a login on the new primary", lambda: (duty := herd.duty("member-1")).get("login") and old not in duty["text"])
+    wait_for("a login on the new primary", lambda: (duty := gateway_of(herd, "member-1")).get("login") and old not in duty["text"])
     assert not [line for line in log.read_text()[seen:].splitlines() if "gateway" in line and "cannot" in line]
     kill([herd.gateways()["member-1"]])
     wait_for("a new gateway", lambda: herd.psql(herd.dsn("gateway_port", ["member-1"]), "select 1") == "1", 10)
@@ -84,10 +77,10 @@ def test_a_port_that_another_program_has_taken_fails_the_status(herd):
     wait_for("the gateways to stop", lambda: not herd.gateways())
     with socket.create_server(("127.0.0.1", herd.ports["member-2"]["gateway_port"])):
         herd.configure(pgherd__gateway__enabled=True)
-        wait_for("the failure", lambda: herd.duty("member-2")["state"] == "failing", 60)
+        wait_for("the failure", lambda: gateway_of(herd, "member-2")["state"] == "failing", 60)
         assert "ctl logs -s gateway" in pgherd("ctl", "--dir", herd.directory, "status", check=False).stdout
         assert "in use" in herd.ctl("logs", "member-2", "-s", "gateway")
-    wait_for("its end", lambda: all(herd.duty(member).get("login") for member in herd.ports), 60)
+    wait_for("its end", lambda: all(gateway_of(herd, member).get("login") for member in herd.ports), 60)
 
 
 @pytest.mark.long
@@ -95,10 +88,10 @@ def test_a_gateway_that_hangs_fails_the_status_within_a_minute(herd):
     gateway = herd.gateways()["member-1"]
     processes.send(gateway, signal.SIGSTOP)
     try:
-        wait_for("the failure", lambda: herd.duty("member-1")["state"] == "failing", 60)
+        wait_for("the failure", lambda: gateway_of(herd, "member-1")["state"] == "failing", 60)
     finally:
         processes.send(gateway, signal.SIGCONT)
-    wait_for("its end", lambda: herd.duty("member-1").get("login"), 30)
+    wait_for("its end", lambda: gateway_of(herd, "member-1").get("login"), 30)
 
 
 def test_a_directory_from_before_the_gateway_keeps_its_ports_and_gets_no_gateway_unasked(herd):
@@ -111,7 +104,7 @@ def test_a_directory_from_before_the_gateway_keeps_its_ports_and_gets_no_gateway
     marker.write_text(json.dumps(old))
     spec = pathlib.Path(herd.parent, "cluster.yml")
     spec.write_text("members: 2\n")
-    herd.said = herd.start(str(spec))
+    herd.start(str(spec))
     assert all(member.items() < herd.ports[member["name"]].items() for member in old["members"])
     assert "target_session_attrs" in herd.hint("connect") and "gateway" not in herd.ctl("show-config")
     assert not herd.gateways()

@@ -23,22 +23,21 @@ class Herd(LocalHerd):
     def __init__(self):
         super().__init__()
         self.directory = os.path.join(self.parent, "it's \"my\" $herd")
-        self.said = ""
 
-    def document(self, **changes):
+    def spec_file(self, **changes):
         path = os.path.join(self.parent, "cluster.yml")
         with open(path, "w") as file:
             json.dump({**DOCUMENT, **changes}, file)
         return path
 
     def restart(self, *document):
-        self.run("down", "--dir", self.directory)
-        self.said = self.start(*document)
+        self.stop()
+        self.start(*document)
 
     def paste(self, hint, *more):
         """Gives a shell the command that `up` has printed."""
-        line = next(line for line in self.said.splitlines() if line.startswith(f"{hint}:")).removeprefix(f"{hint}:")
-        done = subprocess.run(["bash", "-c", f"{line} {shlex.join(more)}"], check=False, capture_output=True, text=True, timeout=60)
+        line = f"{self.hint(hint)} {shlex.join(more)}"
+        done = subprocess.run(["bash", "-c", line], check=False, capture_output=True, text=True, timeout=60)
         if done.returncode:
             raise ValueError(done.stderr)
         return done.stdout.strip()
@@ -68,7 +67,7 @@ class Herd(LocalHerd):
 def herd():
     herd = Herd()
     try:
-        herd.said = herd.start(herd.document())
+        herd.start(herd.spec_file())
         yield herd
     finally:
         herd.close()
@@ -120,7 +119,7 @@ def test_a_user_who_leaves_the_configuration_keeps_its_restriction(herd):
     def written(*names):
         wait_for("the record", lambda: set(herd.config().get("former_users", {})) == set(names), 30)
     users = {name: {"from": ["10.0.0.0/8"]} for name in ("a", "b", "c", "d", "e")}
-    herd.ctl("apply", "--force", herd.document(users={"shop": {}, **users}))
+    herd.ctl("apply", "--force", herd.spec_file(users={"shop": {}, **users}))
     wait_for("the restrictions", lambda: restricted() == set(users), 30)
     herd.configure(pgherd__users__a=None)
     written("a")
@@ -129,8 +128,8 @@ def test_a_user_who_leaves_the_configuration_keeps_its_restriction(herd):
     whole = herd.config()
     del whole["pgherd"]["users"]["c"], whole["former_users"]
     herd.config("PUT", whole)
-    herd.ctl("apply", "--force", herd.document(users={"shop": {}, "e": users["e"]}))
-    herd.restart(herd.document())
+    herd.ctl("apply", "--force", herd.spec_file(users={"shop": {}, "e": users["e"]}))
+    herd.restart(herd.spec_file())
     assert restricted() == set(users)
     herd.configure(former_users__a=False, pgherd__users__b={"connections": 1})
     wait_for("two are lifted", lambda: restricted() == {"c", "d", "e"}, 30)
@@ -191,7 +190,7 @@ def test_a_certificate_in_the_files_of_postgresql_stays_and_so_does_the_version_
     herd.run("down", "--dir", herd.directory)
     with open(os.path.join(herd.directory, "member-1", "data", "PG_VERSION")) as file:
         other = 16 if int(file.read()) == 15 else 15
-    refused = pgherd("up", "--detach", "--dir", herd.directory, herd.document(postgres=other), check=False)
+    refused = pgherd("up", "--detach", "--dir", herd.directory, herd.spec_file(postgres=other), check=False)
     assert refused.returncode == 1 and "the cluster's data is from PostgreSQL" in refused.stderr
     newer = tmp_path / "99" / "bin"
     newer.mkdir(parents=True)

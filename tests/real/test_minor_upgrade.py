@@ -7,14 +7,14 @@ import signal
 import pytest
 
 from herdtest import minors, processes
-from herdtest.backed_up import BackedUpHerd
+from herdtest.local import LocalHerd
 from herdtest.minors import EARLIER, LATER
 from herdtest.waiting import wait_for
 
 REASON = {"server_version": {"old_value": EARLIER, "new_value": LATER}}
 
 
-class LinkedHerd(BackedUpHerd):
+class LinkedHerd(LocalHerd):
     """Its members find their programs through a link."""
 
     def start(self, *document):

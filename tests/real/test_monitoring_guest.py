@@ -10,7 +10,8 @@ import urllib.request
 
 import pytest
 
-from herdtest import backed_up, paths, programs, soaks
+from herdtest import paths, programs, soaks
+from herdtest.local import LocalHerd
 from herdtest.waiting import meanwhile, wait_for
 
 # What release 0.1.0 reported beside the settings: the labels, and the endings of the names.
@@ -40,7 +41,7 @@ RELEASED = {
 }
 
 
-class Herd(backed_up.BackedUpHerd):
+class Herd(LocalHerd):
     def dsn(self, port="port", members=None, more=""):
         return re.sub("passfile=(.*/pgpass)", r"passfile='\1'", super().dsn(port, members, more))
 

@@ -15,7 +15,8 @@ import unittest.mock
 
 import pytest
 
-from herdtest import backed_up, libpq, processes, programs, soaks
+from herdtest import libpq, processes, programs, soaks
+from herdtest.local import LocalHerd
 from herdtest.waiting import meanwhile, wait_for
 
 EXPORTER = programs.TABLE["exporter"].path
@@ -125,7 +126,7 @@ class Seen:
 
 def monitored_cluster(ends, end):
     """Its postgres_exporter also gets the option in the file `option`."""
-    herd = backed_up.BackedUpHerd()
+    herd = LocalHerd()
     ends.callback(herd.close)
     program = programs.helpers(end) + EXPORTER
     pathlib.Path(herd.parent, "option").touch()

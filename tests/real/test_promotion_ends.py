@@ -14,7 +14,7 @@ import pytest
 
 from herdtest import libpq, processes
 from herdtest.cluster import Cluster
-from herdtest.moments import RestoredHerd
+from herdtest.local import LocalHerd
 from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
 
@@ -183,7 +183,7 @@ def test_a_hanging_archive_holds_up_no_switchover_and_gets_every_file_later(clus
 
 @pytest.mark.long
 def test_a_silent_bucket_holds_up_no_switchover_and_gets_every_file_later(held):
-    herd = held.enter_context(contextlib.closing(RestoredHerd()))
+    herd = held.enter_context(contextlib.closing(LocalHerd()))
     bucket = S3Server(os.path.join(herd.parent, "s3"))
     held.callback(bucket.stop)
     held.callback(herd.purge)

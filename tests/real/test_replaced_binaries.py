@@ -7,7 +7,8 @@ import shutil
 import subprocess
 
 from herdtest import paths, processes
-from herdtest.backed_up import BackedUpHerd, folder, into
+from herdtest.backed_up import folder, into
+from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
 
 
@@ -32,7 +33,7 @@ def backup_server(herd):
 
 
 def test_replaced_binaries_are_reported_until_the_named_command_has_run(monkeypatch):
-    with folder() as repository, contextlib.closing(BackedUpHerd()) as herd:
+    with folder() as repository, contextlib.closing(LocalHerd()) as herd:
         def status():
             return herd.try_ctl("status").stdout
 

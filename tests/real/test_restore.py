@@ -10,8 +10,8 @@ import time
 import pytest
 
 from herdtest import backed_up, paths, processes, programs
-from herdtest.backed_up import BackedUpHerd, cluster, heir, into
-from herdtest.local import kill
+from herdtest.backed_up import cluster, heir, into
+from herdtest.local import LocalHerd, kill
 from herdtest.moments import iso
 from herdtest.waiting import wait_for
 
@@ -112,7 +112,7 @@ def test_each_moment_and_label_that_is_printed_is_a_target(repository):
 
 def test_a_new_cluster_is_refused_a_moment_that_the_repository_does_not_vouch_for(herd, repository):
     herd.purge()
-    with contextlib.closing(BackedUpHerd()) as new:
+    with contextlib.closing(LocalHerd()) as new:
         new.write_document(backup={"origin": {"to": iso(time.time()), "repository": {"path": str(repository)}}})
         up = subprocess.Popen([paths.PGHERD, "up", "--dir", new.directory, new.document], stdout=subprocess.DEVNULL)
         try:

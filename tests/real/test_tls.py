@@ -3,47 +3,35 @@
 PGHERD_LONG=1 renews for ten minutes. For other times: python3 tests/real/test_tls.py CERTIFICATE AUTHORITY DURATION, in seconds.
 """
 import collections
+import contextlib
 import glob
 import hashlib
 import json
 import os
 import re
 import shlex
-import subprocess
 import sys
-import tempfile
 import threading
 import time
-import urllib.request
 
 if __name__ == "__main__":
     sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import pytest
 
-from herdtest import paths, soaks
+from herdtest import soaks
 from herdtest.libpq import Connection, Refused
-from herdtest.local import pgherd
+from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
 
 
-def run(*words):
-    return pgherd(*words).stdout
-
-
-class Herd:
+class Herd(LocalHerd):
     """A cluster, and the connection string that `up` has printed for it."""
 
-    def __init__(self, directory):
-        self.directory = directory
-        printed = run("up", "--detach", "--dir", directory)
-        line = next(line for line in printed.splitlines() if line.startswith("connect:"))
-        self.dsn = shlex.split(line.removeprefix("connect:"))[1]
-        with open(os.path.join(directory, "cluster.json")) as file:
-            members = json.load(file)["members"]
-        self.members = [member["name"] for member in members]
-        self.rest_port = members[0]["rest_port"]
-        self.servers = {f"{what} of {member['name']}": member[port] for member in members
+    def start(self):
+        super().start()
+        self.printed = shlex.split(self.hint("connect"))[1]
+        self.servers = {f"{what} of {name}": member[port] for name, member in self.ports.items()
                         for what, port in (("PostgreSQL", "port"), ("pooler", "pooler_port"))}
 
     def file(self, *names):
@@ -62,29 +50,24 @@ class Herd:
         return "".join(sorted(lines)[-200:])
 
     def streaming(self):
-        rows = json.loads(run("ctl", "--dir", self.directory, "list", "--format", "json"))
-        return sorted(row["State"] for row in rows) == ["running", "streaming", "streaming"]
+        return sorted(row["State"] for row in self.members().values()) == ["running", "streaming", "streaming"]
 
     def schemes(self):
         """How members reach one another."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.rest_port}/cluster", timeout=10) as answer:
-            return {member["api_url"].split(":")[0] for member in json.load(answer)["members"]}
+        return {member["api_url"].split(":")[0] for member in json.loads(self.get("cluster", "member-1"))["members"]}
 
     def standbys_with_tls(self):
         """None while standbys are missing."""
         sql = "select string_agg(ssl::text, ' ') from pg_stat_replication join pg_stat_ssl using (pid)"
-        found = run("ctl", "--dir", self.directory, "query", "-c", sql, "--format", "tsv").split()[1:]
+        found = self.ctl("query", "-c", sql, "--format", "tsv").split()[1:]
         return found.count("true") if len(found) == 2 else None
-
-    def down(self):
-        subprocess.run([paths.PGHERD, "down", "--dir", self.directory, "--purge"], capture_output=True)
 
 
 class Writing:
     """A client of a pooler that writes all the time, and comes anew for each transaction."""
 
     def __init__(self, herd):
-        self.dsn = re.sub("sslmode=.* connect", "sslmode=prefer connect", herd.dsn_of(f"pooler of {herd.members[0]}"))
+        self.dsn = re.sub("sslmode=.* connect", "sslmode=prefer connect", herd.dsn_of("pooler of member-1"))
         self.written, self.failures, self.ended = 0, collections.Counter(), threading.Event()
         self.thread = threading.Thread(target=self.write)
 
@@ -139,7 +122,7 @@ class Clients:
 
     def watch_files(self):
         while not self.ended.wait(0.1):
-            for name in [("tls", "ca.key"), *[(member, "tls", "server.crt") for member in self.herd.members]]:
+            for name in [("tls", "ca.key"), *[(member, "tls", "server.crt") for member in self.herd.ports]]:
                 with open(self.herd.file(*name), "rb") as file:
                     self.certificates["/".join(name)].add(hashlib.sha256(file.read()).digest())
 
@@ -161,8 +144,8 @@ def rotate(herd, certificate, authority, duration):
     """Renews everything for `duration` seconds, under clients. Gives what they have seen."""
     for server in herd.servers:
         wait_for(f"the {server}", lambda: answers(herd.dsn_of(server)), 60)
-    run("ctl", "--dir", herd.directory, "edit-config", "--force",
-        "--set", f"pgherd.tls.lifetime={certificate}s", "--set", f"pgherd.tls.ca_lifetime={authority}s")
+    herd.ctl("edit-config", "--force",
+             "--set", f"pgherd.tls.lifetime={certificate}s", "--set", f"pgherd.tls.ca_lifetime={authority}s")
     clients = Clients(herd)
     time.sleep(duration)
     clients.finish()
@@ -171,45 +154,41 @@ def rotate(herd, certificate, authority, duration):
 
 @pytest.fixture(scope="module")
 def herd():
-    with tempfile.TemporaryDirectory(prefix="pgherd-tls-") as parent:
-        os.chmod(parent, 0o755)
-        herd = Herd(os.path.join(parent, "herd"))
-        try:
-            yield herd
-        finally:
-            herd.down()
+    with contextlib.closing(Herd()) as herd:
+        herd.start()
+        yield herd
 
 
 @pytest.mark.journey
 def test_the_printed_connection_verifies_the_server(herd):
-    assert "sslmode=verify-full" in herd.dsn
-    with Connection(herd.dsn) as session:
+    assert "sslmode=verify-full" in herd.printed
+    with Connection(herd.printed) as session:
         assert session.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
     with pytest.raises(Refused, match="certificate verify failed"):
-        Connection(herd.dsn.replace(herd.file("tls", "ca.crt"), "/etc/ssl/certs/ca-certificates.crt"))
+        Connection(herd.printed.replace(herd.file("tls", "ca.crt"), "/etc/ssl/certs/ca-certificates.crt"))
 
 
 @pytest.mark.journey
 def test_clients_may_insist_on_channel_binding(herd):
-    with Connection(herd.dsn + " channel_binding=require") as session:
+    with Connection(herd.printed + " channel_binding=require") as session:
         assert session.value("select 1") == "1"
 
 
 @pytest.mark.journey
 def test_standbys_follow_over_tls(herd):
     wait_for("streaming standbys", herd.streaming, 60)
-    with Connection(herd.dsn) as session:
+    with Connection(herd.printed) as session:
         assert session.value("select count(*) from pg_stat_replication join pg_stat_ssl using (pid) where ssl") == "2"
 
 
 def test_a_cluster_leaves_tls_and_comes_back_while_it_runs(herd):
     with Writing(herd) as clients:
         for enabled, scheme in (("false", "http"), ("true", "https")):
-            run("ctl", "--dir", herd.directory, "edit-config", "--force", "--set", f"pgherd.tls.enabled={enabled}")
+            herd.ctl("edit-config", "--force", "--set", f"pgherd.tls.enabled={enabled}")
             wait_for(f"members that speak {scheme}", lambda: herd.schemes() == {scheme}, 60)
             wait_for("standbys that follow", lambda: herd.standbys_with_tls() == (2 if scheme == "https" else 0) and herd.streaming(), 60)
     assert clients.written > 0 and not clients.failures, f"{clients.failures}\n{herd.complaints()}"
-    with Connection(herd.dsn) as session:
+    with Connection(herd.printed) as session:
         assert session.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
 
 
@@ -221,20 +200,16 @@ def test_nobody_notices_that_certificates_and_authorities_are_renewed(herd):
     assert clients.handshakes > 100
     seen = {name: len(versions) for name, versions in clients.certificates.items()}
     assert seen.pop("tls/ca.key") >= 2 and min(seen.values()) >= 3, seen
-    run("ctl", "--dir", herd.directory, "switchover", "--force")
+    herd.ctl("switchover", "--force")
     wait_for("standbys that verify their new primary", herd.streaming, 60)
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="pgherd-tls-") as place:
-        os.chmod(place, 0o755)
-        cluster = Herd(os.path.join(place, "herd"))
-        try:
-            result = rotate(cluster, *map(int, sys.argv[1:4]))
-            if result.failures:
-                print(cluster.complaints())
-        finally:
-            cluster.down()
+    with contextlib.closing(Herd()) as cluster:
+        cluster.start()
+        result = rotate(cluster, *map(int, sys.argv[1:4]))
+        if result.failures:
+            print(cluster.complaints())
     print(f"{result.handshakes} handshakes, {sum(result.failures.values())} failures")
     print("\n".join(f"{name}: {len(versions)} versions" for name, versions in result.certificates.items()))
     print("\n".join(f"{count} times {what}" for what, count in result.failures.items()))

@@ -7,8 +7,8 @@ import pytest
 
 import old_release
 from herdtest import paths
-from herdtest.backed_up import BackedUpHerd
 from herdtest.cluster import Cluster
+from herdtest.local import LocalHerd
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
 from stored import releases
@@ -110,7 +110,7 @@ def test_a_mixed_cluster_is_backed_up_and_restored_by_either_program(monkeypatch
             wait_for("a healthy cluster", lambda: herd.ctl("status"), 120)
         assert herd.sql(f"table {name}") == "1"
 
-    with contextlib.closing(BackedUpHerd()) as herd:
+    with contextlib.closing(LocalHerd()) as herd:
         with using(released):
             herd.begin(members=3)
         monkeypatch.setenv("PEBBLE_SOCKET", f"{herd.directory}/supervisor.socket")
