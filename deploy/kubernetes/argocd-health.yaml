@@ -7,7 +7,7 @@ data:
     local failures = {
       InvalidSpec = true, ConfigurationRefused = true, ParameterRefused = true, ApplyFailed = true, NameTaken = true,
       SecretMissing = true, SecretUnusable = true, HibernationNeeded = true, UpgradeNotAllowed = true, UpgradeFailed = true,
-      GatewayUnsupported = true, RestartNeeded = true, BootstrapFailed = true, VolumesMissing = true, VolumesEmpty = true,
+      GatewayUnsupported = true, Forbidden = true, RestartNeeded = true, BootstrapFailed = true, VolumesMissing = true, VolumesEmpty = true,
       VolumeLost = true, ResizeFailed = true, CrashLoopBackOff = true, ImagePullBackOff = true, InvalidImageName = true,
       BackupFailing = true, VerifyFailing = true,
     }

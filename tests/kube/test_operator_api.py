@@ -4,7 +4,9 @@ No pod ever starts here, so these tests end where a member would have to work. T
 import itertools
 import os
 import pathlib
+import re
 import shutil
+import time
 
 import pytest
 import yaml
@@ -277,6 +279,45 @@ def test_what_the_operator_cannot_read_makes_all_conditions_unknown(kube, place)
         place.merge("roles", name, rules=role["rules"])
         wait_for("known conditions", lambda: not any(are_unknown()), PATIENCE, hint=conditions)
     run_helm(kube, "uninstall", "blind")
+
+
+def test_an_operator_without_the_right_to_deployments_does_all_else(kube, place):
+    """Release 0.2.0 needed no such right."""
+    def synced(name):
+        return condition(place.get(CLUSTERS, name), "Synced")
+
+    run_helm(kube, "install", "older", helm.CHART, f"--set=watchNamespace={place.name},crds=false,readNodes=false")
+    ((name, role),) = place.all("roles").items()
+    place.merge("roles", name, rules=[{**rule, "resources": [kind for kind in rule["resources"] if kind != "deployments"]}
+                                      for rule in role["rules"]])
+    place.create_cluster("plain", {"members": 1, "users": {"app": {}}})
+    place.create_cluster("shop", {"members": 1, "gateway": {}})
+    with Operator(kube, release="older"):
+        wait_for("a status that names the right", lambda: synced("shop")["reason"] == "Forbidden", PATIENCE, hint=lambda: synced("shop"))
+        assert "Deployments" in synced("shop")["message"]
+        place.wait_until_applied("plain")
+        assert "Deployments" in place.get(CLUSTERS, "plain")["status"]["warnings"][0]
+        assert set(place.all("statefulsets")) == {"plain", "shop"} and "plain-app" in place.all("secrets")
+        assert not [name for _, name in versions(place) if "gateway" in name]
+        place.merge("roles", name, rules=role["rules"])
+        wait_for("the gateway", lambda: "shop-gateway" in place.all("deployments"), PATIENCE)
+    run_helm(kube, "uninstall", "older")
+
+
+def test_a_kind_that_may_be_listed_but_not_watched_is_polled_slowly(kube, place):
+    def lists():
+        metrics = kube.kubectl("get", "--raw=/metrics")
+        return sum(map(int, re.findall(r'(?m)^apiserver_request_total{.*"poddisruptionbudgets".*"LIST".*} (\d+)$', metrics)))
+
+    run_helm(kube, "install", "polling", helm.CHART, f"--set=watchNamespace={place.name},crds=false,readNodes=false")
+    ((name, role),) = place.all("roles").items()
+    place.merge("roles", name, rules=[{**rule, "verbs": ["list"]} if "poddisruptionbudgets" in rule["resources"] else rule
+                                      for rule in role["rules"]])
+    before, begun = lists(), time.monotonic()
+    with Operator(kube, release="polling"):
+        wait_for("three lists", lambda: lists() >= before + 3, PATIENCE)
+    assert time.monotonic() - begun > 9  # two pauses of five seconds
+    run_helm(kube, "uninstall", "polling")
 
 
 def test_a_backup_says_why_the_leader_does_not_take_its_order(kube, place):

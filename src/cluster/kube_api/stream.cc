@@ -163,7 +163,8 @@ void Stream::trouble(Error error) {
     stream_.reset();
     if (troubles_++ == 0 && position_ > 0) return follow();
     good_ = false;
-    const Duration pause = kFirstStreamPause * (1 << std::min(std::max(troubles_ - 2, 0), kMostDoublings));
+    Duration pause = kFirstStreamPause * (1 << std::min(std::max(troubles_ - 2, 0), kMostDoublings));
+    if (error.code == ErrorCode::denied) pause = std::max(pause, handlers_.pause_after_denial);
     again_ = loop_.clock().call_at(loop_.clock().now() + pause, [self = self()] {
         if (const auto stream = self()) stream->list();
     });

@@ -21,6 +21,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
         std::function<void(ObjectList)> on_list;
         std::function<void(const Event&)> on_event;  // changed and deleted
         std::function<void(Error)> on_trouble;
+        Duration pause_after_denial = {};  // the least time until the next list, if a right is missing
     };
     // `path`: of the collection, with the label selector.
     Stream(EventLoop& loop, Api& api, std::string path, Handlers handlers, bool metadata_only = false);

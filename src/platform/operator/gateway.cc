@@ -83,14 +83,16 @@ std::set<std::pair<Kind, std::string>> gateway_ids(const std::string& cluster) {
 }
 
 // Without the key in the spec, the objects record that a cluster was created with a gateway, until its
-// configuration does.
+// configuration does. No gateway is begun without the right to Deployments, which the RBAC rules of earlier
+// releases lack.
 GatewayState gateway_state(const Observed& observed, const Resource& resource) {
     const bool enabled = flag_in(kubernetes::section_at(observed.config, {"pgherd", "gateway"}), "enabled");
-    const bool begun = observed.config.empty() || has_gateway_objects(observed);
+    const bool may_begin = observed.may_read(Kind::deployment);
+    const bool begun = (may_begin && observed.config.empty()) || has_gateway_objects(observed);
     const bool wanted = resource.names_gateway
                             ? resource.document.care.gateway.enabled
                             : enabled || (begun && member_without_gateway(observed).empty());
-    const bool configured = wanted && (enabled || all_members_support_gateway(observed));
+    const bool configured = wanted && (enabled || (may_begin && all_members_support_gateway(observed)));
     return {.wanted = wanted, .runs = configured || (wanted && begun), .configured = configured};
 }
 
@@ -124,8 +126,18 @@ void plan_gateway_removal(const Observed& observed, Plan& plan) {
         }
 }
 
+void report_gateway_rights(const Observed& observed, const Resource& resource, Plan& plan) {
+    if (observed.may_read(Kind::deployment)) return;
+    Finding missing = missing_rights(Kind::deployment);
+    if (gateway_state(observed, resource).wanted)
+        plan.obstacles.push_back(std::move(missing));
+    else if (!resource.names_gateway)
+        plan.warnings.push_back(fmt::format(
+            "The cluster has no gateway. {} Then set `gateway: {{}}` to add one.", missing.message));
+}
+
 void wait_for_gateway(const Observed& observed, const GatewayState& state, Plan& plan) {
-    if (!state.wanted || observed.config.empty()) return;
+    if (!state.wanted || observed.config.empty() || !observed.may_read(Kind::deployment)) return;
     if (const std::string older = member_without_gateway(observed); !older.empty())
         return plan.wait(
             "GatewayUnsupported",

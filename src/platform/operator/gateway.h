@@ -35,6 +35,8 @@ std::vector<JsonObject> wanted_gateway_objects(const Observed& observed, const R
 std::optional<Finding> foreign_gateway_object(const Observed& observed);
 
 void plan_gateway_removal(const Observed& observed, Plan& plan);
+// Without the right to Deployments: an obstacle if the gateway is wanted, a warning if the spec does not say.
+void report_gateway_rights(const Observed& observed, const Resource& resource, Plan& plan);
 // Says what a wanted gateway is waiting for.
 void wait_for_gateway(const Observed& observed, const GatewayState& state, Plan& plan);
 

@@ -78,9 +78,11 @@ SecretValues gateway_secret_values(const Observed& observed) {
 
 }  // namespace
 
-// Running pods count, since the spec may name another Secret that the operator refuses to change to.
+// Running pods count, since the spec may name another Secret that the operator refuses to change to. The
+// members mount the same one.
 std::string given_gateway_certificate(const Observed& observed) {
-    const JsonObject& pod = template_of(observed.gateway_deployment());
+    const JsonObject& pod = template_of(observed.may_read(Kind::deployment) ? observed.gateway_deployment()
+                                                                            : observed.stateful_set());
     std::string named =
         pod.empty() ? text_in(kubernetes::section_at(observed.resource, {"spec", "tls"}), "secretName")
                     : tls_secret_of(pod);

@@ -49,6 +49,8 @@ struct Observed {
     std::set<std::string> lost_claims;     // whose volumes are bound to a node that no longer exists
     bool has_unlabelled_claim = false;     // with a member's name; known only while is_stopped()
     std::vector<JsonObject> gateway_pods;  // `objects` has only the members' pods
+    // The kinds that the operator may not read. Their objects are absent here, whether or not they exist.
+    std::set<Kind> forbidden;
 
     std::map<std::string, Answers> answers;     // of each pod that has an address
     api::ClusterStatus cluster;                 // GET /cluster
@@ -73,6 +75,7 @@ struct Observed {
     // Empty also if an object of this name belongs to something else.
     const JsonObject& find_own(Kind kind, const std::string& object) const;
     const JsonObject& gateway_deployment() const;
+    bool may_read(Kind kind) const { return !forbidden.contains(kind); }
     const JsonObject& status() const { return object_or_empty(resource, "status"); }
     const Answers& answers_of(const std::string& member) const;
     std::string member_name(int ordinal) const;

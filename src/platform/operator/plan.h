@@ -46,6 +46,12 @@ struct Finding {
     std::string message;
 };
 
+// For a kind in Observed::forbidden.
+inline Finding missing_rights(Kind kind) {
+    return {"Forbidden", "The operator is not allowed to read " + std::string(to_string(kind)) +
+                             "s. Grant it the rights that its Helm chart has for them."};
+}
+
 struct Plan {
     // In this order. The pass ends at an essential write that fails, and at a configuration that a member
     // refuses. It may be killed anywhere, and the next one begins from what it finds.

@@ -87,6 +87,14 @@ Refusal check_inheritance(const Observed& observed, const Resource& resource) {
     return std::nullopt;
 }
 
+// A cluster is neither created nor taken over while an object that its pods need could be somebody else's.
+Refusal check_rights(const Observed& observed, const Resource& /*resource*/) {
+    if (is_managed(observed)) return std::nullopt;
+    for (const Kind kind : observed.forbidden)
+        if (kind != Kind::deployment && kind != Kind::disruption_budget) return missing_rights(kind);
+    return std::nullopt;
+}
+
 Refusal check_names(const Observed& observed, const Resource& resource) {
     const bool is_new = !is_managed(observed);
     for (const JsonObject& object : kubernetes::cluster_objects({.name = observed.name}, "")) {
@@ -177,13 +185,21 @@ void plan_inherited_metadata(const Observed& observed, const JsonObject& inherit
             update(Kind::secret, *secret);
 }
 
+// The Role keeps the pods' template, and the claims tell which members and volumes there are.
+Refusal why_stateful_set_stays(const Observed& observed) {
+    for (const Kind kind : {Kind::role, Kind::claim})
+        if (!observed.may_read(kind)) return missing_rights(kind);
+    return std::nullopt;
+}
+
 Plan plan_changes(const Observed& observed, Resource resource) {
+    const Refusal stays = why_stateful_set_stays(observed);
     Plan scaling;
-    const int replicas = plan_replicas(observed, resource, scaling);
+    const int replicas = stays ? observed.replicas() : plan_replicas(observed, resource, scaling);
     // The users get their passwords from the operator, once a member runs.
     JsonObject first_config = kubernetes::first_config(resource.document);
     take_hashes(first_config);
-    const std::vector<JsonObject> objects = wanted_member_objects(observed, resource, replicas, first_config);
+    std::vector<JsonObject> objects = wanted_member_objects(observed, resource, replicas, first_config);
     const GatewayState gateway = gateway_state(observed, resource);
     // The gateway's objects come before the StatefulSet, so that they exist before the cluster has a
     // configuration.
@@ -191,6 +207,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
         observed, resource.shape,
         gateway.runs ? wanted_gateway_objects(observed, resource, image_of(template_of(objects.back())))
                      : std::vector<JsonObject>());
+    report_gateway_rights(observed, resource, aside);
     if (!gateway.configured) resource.document.care.gateway = {};
     Plan passwords;
     if (const Status own = plan_cluster_secret(observed, resource.superuser_password, passwords); !own)
@@ -206,7 +223,13 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     plan.take_independent_changes(*secrets);
     plan.take_independent_changes(aside);
     if (!resource.hibernated) plan_config_check(observed, config, plan);
-    plan_stateful_set_check(observed, objects.back(), plan);
+    if (stays) {
+        plan.obstacles.push_back(*stays);
+        objects.pop_back();
+        resource.document.postgres = 0;  // a major upgrade may need another image
+    } else {
+        plan_stateful_set_check(observed, objects.back(), plan);
+    }
     if (!resource.hibernated) plan_config(observed, config, plan);
     plan_objects(observed, objects, plan);
     plan.append(std::move(scaling));
@@ -231,7 +254,8 @@ Plan plan_spec(const Observed& observed) {
     if (!resource) return refuse(observed, {"InvalidSpec", resource.error().message});
     // Members are stopped on purpose, and the agents convert the configuration.
     if (observed.is_upgrading()) return refuse(observed, {"Upgrading", observed.upgrade->text});
-    for (const auto check : {check_version, check_certificate, check_inheritance, check_names, check_link})
+    for (const auto check :
+         {check_rights, check_version, check_certificate, check_inheritance, check_names, check_link})
         if (Refusal refusal = check(observed, *resource)) return refuse(observed, std::move(*refusal));
     if (std::optional<Plan> recovery = plan_start_without_volumes(observed, *resource)) return *recovery;
     return plan_changes(observed, std::move(*resource));

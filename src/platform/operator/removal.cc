@@ -34,6 +34,7 @@ Plan plan_removal(const Observed& observed) {
     if (!has_finalizer(observed.resource)) return plan;
     // The policy may have changed while the operator was away.
     if (text_in(object_or_empty(observed.resource, "spec"), "deletionPolicy") == "Delete") {
+        if (!observed.may_read(Kind::claim)) return {.pending = {missing_rights(Kind::claim)}};
         if (!observed.stateful_set().empty()) plan.remove(Kind::stateful_set, observed.stateful_set());
         if (observed.stateful_set().empty())
             for (const JsonObject* pod : observed.all(Kind::pod)) plan.remove(Kind::pod, *pod);

@@ -31,6 +31,7 @@ void replace_lost_member(const Observed& observed, const std::string& member, Pl
 }
 
 bool lacks_claim(const Observed& observed, const JsonObject& pod) {
+    if (!observed.may_read(Kind::claim)) return false;
     return std::ranges::any_of(list_in(object_or_empty(pod, "spec"), "volumes"), [&](const Json& volume) {
         const std::string claim =
             text_in(object_or_empty(volume.as_object(), "persistentVolumeClaim"), "claimName");
@@ -127,7 +128,7 @@ void plan_replacements(const Observed& observed, const Resource& resource, Plan&
             (leaderless && is_outdated(*pod, stateful_set) && is_out_of_service(observed, *pod)))
             plan.remove(Kind::pod, *pod);
     }
-    make_pods_behind_outdated_one(observed, plan);
+    if (observed.may_read(Kind::claim)) make_pods_behind_outdated_one(observed, plan);
     if (resource.deletes_data) remove_claims_of_former_members(observed, resource.document.members, plan);
 }
 

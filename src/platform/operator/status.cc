@@ -24,6 +24,10 @@ std::string as_sentence(std::string_view text) {
 }
 
 void add_sizes(const Observed& observed, JsonObject& status) {
+    for (const char* key : {"storageSize", "walStorageSize"})
+        if (const Json* former = observed.status().if_contains(key);
+            former && !observed.may_read(Kind::claim))
+            status[key] = *former;
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
         const Json size(

@@ -71,7 +71,8 @@ std::optional<Plan> plan_start_without_volumes(const Observed& observed, const R
     const std::vector<const JsonObject*> claims = observed.all(Kind::claim);
     const auto stays = [](const JsonObject* claim) { return !kubernetes::is_being_deleted(*claim); };
     if (resource.hibernated || !observed.is_stopped() || !observed.is_initialized() ||
-        observed.has_unlabelled_claim || std::ranges::any_of(claims, stays))
+        !observed.may_read(Kind::claim) || observed.has_unlabelled_claim ||
+        std::ranges::any_of(claims, stays))
         return std::nullopt;
     Plan plan;
     if (!claims.empty() || !observed.all(Kind::pod).empty()) {

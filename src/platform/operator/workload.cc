@@ -148,6 +148,10 @@ void plan_stateful_set_check(const Observed& observed, const JsonObject& wanted,
 void plan_objects(const Observed& observed, const std::vector<JsonObject>& wanted, Plan& plan) {
     for (const JsonObject& object : wanted) {
         const Kind kind = kind_of(object);
+        if (!observed.may_read(kind)) {
+            plan.obstacles.push_back(missing_rights(kind));
+            continue;
+        }
         const JsonObject& seen = observed.find(kind, name_of(object));
         const bool leaving = kubernetes::is_being_deleted(seen);
         if (!leaving && is_current(observed, object)) continue;

@@ -41,8 +41,19 @@ Async<JsonObject> list_labelled(World& world, Kind kind, const std::string& labe
                                            observed.name, freshness(world, kind, observed))});
 }
 
+// Turns the denial of a read into an entry of `forbidden`, and an empty object. That is not possible for the
+// kinds without which the members can be neither found nor asked, or their configuration is unknown.
+Result<JsonObject> unless_forbidden(Result<JsonObject> read, Kind kind, Observed& observed) {
+    const bool essential =
+        kind == Kind::pod || kind == Kind::stateful_set || kind == Kind::secret || kind == Kind::config_map;
+    if (read || essential || read.error().code != ErrorCode::denied) return read;
+    observed.forbidden.insert(kind);
+    return JsonObject();
+}
+
 Async<void> read_labelled(World& world, Kind kind, std::string label, Observed& observed) {
-    PGHERD_CO_TRY(const JsonObject list, co_await list_labelled(world, kind, label, observed));
+    PGHERD_CO_TRY(const JsonObject list,
+                  unless_forbidden(co_await list_labelled(world, kind, label, observed), kind, observed));
     for (const Json& item : list_in(list, "items")) {
         const std::string name = name_of(item.as_object());
         if ((kind != Kind::pod && kind != Kind::claim) || observed.ordinal_of(kind, name))
@@ -58,7 +69,8 @@ Async<void> read_named(World& world, std::set<std::pair<Kind, std::string>> ids,
     world.follow_secrets(std::move(secrets));
     for (const auto& id : ids) {
         PGHERD_CO_TRY(JsonObject object,
-                      co_await read_object(world, id.first, observed.name_space, id.second));
+                      unless_forbidden(co_await read_object(world, id.first, observed.name_space, id.second),
+                                       id.first, observed));
         if (!object.empty()) observed.objects[id] = std::move(object);
     }
     co_return Status{};
@@ -205,7 +217,7 @@ Async<void> observe_gateway(World& world, Observed& observed) {
     if (!observed.find_own(Kind::secret, kubernetes::gateway_secret_name(observed.name)).empty() ||
         (resource && gateway_state(observed, *resource).runs))
         observed.gateway_certificate = current_gateway_certificate(observed);
-    if (observed.gateway_deployment().empty()) co_return Status{};
+    if (observed.may_read(Kind::deployment) && observed.gateway_deployment().empty()) co_return Status{};
     PGHERD_CO_TRY(const JsonObject list,
                   co_await list_labelled(world, Kind::pod, kubernetes::kGatewayLabel, observed));
     for (const Json& pod : list_in(list, "items")) observed.gateway_pods.push_back(pod.as_object());

@@ -24,6 +24,8 @@ struct Pauses {
 };
 constexpr Pauses kWatching{100ms, 150, 5s};
 constexpr Pauses kWaiting{4s, 400, 1min};
+// A kind that may be listed but not watched is polled, and each list causes a pass over all clusters.
+constexpr Duration kAfterDenial = 5s;
 constexpr Duration kBetweenMarks = 10s;
 constexpr Duration kBetweenPasses = 1h;  // of a settled cluster, whose CA may be due
 
@@ -58,6 +60,7 @@ void Scheduler::watch(Kind kind, const std::string& query, kube::Stream::Handler
         if (std::exchange(troubles_[kind], error.message) != error.message)
             log_.warning("watch", fmt::format("{}: {}", to_string(kind), error.message));
     };
+    handlers.pause_after_denial = kAfterDenial;
     const std::string path = fmt::format("{}?{}", kubernetes::collection_path(kind, name_space_), query);
     streams_.push_back(std::make_shared<kube::Stream>(loop_, api_, path, std::move(handlers), true));
     streams_.back()->begin();
