@@ -203,7 +203,7 @@ Async<std::string> MetricsDuty::serve_postgres(const Situation& now) {
 Async<std::string> MetricsDuty::serve_pooler(const Situation& now) {
     const Settings& settings = tools_.settings;
     const Endpoint listen = settings.pooler_metrics;
-    // A standby cluster runs only the pooler for readers.
+    // A standby cluster may run only the pooler for readers.
     const Endpoint& pooler = now.config.standby_cluster ? settings.standby_pooler : settings.pooler;
     if (!now.care.monitoring.enabled || !now.care.pooler.enabled || pooler.port == 0 || listen.port == 0) {
         PGHERD_CO_CHECK(co_await ensure(pooler_, std::nullopt));

@@ -29,6 +29,7 @@ constexpr Duration kArrival = 100ms;      // until it has read what was sent to 
 constexpr Duration kMoment = 2ms;
 constexpr const char* kInForce = ".in-force";   // the stamp of the files that it has read
 constexpr const char* kServers = ".servers";    // their version
+constexpr const char* kRecovery = ".recovery";  // whether they are in recovery
 constexpr const char* kDefaults = ".defaults";  // the digest of their session defaults
 
 // The file is not synced. That would take as long as the checkpoint of a new primary on the same disk, and
@@ -190,6 +191,17 @@ Async<void> PgBouncer::expect_servers_of(int major) {
     if (!known.empty() && known != version) PGHERD_CO_CHECK(co_await tell("RECONNECT"));
     if (known != version) PGHERD_CO_CHECK(write_quickly(file() + kServers, version));
     servers_major_ = major;
+    co_return Status{};
+}
+
+Async<void> PgBouncer::expect_recovery(bool in_recovery) {
+    if (servers_in_recovery_ == in_recovery) co_return Status{};
+    const std::string mark = in_recovery ? "on" : "off";
+    if (read_file(file() + kRecovery).value_or("off") != mark) {
+        PGHERD_CO_CHECK(co_await tell("RECONNECT"));
+        PGHERD_CO_CHECK(write_quickly(file() + kRecovery, mark));
+    }
+    servers_in_recovery_ = in_recovery;
     co_return Status{};
 }
 

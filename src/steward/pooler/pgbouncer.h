@@ -56,6 +56,8 @@ class PgBouncer final : public HeldPooler {
     const std::string& configuration() const override { return configuration_; }
     Async<void> configure(std::string ini) override;
     Async<void> expect_servers_of(int major) override;
+    // The same for `in_hot_standby` in the greeting, by which drivers decide `target_session_attrs`.
+    Async<void> expect_recovery(bool in_recovery);
     void pause(bool in_order) override;
     Async<void> resume(bool first_those_who_wait, const std::string& login) override;
     void abandon_sessions() override;
@@ -111,6 +113,7 @@ class PgBouncer final : public HeldPooler {
     care::PgbouncerVersion version_;
     std::vector<std::string> files_;
     int servers_major_ = 0;
+    std::optional<bool> servers_in_recovery_;
     std::string defaults_;
     std::string port_trouble_;
     pid_t listening_process_ = 0;

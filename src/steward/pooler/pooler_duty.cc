@@ -47,9 +47,10 @@ class PoolerDuty : public Duty {
         hold_.note(*now);
         if (tools_.settings.pooler.port == 0) co_return Report{.text = "not configured on this member"};
         if (!now->care.pooler.enabled) co_return co_await stand_down(*now, "off");
-        // A refused connection makes a client try its next host, which a held one would not.
-        if (now->config.standby_cluster)
-            co_return co_await stand_down(*now, "off, because a standby cluster accepts no writes");
+        const bool read_only = now->config.standby_cluster.has_value();
+        // A refused connection makes a client try its next host, which may be at the primary site.
+        if (read_only && now->config.site)
+            co_return co_await stand_down(*now, "off, because a replica site accepts no writes");
         const std::string& program = tools_.settings.pgbouncer;
         if (::access(program.c_str(), X_OK) != 0)
             co_return Report{
@@ -57,8 +58,12 @@ class PoolerDuty : public Duty {
                                     program)};
         PGHERD_CO_CHECK(
             co_await files_->prepare(news, now, session_.state() == care::PoolerFacts::Session::refused));
-        const std::optional<Endpoint> primary = address_of(now->primary_member());
-        session_.follow(primary, files_->session_on(*now, primary.value_or(Endpoint{}), kPoolerSession));
+        const std::optional<Endpoint> primary = address_of(target(*now));
+        session_.follow(primary, files_->session_on(*now, primary.value_or(Endpoint{}), kPoolerSession),
+                        read_only);
+        const bool logged_in = session_.state() == care::PoolerFacts::Session::open;
+        has_logged_in_ = has_logged_in_ || logged_in;
+        if (read_only && !has_logged_in_) co_return await_login(*now);
         if (!files_->knows_users()) {
             hold_.stand_aside(*now);
             co_return report(*now, "waiting for user passwords", false);
@@ -66,6 +71,7 @@ class PoolerDuty : public Duty {
         PGHERD_CO_CHECK(co_await pooler_.run(setup(*now, primary)));
         PGHERD_CO_CHECK(co_await pooler_.claim_port(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
+        if (logged_in) PGHERD_CO_CHECK(co_await pooler_.expect_recovery(session_.in_recovery()));
         ClientHold::Route route{primary.has_value(), setup(*now, primary).ini, files_->login().role};
         PGHERD_CO_TRY(const std::string_view rule, co_await hold_.steer(now, std::move(route)));
         PGHERD_CO_CHECK(co_await pooler_.expect_defaults(files_->defaults().digest()));
@@ -97,6 +103,20 @@ class PoolerDuty : public Duty {
         agents_.use_credentials(tools_.settings.agent.ctl);
         agents_.call("POST", leader.api_url, "switchover/ready", to_text(JsonObject{{"pooler", self}}),
                      after(2s), [](const Result<HttpClientResponse>&) {});
+    }
+
+    static const api::ClusterMember* target(const Situation& now) {
+        return now.config.standby_cluster ? now.serving_leader() : now.primary_member();
+    }
+
+    // A standby cluster cannot create the pooler's login, and its source need not have one. That is no
+    // failure.
+    Report await_login(const Situation& now) {
+        hold_.stand_aside(now);
+        const std::string& why = session_.trouble();
+        return {
+            .text = fmt::format("waiting to log in to the standby leader{}{}", why.empty() ? "" : ": ", why),
+            .again = kUsualLook};
     }
 
     Async<Report> stand_down(const Situation& now, std::string text) {
@@ -147,12 +167,15 @@ class PoolerDuty : public Duty {
     }
 
     std::string describe(const Situation& now, std::string_view rule) const {
+        const api::ClusterMember* member = target(now);
         if (pooler_.state() == PgBouncer::State::open)
-            return fmt::format("{}, routes to {}{}", pooler_.pooling(), now.primary.value_or("no member"),
+            return fmt::format("{}, routes to {}{}", pooler_.pooling(), member ? member->name : "no member",
                                probe_.has_passed() ? "" : " (not checked yet)");
         const std::string& why = session_.trouble();
-        return fmt::format("client connections are paused until a primary accepts writes ({}){}", rule,
-                           why.empty() ? "" : ": " + why);
+        return fmt::format(
+            "client connections are paused until {} ({}){}",
+            now.config.standby_cluster ? "a standby leader responds" : "a primary accepts writes", rule,
+            why.empty() ? "" : ": " + why);
     }
     Duration next_look() const {
         const bool awaits_login =
@@ -168,6 +191,7 @@ class PoolerDuty : public Duty {
     MemberClient agents_;
     PoolerProbe probe_{tools_.loop, [this] { look_again(); }};
     std::optional<bool> prepared_statements_;
+    bool has_logged_in_ = false;
     Instant held_since_ = Instant::max();
     ClientHold hold_{tools_.loop.clock(), pooler_, session_,
                      [this](const auto& leader, const auto& self) { announce(leader, self); }};

@@ -10,6 +10,7 @@ using namespace std::chrono_literals;
 constexpr Duration kLogin = 2s;            // what a server gets to let us in
 constexpr Duration kRetry = 50ms;          // before the next attempt, while clients wait
 constexpr Duration kRetryRefused = 200ms;  // … and while they do not
+constexpr Duration kRetryForeign = 5s;     // in a standby cluster, whose source may never create our login
 constexpr Duration kUsualPromotion = 2s;   // as long as it usually takes at most …
 constexpr Duration kQuickLook = 5ms;       // … it is asked that often whether it is over …
 constexpr Duration kSlowLook = 50ms;       // … and so often afterwards
@@ -19,15 +20,17 @@ constexpr const char* kPrimaryQuery =
 
 }  // namespace
 
-void PrimarySession::follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters) {
+void PrimarySession::follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters,
+                            bool read_only) {
     if (primary) {
         parameters["host"] = primary->host;
         parameters["port"] = std::to_string(primary->port);
     } else {
         parameters.clear();
     }
-    if (parameters == parameters_) return;
+    if (parameters == parameters_ && read_only == read_only_) return;
     parameters_ = parameters;
+    read_only_ = read_only;
     if (watched_) watched_->signal_news(0, 0);
     watched_ = nullptr;
     tasks_.close();
@@ -61,7 +64,8 @@ asio::awaitable<void> PrimarySession::stay(sql::ConnectionParameters parameters,
         trouble_ = writes.error().message;
         const bool refused = sql::refused_by_running_server(writes.error());
         become(refused ? State::refused : State::broken);
-        co_await pause_for(refused ? kRetryRefused : kRetry);
+        const Duration after_refusal = read_only_ ? kRetryForeign : kRetryRefused;
+        co_await pause_for(refused ? after_refusal : kRetry);
         if (number != number_) co_return;
     }
 }
@@ -74,7 +78,8 @@ Async<void> PrimarySession::await_promotion(sql::Connection& session, std::uint6
         PGHERD_CO_TRY(const sql::Table answer, co_await session.query(kPrimaryQuery, after(kLogin)));
         if (number != number_) co_return Status{};
         major_ = static_cast<int>(parse_int(answer.at(0, "major")).value_or(0));
-        if (answer.at(0, "standby") == "f") co_return Status{};
+        in_recovery_ = answer.at(0, "standby") == "t";
+        if (read_only_ || !in_recovery_) co_return Status{};
         trouble_ = "the new primary is still a standby";
         become(State::standby);
         co_await pause_for(boottime_now() < usual_end ? kQuickLook : kSlowLook);

@@ -28,12 +28,14 @@ class PrimarySession final : public PrimaryWatch {
     ~PrimarySession() override { tasks_.close(); }
 
     // From now on with this server, and with these parameters of libpq. Nothing happens if it is with it
-    // already.
-    void follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters);
+    // already. `read_only`: it leads a standby cluster, so no promotion is awaited.
+    void follow(const std::optional<Endpoint>& primary, sql::ConnectionParameters parameters,
+                bool read_only = false);
     // Who gets which signal from the kernel when the server says something or is gone. 0 = nobody.
     void signal(pid_t process, int signal);
     State state() const override { return state_; }
     int major() const override { return major_; }
+    bool in_recovery() const { return in_recovery_; }  // of the last server that has answered
     const std::string& trouble() const { return trouble_; }
 
   private:
@@ -48,6 +50,8 @@ class PrimarySession final : public PrimaryWatch {
     State state_ = State::untried;
     std::string trouble_;
     int major_ = 0;
+    bool read_only_ = false;
+    bool in_recovery_ = false;
     std::uint64_t number_ = 0;  // of the server that is followed
     sql::Connection* watched_ = nullptr;
     pid_t process_ = 0;  // that gets the signal
