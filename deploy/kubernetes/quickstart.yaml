@@ -159,6 +159,29 @@ rules:
   - pg-6
   - pg-7
   - pg-8
+  - pg-9
+  - pg-10
+  - pg-11
+  - pg-12
+  - pg-13
+  - pg-14
+  - pg-15
+  - pg-16
+  - pg-17
+  - pg-18
+  - pg-19
+  - pg-20
+  - pg-21
+  - pg-22
+  - pg-23
+  - pg-24
+  - pg-25
+  - pg-26
+  - pg-27
+  - pg-28
+  - pg-29
+  - pg-30
+  - pg-31
 - apiGroups:
   - ""
   resources:
@@ -175,6 +198,29 @@ rules:
   - pg-6
   - pg-7
   - pg-8
+  - pg-9
+  - pg-10
+  - pg-11
+  - pg-12
+  - pg-13
+  - pg-14
+  - pg-15
+  - pg-16
+  - pg-17
+  - pg-18
+  - pg-19
+  - pg-20
+  - pg-21
+  - pg-22
+  - pg-23
+  - pg-24
+  - pg-25
+  - pg-26
+  - pg-27
+  - pg-28
+  - pg-29
+  - pg-30
+  - pg-31
 - apiGroups:
   - apps
   resources:
@@ -201,6 +247,29 @@ rules:
   - pg-6
   - pg-7
   - pg-8
+  - pg-9
+  - pg-10
+  - pg-11
+  - pg-12
+  - pg-13
+  - pg-14
+  - pg-15
+  - pg-16
+  - pg-17
+  - pg-18
+  - pg-19
+  - pg-20
+  - pg-21
+  - pg-22
+  - pg-23
+  - pg-24
+  - pg-25
+  - pg-26
+  - pg-27
+  - pg-28
+  - pg-29
+  - pg-30
+  - pg-31
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -14,7 +14,6 @@ namespace {
 
 constexpr int kPostgresPort = 5432;
 constexpr int kStandbysPort = 5433;
-constexpr int kMostMembers = 9;  // as in the cluster spec
 
 JsonObject members_of(const Shape& shape) {
     return {{kScopeLabel, shape.name}};
@@ -27,7 +26,7 @@ JsonObject gateways_of(const Shape& shape) {
 // RBAC cannot limit `list`, `watch` and `create` by name. Nor can it limit the rights on ConfigMaps, because
 // each lease is one with a random name.
 std::vector<JsonObject> members_account(const Shape& shape) {
-    std::vector<std::string> pods(static_cast<std::size_t>(std::max(shape.members, kMostMembers)));
+    std::vector<std::string> pods(static_cast<std::size_t>(std::max(shape.members, shape.most_members)));
     for (std::size_t at = 0; at < pods.size(); ++at) pods[at] = fmt::format("{}-{}", shape.name, at);
     std::vector<JsonObject> objects =
         account(shape.name, shape.name,

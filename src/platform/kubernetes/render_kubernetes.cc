@@ -113,6 +113,7 @@ std::string manifest(JsonObject object) {
 Result<std::string> render_kubernetes(const ClusterDocument& document, const KubernetesChoices& choices) {
     const Shape shape{.name = scope_of(document),
                       .members = document.members,
+                      .most_members = 32,  // `kubectl scale statefulset` changes no Role
                       .image = choices.image.empty()
                                    ? kubernetes::image_for(kubernetes::kUsualImage, document.postgres)
                                    : choices.image,

@@ -34,6 +34,11 @@ TEST(RenderKubernetes, MakesTheQuickstart) {
     EXPECT_EQ(written.str(), now) << "run platform_kubernetes_test with REWRITE=1";
 }
 
+TEST(RenderKubernetes, LetsMembersBeyondTheSpecsLimitChangeTheirPods) {
+    const std::string text = rendered("name: shop");
+    for (const char* pod : {"- shop-9\n", "- shop-31\n"}) EXPECT_TRUE(text.contains(pod)) << pod;
+}
+
 TEST(RenderKubernetes, PassesTheLifetimesOfCertificatesToTheJobThatCreatesTheCa) {
     const std::string text = rendered("tls: {ca_lifetime: 90d, lifetime: 1h}");
     EXPECT_TRUE(text.contains("--ca-lifetime=7776000s"));
