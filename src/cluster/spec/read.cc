@@ -292,13 +292,27 @@ void check_new(const Care& care, const Section& section) {
         check_pooler_settings(care.pooler, section.section("pooler").section("settings"));
 }
 
+// Whether `value` is neither a switch nor has any key of the spec's `section`.
+template <class Wish>
+bool is_foreign_to(Wish& section, const Json& value) {
+    bool resembles = scalar_bool(value).has_value();
+    const auto compare = [&](std::string_view key, const auto&...) {
+        resembles = resembles || (value.is_object() && value.get_object().contains(key));
+    };
+    form(compare, section);
+    return !resembles;
+}
+
 // Patroni ignores unknown keys, so `tls.required` in place of `pgherd.tls.required` would silently do
-// nothing.
+// nothing. Other programs keep their own data there, such as `monitoring: {team: a}`. That is accepted,
+// except under the names of sections that restrict access, where it is more likely to be a misspelling.
 void refuse_keys_of_a_spec(const Section& top) {
     const auto refuse = [&](std::string_view key, std::string_view meant) {
         if (top.has(key)) top.mistake(key, fmt::format("has no effect here; did you mean \"{}\"?", meant));
     };
-    const auto refuse_care = [&](std::string_view key, const auto&...) {
+    const auto refuse_care = [&](std::string_view key, auto&& field, const auto&...) {
+        if constexpr (requires(Reader& reader) { form(reader, field); })
+            if (key != "tls" && key != "ldap" && top.has(key) && is_foreign_to(field, *top.find(key))) return;
         refuse(key, fmt::format("pgherd.{}", key));
     };
     Care care;

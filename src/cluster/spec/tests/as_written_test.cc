@@ -87,6 +87,14 @@ TEST(NewConfiguration, IsRefusedForWhatAStoredOneMayKeep) {
     }
 }
 
+TEST(NewConfiguration, MayHaveAnotherProgramsDataUnderTheNameOfASection) {
+    for (const char* yaml : {"monitoring: {team: a}", "backup: {tool: wal-g}", "site: paris"})
+        EXPECT_TRUE(check_new_care(configuration(yaml))) << yaml;
+    for (const char* yaml : {"monitoring: {team: a, tls: true}", "backup: {keep: 7d}", "pooler: off",
+                             "tls: {require: true}", "users: {app: {}}"})
+        EXPECT_FALSE(check_new_care(configuration(yaml))) << yaml;
+}
+
 TEST(StoredConfiguration, KeepsItsMeaning) {
     const Care care =
         read_care(configuration("pgherd: {backup: {queue: 4, full: null}, tls: {lifetime: 90}}")).value();
