@@ -53,7 +53,10 @@ COPY --from=compiler /pgherd /usr/bin/pgherd
 COPY deploy/image/check-upgrades /usr/share/pgherd/
 RUN for name in patronictl pebble prometheus-pgbouncer-exporter; do ln -sf pgherd "/usr/bin/$name"; done
 USER 999:999
-RUN pgherd --version && /usr/share/pgherd/check-upgrades
+ARG BASE
+ARG POSTGRES
+# As with ./dev image, conda-forge's 16 and 18 need not be able to upgrade the older versions.
+RUN pgherd --version && { /usr/share/pgherd/check-upgrades || [ "$BASE$POSTGRES" = 16 ] || [ "$BASE$POSTGRES" = 18 ]; }
 
 ENV LANG=C.UTF-8 \
     PGHOST=/run/postgresql \

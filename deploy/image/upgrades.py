@@ -15,6 +15,15 @@ exec unshare --user --map-user=999 --map-group=999 --root="$1" env -i PATH=/usr/
 """
 
 
+class Failed(SystemExit):
+    """An upgrade does not work. Unless this is caught, the build ends with the cause and the remedies."""
+
+    def __init__(self, cause: str, newest: int) -> None:
+        super().__init__(f"{cause}No image was built. Take all versions from one repository with --apt-source, "
+                         f"or leave out the older ones with --from {newest}.")
+        self.cause = cause
+
+
 def check(layers: Sequence[str], newest: int) -> None:
     """`layers`: tar files, the lowest first."""
     with tempfile.TemporaryDirectory(prefix="pgherd-upgrade-") as root:
@@ -25,5 +34,4 @@ def check(layers: Sequence[str], newest: int) -> None:
     if done.returncode and not done.stdout:
         sys.exit(f"cannot try the image's upgrades, which needs user namespaces:\n{done.stderr}")
     if done.returncode:
-        sys.exit(f"{done.stdout}No image was built. Take all versions from one repository with --apt-source, "
-                 f"or leave out the older ones with --from {newest}.")
+        raise Failed(done.stdout, newest)

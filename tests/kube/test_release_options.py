@@ -1,5 +1,7 @@
 """Mistakes in the options of `./dev image` and `./dev release` are refused before anything is built."""
+import argparse
 import os
+import runpy
 import subprocess
 
 import pytest
@@ -32,6 +34,26 @@ def registry(tmp_path_factory):
 @pytest.mark.parametrize("name", ["mine", "mine:1", "localhost:5000/pgherd", "Registry.Example/a/b__c:V1.0"])
 def test_a_name_needs_no_tag(name):
     assert image("--name", name).stdout == "15 17\n"
+
+
+@pytest.mark.parametrize(("newest", "source", "required", "builds"), [
+    (16, None, False, True), (18, None, False, True), (17, None, False, False), (18, "apt", False, False), (18, None, True, False)])
+def test_only_conda_forges_versions_may_fail_their_upgrades(monkeypatch, tmp_path, capsys, newest, source, required, builds):
+    monkeypatch.syspath_prepend(f"{paths.ROOT}/deploy/image")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    recipe = runpy.run_path(f"{paths.ROOT}/deploy/image/build")
+
+    def fail(*_):
+        raise recipe["upgrades"].Failed("the cause\n", newest)
+
+    monkeypatch.setattr(recipe["upgrades"], "check", fail)
+    options = argparse.Namespace(architecture=recipe["OURS"], source=source, require_upgrades=required)
+    if builds:
+        recipe["check_upgrades"](options, "upgrades", [], newest)
+        assert "warning: the cause" in capsys.readouterr().err
+    else:
+        with pytest.raises(SystemExit, match="the cause"):
+            recipe["check_upgrades"](options, "upgrades", [], newest)
 
 
 @pytest.mark.parametrize(("words", "cause"), [
