@@ -87,6 +87,7 @@ function(pgherd_check_headers name target)
 endfunction()
 
 # The program `program` from the tests in `folder`, if there are any. It is the ctest `label`.`name`.
+# It runs in the root of the checkout: with an absolute path in it, the compiler cache could not serve another checkout.
 function(pgherd_add_tests name target program folder label)
   file(GLOB tests CONFIGURE_DEPENDS ${folder}/*_test.cc)
   if(NOT tests OR NOT BUILD_TESTING)
@@ -101,7 +102,8 @@ function(pgherd_add_tests name target program folder label)
     pgherd_use_test_precompiled(${program} ${ARGN})
   endif()
   target_include_directories(${program} PRIVATE ${folder} ${CMAKE_SOURCE_DIR}/src/lib/base/testing)
-  target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${folder}/testdata" PGHERD_ROOT="${CMAKE_SOURCE_DIR}")
+  file(RELATIVE_PATH testdata ${CMAKE_SOURCE_DIR} ${folder}/testdata)
+  target_compile_definitions(${program} PRIVATE PGHERD_TESTDATA="${testdata}" PGHERD_ROOT=".")
   add_dependencies(pgherd_${label}_tests ${program})
   if(NOT M_TEST_SHARDS)
     set(M_TEST_SHARDS 1)
@@ -111,7 +113,7 @@ function(pgherd_add_tests name target program folder label)
     math(EXPR index "${shard} - 1")
     # GTEST_OUTPUT names a folder, in which each shard needs a file of its own.
     add_test(NAME ${test} COMMAND sh -c "GTEST_OUTPUT=\${GTEST_OUTPUT:+\${GTEST_OUTPUT}${program}.${shard}.xml} exec \"$0\""
-                                  $<TARGET_FILE:${program}>)
+                                  $<TARGET_FILE:${program}> WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     # The timeout only ends a test program that hangs. On a loaded machine, a healthy one can take over ten minutes.
     set_tests_properties(${test} PROPERTIES LABELS ${label} TIMEOUT 1800
                          ENVIRONMENT "GTEST_TOTAL_SHARDS=${M_TEST_SHARDS};GTEST_SHARD_INDEX=${index}")

@@ -16,10 +16,11 @@ if(NOT PGHERD_WARNINGS_ARE_KNOWN)
   set(PGHERD_QUIET -Wno-unused-value)
 endif()
 
-if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
+# cached-compile needs all compilers to run in the build folder, as they do with Ninja.
+if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER AND CMAKE_GENERATOR STREQUAL "Ninja")
   find_program(PGHERD_CCACHE ccache)
   if(PGHERD_CCACHE)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${PGHERD_CCACHE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/cached-compile ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
   endif()
 endif()
 

@@ -60,8 +60,10 @@ pgherd_module(NAME agent/site PURE DEPS lib/json cluster/model cluster/patroni c
 pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
   cluster/api cluster/ports agent/syncrep agent/ha agent/health agent/site)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports cluster/patroni)
-# ccache 4.7 does not hash the files of #embed, and would keep serving an outdated page.
-set_target_properties(pgherd_agent_ui PROPERTIES CXX_COMPILER_LAUNCHER "")
+if(NOT PGHERD_CCACHE)
+  # A compiler cache with other settings than ours may overlook the files of #embed, and keep serving an outdated page.
+  set_target_properties(pgherd_agent_ui PROPERTIES CXX_COMPILER_LAUNCHER "")
+endif()
 pgherd_module(NAME agent/main DEPS lib/version lib/command_line lib/json lib/eventloop lib/http cluster/patroni cluster/spec cluster/history
   cluster/client cluster/store_sqlite cluster/store_etcd cluster/store_kube postgres/guard postgres/server agent/brain agent/ui)
 

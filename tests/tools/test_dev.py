@@ -1,5 +1,6 @@
-"""`./dev build` in a checkout that has only the script. Nothing is installed or compiled here."""
+"""`./dev build` in small checkouts that have the script, the toolchain's settings, and a program of a few lines."""
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -7,20 +8,87 @@ import pytest
 
 from herdtest import paths
 
+pytestmark = pytest.mark.journey
 
-@pytest.mark.journey
-@pytest.mark.parametrize(("updated", "kept"), [("libc6-dev:amd64", False), ("curl", True)])
-def test_precompiled_headers_are_dropped_after_an_update_of_system_headers(tmp_path, updated, kept):
-    header = tmp_path / "build/release/CMakeFiles/pch.dir/cmake_pch.hxx.pch"
-    for path in (header, tmp_path / "build/release/build.ninja", tmp_path / f"info/{updated}.list"):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch()
-    os.utime(header, (0, 0))
-    (tmp_path / "tools").mkdir()
-    for program in ("install", "ninja"):
-        (tmp_path / "tools" / program).symlink_to(shutil.which("true"))
-    environment = {"PATH": f"{tmp_path}/tools:{os.environ['PATH']}", "DPKG_ADMINDIR": str(tmp_path)}
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+set(CMAKE_CXX_COMPILER {compiler})
+project(small CXX)
+include(cmake/PgherdToolchain.cmake)
+include_directories(SYSTEM {system})
+add_executable(small small.cc)
+target_compile_options(small PRIVATE -w "SHELL:-Xclang -fno-pch-timestamp")
+target_precompile_headers(small PRIVATE <precompiled.h>)
+"""
+PROGRAM = """
+#include <plain.h>
+int main() {
+    return PRECOMPILED + PLAIN +
+#embed "embedded"
+    ;
+}
+"""
 
-    subprocess.run([shutil.copy(os.path.join(paths.ROOT, "dev"), tmp_path), "build"], env=environment, check=True)
 
-    assert header.exists() == kept
+class Machine:
+    """System headers and a compiler cache of its own."""
+
+    def __init__(self, root):
+        self.root = root
+        self.install("precompiled", 0)
+        self.install("plain", 0)
+
+    def install(self, name, value):
+        """As dpkg does it: the header has the date from its package."""
+        header = self.root / f"include/{name}.h"
+        header.parent.mkdir(exist_ok=True)
+        header.write_text(f"#define {name.upper()} {value}\n")
+        os.utime(header, (1e9, 1e9))
+
+    def checkout(self, name):
+        checkout = self.root / name
+        for path in ("dev", "CMakePresets.json", "cmake/PgherdToolchain.cmake", "cmake/cached-compile"):
+            (checkout / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(pathlib.Path(paths.ROOT, path), checkout / path)
+        (checkout / "tools").mkdir()
+        (checkout / "tools/install").symlink_to(shutil.which("true"))
+        compiler = next(filter(shutil.which, [*(f"clang++-{version}" for version in range(19, 41)), "clang++"]))
+        (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler=compiler, system=self.root / "include"))
+        (checkout / "small.cc").write_text(PROGRAM)
+        (checkout / "embedded").write_bytes(b"\0")
+        return checkout
+
+    def build(self, checkout):
+        """What the cache has answered, and the program's exit status."""
+        log = self.root / "answers"
+        log.write_text("")
+        environment = {"PATH": os.environ["PATH"], "CCACHE_DIR": str(self.root / "cache"), "CCACHE_STATSLOG": str(log)}
+        subprocess.run([checkout / "dev", "build"], env=environment, check=True)
+        answers = [line for line in log.read_text().splitlines() if line in ("direct_cache_hit", "cache_miss")]
+        return answers, subprocess.run([checkout / "build/release/small"], check=False).returncode
+
+
+def test_the_cache_serves_another_checkout_after_the_first_is_gone(tmp_path):
+    machine = Machine(tmp_path)
+    first, second = machine.checkout("first"), machine.checkout("another/place")
+    assert machine.build(first) == (["cache_miss"] * 2, 0)
+    shutil.rmtree(first)
+
+    assert machine.build(second) == (["direct_cache_hit"] * 2, 0)
+    assert machine.build(second) == ([], 0)
+
+    (second / "embedded").write_bytes(b"\1")
+    assert machine.build(second) == (["cache_miss"], 1)
+
+
+def test_a_system_header_compiles_again_only_what_includes_it(tmp_path):
+    machine = Machine(tmp_path)
+    checkout = machine.checkout("checkout")
+    machine.build(checkout)
+
+    machine.install("unrelated", 1)
+    assert machine.build(checkout) == ([], 0)
+    machine.install("plain", 2)
+    assert machine.build(checkout) == (["cache_miss"], 2)
+    machine.install("precompiled", 4)
+    assert machine.build(checkout) == (["cache_miss"] * 2, 6)
