@@ -1,4 +1,4 @@
-# pgherd_module(NAME agent/ha [PURE | SYNCHRONOUS] DEPS cluster/model [THIRD_PARTY json] [HIDDEN pq]): the only way to add a library.
+# pgherd_module(NAME agent/ha [PURE | SYNCHRONOUS] [HOT] DEPS cluster/model [THIRD_PARTY json] [HIDDEN pq]): the only way to add a library.
 #
 # A module is a folder src/<wing>/<module>, and the target pgherd::<wing>_<module>. It gets an include root of its own, so that
 # `#include "agent/ha/rule.h"` works in a module that declares `agent/ha` and fails in one that does not; every header is compiled
@@ -6,6 +6,7 @@
 # does not allow stops the configuration.
 #
 # SYNCHRONOUS: no Asio, thread, coroutine, clock or environment. PURE: no files either. tools/tidy checks both.
+# HOT: fully optimized, because the gateway, a scan of data, the simulator or a long test spends its time there.
 # HIDDEN is third-party code whose headers no other module can include. OPTIMIZED_TESTS is for tests that compute for long.
 # TEST_SHARDS splits tests that wait for long into so many processes.
 add_library(pgherd_warnings INTERFACE)
@@ -22,6 +23,9 @@ endif()
 if(PGHERD_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
+# Most code waits for others. Small code serves it better, in memory and in the time to compile it.
+add_library(pgherd_small_code INTERFACE)
+target_compile_options(pgherd_small_code INTERFACE "$<$<CONFIG:Release>:SHELL:-O1 -mllvm -inline-threshold=0>")
 include(PgherdPrecompiled)
 
 # pgherd_wing(agent USES lib cluster): the wings whose modules those of this wing may depend on.
@@ -121,7 +125,7 @@ function(pgherd_add_tests name target program folder label)
 endfunction()
 
 function(pgherd_module)
-  cmake_parse_arguments(M "PURE;SYNCHRONOUS;OPTIMIZED_TESTS" "NAME;TEST_SHARDS" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
+  cmake_parse_arguments(M "PURE;SYNCHRONOUS;HOT;OPTIMIZED_TESTS" "NAME;TEST_SHARDS" "DEPS;THIRD_PARTY;HIDDEN" ${ARGN})
   string(REPLACE "/" "_" id ${M_NAME})
   get_filename_component(wing ${M_NAME} DIRECTORY)
   set(dir ${CMAKE_SOURCE_DIR}/src/${M_NAME})
@@ -157,12 +161,11 @@ function(pgherd_module)
   endforeach()
 
   if(sources)
-    # Shells and adapters wait for others: small code serves them better, in memory and in the time to compile it.
-    # That holds all the more for the wings that take no part in a failover.
-    if(NOT M_PURE AND wing MATCHES "^(steward|platform|cli)$")
-      target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:SHELL:-O1 -mllvm -inline-threshold=0>")
+    if(NOT M_HOT)
+      target_link_libraries(${target} PRIVATE pgherd_small_code)
     elseif(NOT M_PURE AND NOT M_SYNCHRONOUS)
-      target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:SHELL:-mllvm -inline-threshold=50>)
+      # More inlining only makes coroutines larger.
+      target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:SHELL:-mllvm -inline-threshold=50>")
     endif()
     pgherd_use_precompiled(${target} ${third_party})
     # The whole archive links with the declared dependencies alone.

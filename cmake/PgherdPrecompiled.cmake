@@ -1,37 +1,34 @@
-# Precompiled headers: one for modules that speak JSON, one for those that also use Asio, and the same two for tests. They only
-# save time: the header checks and clang-tidy compile without them, so every file still includes what it uses.
+# Precompiled headers: one for modules without Asio, one for those with it, and the same two for tests. They only save time: the
+# header checks and clang-tidy compile without them, so every file still includes what it uses.
 function(pgherd_precompiled name)
   cmake_parse_arguments(P "" "" "THIRD_PARTY;HEADERS" ${ARGN})
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/pch.cc)
-  target_link_libraries(${name} PRIVATE pgherd_warnings)
-  target_compile_options(${name} PRIVATE SHELL:-Xclang SHELL:-fno-pch-timestamp)  # so that the compiler cache knows it again
-  foreach(dep ${P_THIRD_PARTY})
-    target_link_libraries(${name} PRIVATE third_party_${dep})
-  endforeach()
-  target_precompile_headers(${name} PRIVATE ${P_HEADERS})
+  target_link_libraries(${name} PRIVATE pgherd_warnings third_party_fmt third_party_json ${P_THIRD_PARTY})
+  target_compile_options(${name} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")  # so that the compiler cache knows it again
+  # By <name>, because CMake would write the absolute path of a file into the header that it generates.
+  target_precompile_headers(${name} PRIVATE <precompiled.h> ${P_HEADERS})
+  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/cmake)
+  # Our most used headers too, unless the build is meant for small changes.
+  if(PGHERD_UNITY)
+    target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/src)
+    target_compile_definitions(${name} PRIVATE PGHERD_PRECOMPILE_OWN)
+  endif()
 endfunction()
 
-set(common <algorithm> <chrono> <expected> <functional> <map> <memory> <optional> <set> <span> <string> <string_view> <variant> <vector>
-           <fmt/format.h>)
-set(asio <boost/asio/awaitable.hpp> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp>
-         <boost/asio/posix/stream_descriptor.hpp> <boost/asio/ssl.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)
-pgherd_precompiled(pgherd_pch_json THIRD_PARTY fmt json HEADERS ${common} <boost/json.hpp>)
-pgherd_precompiled(pgherd_pch_asio THIRD_PARTY fmt json asio HEADERS ${common} <boost/json.hpp> ${asio})
+pgherd_precompiled(pgherd_pch_json)
+pgherd_precompiled(pgherd_pch_asio THIRD_PARTY third_party_asio HEADERS <precompiled_asio.h>)
 if(BUILD_TESTING)
-  pgherd_precompiled(pgherd_pch_test THIRD_PARTY fmt json HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h>)
-  pgherd_precompiled(pgherd_pch_test_asio THIRD_PARTY fmt json asio
-    HEADERS ${common} <filesystem> <fstream> <boost/json.hpp> <gtest/gtest.h> ${asio})
-  foreach(header pgherd_pch_test pgherd_pch_test_asio)
-    target_link_libraries(${header} PRIVATE GTest::gtest)
-    target_compile_options(${header} PRIVATE -O0)
-  endforeach()
+  pgherd_precompiled(pgherd_pch_test THIRD_PARTY GTest::gtest HEADERS <gtest/gtest.h>)
+  pgherd_precompiled(pgherd_pch_test_asio THIRD_PARTY GTest::gtest third_party_asio HEADERS <gtest/gtest.h> <precompiled_asio.h>)
+  target_compile_options(pgherd_pch_test PRIVATE -O0)
+  target_compile_options(pgherd_pch_test_asio PRIVATE -O0)
 endif()
 
-# Gives `target` the one that fits the third-party code that it uses (the other arguments), if any.
+# Gives `target` the one that fits the third-party code that it uses (the other arguments).
 function(pgherd_use_precompiled target)
   if("asio" IN_LIST ARGN)
     target_precompile_headers(${target} REUSE_FROM pgherd_pch_asio)
-  elseif("json" IN_LIST ARGN)
+  else()
     target_precompile_headers(${target} REUSE_FROM pgherd_pch_json)
   endif()
 endfunction()

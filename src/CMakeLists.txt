@@ -2,19 +2,19 @@
 # Every module may use lib/base. cmake/PgherdModule.cmake explains the words.
 
 pgherd_wing(lib)
-pgherd_module(NAME lib/base SYNCHRONOUS THIRD_PARTY fmt)
+pgherd_module(NAME lib/base SYNCHRONOUS HOT THIRD_PARTY fmt)
 pgherd_module(NAME lib/version PURE)
 pgherd_module(NAME lib/command_line PURE)
-pgherd_module(NAME lib/json PURE THIRD_PARTY json HIDDEN yaml)
+pgherd_module(NAME lib/json PURE HOT THIRD_PARTY json HIDDEN yaml)
 pgherd_module(NAME lib/metrics PURE)
 pgherd_module(NAME lib/ports PURE)
-pgherd_module(NAME lib/eventloop DEPS lib/ports THIRD_PARTY asio)
-pgherd_module(NAME lib/http DEPS lib/ports lib/eventloop THIRD_PARTY openssl)
+pgherd_module(NAME lib/eventloop HOT DEPS lib/ports THIRD_PARTY asio)
+pgherd_module(NAME lib/http HOT DEPS lib/ports lib/eventloop THIRD_PARTY openssl)
 pgherd_module(NAME lib/process DEPS lib/eventloop)
 pgherd_module(NAME lib/x509 THIRD_PARTY openssl)
 
 pgherd_wing(cluster USES lib)
-pgherd_module(NAME cluster/model PURE DEPS lib/json)
+pgherd_module(NAME cluster/model PURE HOT DEPS lib/json)
 pgherd_module(NAME cluster/patroni SYNCHRONOUS DEPS lib/json cluster/model)
 pgherd_module(NAME cluster/spec PURE DEPS lib/json cluster/model)
 pgherd_module(NAME cluster/ports PURE DEPS lib/ports cluster/model)
@@ -28,11 +28,11 @@ pgherd_module(NAME cluster/store_etcd DEPS lib/json lib/ports lib/eventloop lib/
 pgherd_module(NAME cluster/store_kube DEPS lib/json lib/ports lib/eventloop lib/http cluster/model cluster/patroni cluster/kube_api)
 
 pgherd_wing(postgres USES lib cluster)
-pgherd_module(NAME postgres/scram SYNCHRONOUS DEPS cluster/spec THIRD_PARTY openssl)
+pgherd_module(NAME postgres/scram SYNCHRONOUS HOT DEPS cluster/spec THIRD_PARTY openssl)
 pgherd_module(NAME postgres/backups PURE DEPS lib/json cluster/model cluster/spec)
 pgherd_module(NAME postgres/guard SYNCHRONOUS)
 pgherd_module(NAME postgres/sql DEPS lib/eventloop THIRD_PARTY openssl HIDDEN pq)
-pgherd_module(NAME postgres/formats DEPS lib/eventloop postgres/sql)
+pgherd_module(NAME postgres/formats HOT DEPS lib/eventloop postgres/sql)
 pgherd_module(NAME postgres/host DEPS lib/json lib/eventloop cluster/model postgres/backups postgres/guard)
 pgherd_module(NAME postgres/upgrade DEPS lib/json lib/eventloop cluster/model postgres/sql postgres/host)
 pgherd_module(NAME postgres/server TEST_SHARDS 2
@@ -46,18 +46,18 @@ endif()
 pgherd_wing(supervisor USES lib)
 pgherd_module(NAME supervisor/arguments PURE)
 pgherd_module(NAME supervisor/plan PURE DEPS lib/json THIRD_PARTY crypt)
-pgherd_module(NAME supervisor/logs DEPS lib/ports lib/eventloop lib/http lib/process THIRD_PARTY json)
+pgherd_module(NAME supervisor/logs HOT DEPS lib/ports lib/eventloop lib/http lib/process THIRD_PARTY json)
 pgherd_module(NAME supervisor/daemon DEPS lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process supervisor/arguments
   supervisor/plan supervisor/logs THIRD_PARTY openssl)
 pgherd_module(NAME supervisor/client DEPS lib/json lib/eventloop lib/http)
 pgherd_module(NAME supervisor/cli DEPS lib/version lib/json lib/eventloop supervisor/arguments supervisor/plan supervisor/client)
 
 pgherd_wing(agent USES lib cluster postgres)
-pgherd_module(NAME agent/syncrep PURE DEPS cluster/model)
-pgherd_module(NAME agent/ha PURE OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
+pgherd_module(NAME agent/syncrep PURE HOT DEPS cluster/model)
+pgherd_module(NAME agent/ha PURE HOT OPTIMIZED_TESTS DEPS cluster/model agent/syncrep)
 pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model cluster/api agent/syncrep agent/ha)
 pgherd_module(NAME agent/site PURE DEPS lib/json cluster/model cluster/patroni cluster/spec cluster/api postgres/scram)
-pgherd_module(NAME agent/brain PURE DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
+pgherd_module(NAME agent/brain PURE HOT DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
   cluster/api cluster/ports agent/syncrep agent/ha agent/health agent/site)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports cluster/patroni)
 if(NOT PGHERD_CCACHE)
@@ -89,12 +89,12 @@ pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics l
   postgres/sql THIRD_PARTY crypt)
 
 pgherd_wing(gateway USES lib cluster postgres)
-pgherd_module(NAME gateway/protocol PURE)
-pgherd_module(NAME gateway/policy PURE DEPS cluster/patroni cluster/spec cluster/api gateway/protocol)
-pgherd_module(NAME gateway/auth PURE DEPS postgres/scram gateway/protocol THIRD_PARTY openssl)
-pgherd_module(NAME gateway/session DEPS lib/json lib/eventloop lib/http cluster/spec cluster/api postgres/sql gateway/protocol gateway/policy
+pgherd_module(NAME gateway/protocol PURE HOT)
+pgherd_module(NAME gateway/policy PURE HOT DEPS cluster/patroni cluster/spec cluster/api gateway/protocol)
+pgherd_module(NAME gateway/auth PURE HOT DEPS postgres/scram gateway/protocol THIRD_PARTY openssl)
+pgherd_module(NAME gateway/session HOT DEPS lib/json lib/eventloop lib/http cluster/spec cluster/api postgres/sql gateway/protocol gateway/policy
   gateway/auth THIRD_PARTY openssl)
-pgherd_module(NAME gateway/main DEPS lib/command_line lib/eventloop lib/http cluster/spec cluster/api cluster/client postgres/host
+pgherd_module(NAME gateway/main HOT DEPS lib/command_line lib/eventloop lib/http cluster/spec cluster/api cluster/client postgres/host
   gateway/policy gateway/session)
 
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
@@ -106,7 +106,7 @@ pgherd_module(NAME platform/machine DEPS lib/command_line lib/json lib/eventloop
   cluster/spec cluster/store_etcd postgres/scram postgres/host steward/core platform/systemd platform/roster THIRD_PARTY openssl)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/rolling)
-pgherd_module(NAME platform/charm PURE OPTIMIZED_TESTS DEPS lib/json cluster/patroni cluster/spec cluster/api postgres/scram agent/health platform/member
+pgherd_module(NAME platform/charm PURE HOT OPTIMIZED_TESTS DEPS lib/json cluster/patroni cluster/spec cluster/api postgres/scram agent/health platform/member
   platform/rollout)
 pgherd_module(NAME platform/operator PURE DEPS lib/json cluster/patroni cluster/spec postgres/scram agent/health agent/site platform/kubernetes
   cluster/rolling steward/policy)
@@ -148,12 +148,14 @@ target_compile_definitions(pgherd_lib_version PRIVATE PGHERD_VERSION="${PROJECT_
 # The program that the tests run and the image holds. cmake/PgherdThirdParty.cmake explains the three ways to link.
 add_executable(pgherd cli/pgherd.cc)
 target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
+pgherd_use_precompiled(pgherd)
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # The program that is installed. The libraries that are named here come before those of -static-libstdc++, and so they win.
 if(NOT CMAKE_CROSSCOMPILING)
   add_executable(pgherd_shared cli/pgherd.cc)
   target_link_libraries(pgherd_shared PRIVATE stdc++ gcc_s pgherd::cli_main pgherd_warnings)
+  pgherd_use_precompiled(pgherd_shared)
   target_link_options(pgherd_shared PRIVATE LINKER:--gc-sections)
   set_target_properties(pgherd_shared PROPERTIES OUTPUT_NAME pgherd RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/installed PGHERD_SHARED ON)
 endif()

@@ -94,10 +94,10 @@ class KeptAuthorities {
 };
 
 // What a member has, and what is missing for it to serve.
-class Member {
+class TendedMember {
   public:
-    static Result<Member> load(const MemberFiles& files) {
-        Member loaded(files);
+    static Result<TendedMember> load(const MemberFiles& files) {
+        TendedMember loaded(files);
         PGHERD_TRY(loaded.authorities_, read_if_there(files.authorities));
         PGHERD_TRY(loaded.key_, read_if_there(files.key));
         PGHERD_TRY(const std::string own, read_if_there(files.certificate));
@@ -135,7 +135,7 @@ class Member {
     }
 
   private:
-    explicit Member(const MemberFiles& files) : files_(files) {}
+    explicit TendedMember(const MemberFiles& files) : files_(files) {}
 
     // A certificate of the former key goes first, so that no reader finds it beside the new one.
     Status replace_key() {
@@ -170,7 +170,7 @@ Result<WallTime> tend_member(const MemberFiles& files, const AuthorityFiles& aut
     PGHERD_TRY(const Descriptor lock, lock_directory_of(authority.key));
     PGHERD_TRY(KeptAuthorities kept, KeptAuthorities::load(authority));
     PGHERD_TRY(const WallTime again, kept.tend(lifetimes, now));
-    PGHERD_TRY(Member member, Member::load(files));
+    PGHERD_TRY(TendedMember member, TendedMember::load(files));
     PGHERD_CHECK(member.trust(kept.certificates()));
     const Authorities& authorities = kept.all();
     if (member.renewal(authorities, names, lifetimes.member, now) <= now) {
