@@ -31,7 +31,7 @@ int main() {
 
 
 class Machine:
-    """System headers and a compiler cache of its own."""
+    """System headers, a package database and a compiler cache of its own."""
 
     def __init__(self, root):
         self.root = root
@@ -44,6 +44,7 @@ class Machine:
         header.parent.mkdir(exist_ok=True)
         header.write_text(f"#define {name.upper()} {value}\n")
         os.utime(header, (1e9, 1e9))
+        (self.root / "status").touch()
 
     def checkout(self, name):
         checkout = self.root / name
@@ -62,7 +63,8 @@ class Machine:
         """What the cache has answered, and the program's exit status."""
         log = self.root / "answers"
         log.write_text("")
-        environment = {"PATH": os.environ["PATH"], "CCACHE_DIR": str(self.root / "cache"), "CCACHE_STATSLOG": str(log)}
+        environment = {"PATH": os.environ["PATH"], "DPKG_ADMINDIR": str(self.root),
+                       "CCACHE_DIR": str(self.root / "cache"), "CCACHE_STATSLOG": str(log)}
         subprocess.run([checkout / "dev", "build"], env=environment, check=True)
         answers = [line for line in log.read_text().splitlines() if line in ("direct_cache_hit", "cache_miss")]
         return answers, subprocess.run([checkout / "build/release/small"], check=False).returncode
