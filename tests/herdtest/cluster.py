@@ -12,7 +12,10 @@ from .net import Loopback, Net
 from .waiting import wait_for
 from .writer import Writer
 
-FAST = {"ttl": 5, "loop_wait": 1, "retry_timeout": 1}
+# With the short lease, the guard ends a primary whose agent has been frozen or starved for a few seconds. It is for tests that wait for
+# a lease to end.
+LONG_LEASE = {"ttl": 20, "loop_wait": 1, "retry_timeout": 5}
+SHORT_LEASE = {"ttl": 5, "loop_wait": 1, "retry_timeout": 1}
 
 
 PORTS = range(15000, 30000)  # the kernel gives none of these to clients
@@ -72,13 +75,13 @@ def any_net(names):
 
 class Cluster:
     def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False,
-                 net=any_net):
+                 net=any_net, lease=LONG_LEASE):
         self.scope, self.keep = scope, keep
         self.directory = tempfile.mkdtemp(prefix="pgherd-test-")
         os.chmod(self.directory, 0o755)
         self.net = self.etcd = None
         self.writers = []
-        self.dcs = {**FAST, "postgresql": {"use_pg_rewind": True, "use_slots": True}, **(dcs or {})}
+        self.dcs = {**lease, "postgresql": {"use_pg_rewind": True, "use_slots": True}, **(dcs or {})}
         try:
             if store == "etcd":
                 self._with_etcd(names, agent, user, tags or {}, net)

@@ -9,7 +9,7 @@ import subprocess
 import time
 
 from . import disk_faults, paths, processes
-from .cluster import Cluster
+from .cluster import SHORT_LEASE, Cluster
 from .rounds import TTL, finish
 from .waiting import wait_for
 
@@ -29,8 +29,9 @@ class DiskRounds:
     def __init__(self, dice, failover):
         self.dice, self.stewards, self.counts, self.blind = dice, {}, collections.Counter(), []
         parameters = {"checkpoint_timeout": "30s", "wal_keep_size": "16MB", "max_wal_size": "64MB", "min_wal_size": "32MB"}
-        self.cluster = Cluster(store="sqlite", dcs={"ttl": 2 * TTL, "synchronous_mode": "quorum", "pgherd": {"failover": failover},
-                                                    "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters}})
+        self.cluster = Cluster(lease=SHORT_LEASE, store="sqlite",
+                               dcs={"ttl": 2 * TTL, "synchronous_mode": "quorum", "pgherd": {"failover": failover},
+                                    "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters}})
 
     def start(self):
         for member in self.cluster.members:

@@ -4,14 +4,15 @@ import subprocess
 import time
 
 from . import faults, paths
-from .cluster import Cluster
+from .cluster import SHORT_LEASE, Cluster
 from .waiting import NOT_YET, wait_for
 
 TTL = 5
 
 
 def make_cluster(failover="quorum", parameters=None):
-    return Cluster(dcs={"ttl": TTL, "synchronous_mode": "quorum", "failsafe_mode": True, "pgherd": {"failover": failover},
+    return Cluster(lease=SHORT_LEASE,
+                   dcs={"ttl": TTL, "synchronous_mode": "quorum", "failsafe_mode": True, "pgherd": {"failover": failover},
                         "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters or {}}})
 
 

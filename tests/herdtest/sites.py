@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import backed_up
-from .cluster import Cluster
+from .cluster import SHORT_LEASE, Cluster
 from .local import LocalHerd
 from .member import PASSWORDS, Member
 from .net import Net
@@ -108,7 +108,8 @@ class FarSites:
 
     def __init__(self, stack: contextlib.ExitStack, round_trip: float, dcs: Status, **options: object) -> None:
         def site(name: str, first: int) -> FarSite:
-            made = FarSite(dcs, (f"{name}1", f"{name}2"), net=lambda names: Net(names, subnet="10.77.0", first=first), **options)
+            made = FarSite(dcs, (f"{name}1", f"{name}2"), net=lambda names: Net(names, subnet="10.77.0", first=first),
+                           lease=SHORT_LEASE, **options)
             stack.callback(made.close)
             return made
         self.paris, self.lyon = self.both = site("paris", 0), site("lyon", 10)

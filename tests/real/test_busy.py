@@ -12,7 +12,7 @@ import pytest
 
 from herdtest import faults, paths, processes
 from herdtest.busy import wait_for_replay
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import meanwhile, wait_for
 
 MB = 1 << 20
@@ -20,7 +20,7 @@ MB = 1 << 20
 
 @contextlib.contextmanager
 def running(parameters=None, **dcs):
-    cluster = Cluster(dcs={"synchronous_mode": "quorum", "postgresql": {"parameters": parameters or {}}, **dcs})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": "quorum", "postgresql": {"parameters": parameters or {}}, **dcs})
     try:
         yield cluster.start()
     finally:
@@ -187,7 +187,7 @@ def test_a_database_that_is_small_beside_its_wal_is_copied_instead_of_rewound(co
 
 @pytest.mark.parametrize(("megabytes", "copied"), [(32, False), (160, True)])
 def test_the_wal_stays_on_its_volume_through_a_rewind_and_through_a_copy_in_its_place(megabytes, copied):
-    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"})) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": "quorum"})) as cluster:
         for member in cluster.members:
             config = json.loads(pathlib.Path(member.config_file).read_text())
             config["postgresql"]["wal_dir"] = f"{member.directory}/wal"

@@ -5,7 +5,7 @@ import subprocess
 
 from herdtest import faults, processes
 from herdtest.busy import wait_for_replay
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
@@ -25,7 +25,7 @@ def set_delay(member, delay):
 
 
 def test_a_delayed_standby_keeps_its_delay_through_a_failover_a_switchover_and_a_restart():
-    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"})) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": "quorum"})) as cluster:
         cluster.start()
         leader, (heir, delayed) = cluster.leader(), cluster.standbys()
         leader.sql("create table t (n int)")

@@ -9,13 +9,13 @@ import time
 import pytest
 
 from herdtest import paths, processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
 @pytest.fixture
 def cluster(mount):
-    cluster = Cluster(dcs={"synchronous_mode": True})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": True})
     try:
         for member in cluster.members:
             mount(member)
@@ -90,7 +90,7 @@ def test_a_primary_whose_disk_hangs_is_replaced(cluster):
 
 
 def test_the_only_member_gets_the_reserve_in_two_parts_when_its_disk_is_full():
-    cluster = Cluster(names=("a",), store="sqlite", dcs={"pgherd": {"disk": {"reserve": "64MB"}}})
+    cluster = Cluster(lease=SHORT_LEASE, names=("a",), store="sqlite", dcs={"pgherd": {"disk": {"reserve": "64MB"}}})
     steward = None
     try:
         member = cluster.members[0]

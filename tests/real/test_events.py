@@ -12,13 +12,13 @@ import time
 
 import pytest
 
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.member import PASSWORDS
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster(store="sqlite")
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite")
     try:
         yield cluster.start()
     finally:
@@ -91,7 +91,7 @@ def test_a_switchover_is_followed_and_one_that_was_missed_is_told_later(cluster)
 @pytest.fixture
 def with_poolers():
     """A cluster whose members say that they have poolers, which the test itself plays."""
-    cluster = Cluster(store="sqlite", dcs={"pgherd": {"pooler": {"enabled": True, "drain": "2s"}}})
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", dcs={"pgherd": {"pooler": {"enabled": True, "drain": "2s"}}})
     try:
         for member in cluster.members:
             with open(member.config_file) as file:

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from herdtest import processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 TTL = 5
@@ -15,7 +15,7 @@ AWAY = {"quorum": 40, True: 15}
 
 @pytest.fixture(scope="module", params=["quorum", True], ids=["quorum", "named"])
 def cluster(request):
-    cluster = Cluster(dcs={"synchronous_mode": request.param, "failsafe_mode": True})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": request.param, "failsafe_mode": True})
     try:
         cluster.start()
         cluster.wait_healthy()
@@ -49,7 +49,8 @@ def stays_primary(leader, seconds):
 
 
 def test_the_slots_of_a_cascading_standby_advance_while_the_store_is_away():
-    with contextlib.closing(Cluster(dcs={"failsafe_mode": True}, tags={"b": {"nofailover": True}, "c": {"replicatefrom": "b", "nofailover": True}})) as cascade:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, dcs={"failsafe_mode": True},
+                                    tags={"b": {"nofailover": True}, "c": {"replicatefrom": "b", "nofailover": True}})) as cascade:
         leader, source, last = cascade.members
         leader.start()
         cascade.wait_leader().sql("create table t (n int)")

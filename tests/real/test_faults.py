@@ -8,7 +8,7 @@ import time
 import pytest
 
 from herdtest import processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 TTL = 5
@@ -18,7 +18,7 @@ ASYNC_WINDOW = 25
 
 @pytest.fixture(scope="module", params=[False, True], ids=["async", "sync"])
 def cluster(request):
-    cluster = Cluster(dcs={"synchronous_mode": request.param})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": request.param})
     cluster.sync = request.param
     try:
         cluster.start()

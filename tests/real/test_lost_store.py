@@ -5,13 +5,13 @@ import subprocess
 
 import pytest
 
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
 @pytest.fixture
 def cluster():
-    cluster = Cluster(dcs={"synchronous_mode": "quorum"})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": "quorum"})
     try:
         yield cluster.start()
     finally:
@@ -73,7 +73,7 @@ def test_the_members_put_a_restored_store_right_and_can_fail_over_again(cluster)
 
 
 def test_a_standby_from_another_store_does_not_lead_beside_its_primary():
-    cluster = Cluster(names=("a", "b"))
+    cluster = Cluster(lease=SHORT_LEASE, names=("a", "b"))
     try:
         cluster.etcd.restart("--enable-v2=true")
         standby, = cluster.start().standbys()
@@ -96,7 +96,7 @@ def test_a_standby_from_another_store_does_not_lead_beside_its_primary():
 
 @pytest.mark.long
 def test_the_leader_compacts_etcd_and_tells_when_it_is_full():
-    cluster = Cluster(names=("a",))
+    cluster = Cluster(lease=SHORT_LEASE, names=("a",))
     try:
         etcd = cluster.etcd
         etcd.restart("--quota-backend-bytes", "3000000")

@@ -12,7 +12,7 @@ import pytest
 
 from herdtest import backed_up, faults, paths, processes, rounds
 from herdtest.busy import wait_for_replay
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.local import LocalHerd, pgherd
 from herdtest.waiting import wait_for
 
@@ -23,7 +23,8 @@ SEGMENT = 16 << 20
 def cluster():
     # A page that was written would show the loss by itself.
     parameters = {"bgwriter_lru_maxpages": 0, "autovacuum": "off"}
-    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum", "postgresql": {"parameters": parameters}})) as made:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE,
+                                    dcs={"synchronous_mode": "quorum", "postgresql": {"parameters": parameters}})) as made:
         made.start()
         rounds.wait_for_voters(made)
         made.leader().sql("create table t (n int)")
@@ -262,7 +263,7 @@ def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and
     def status():
         return " ".join(row["Text"] for row in json.loads(ctl(cluster, "status", "--format", "json").stdout))
 
-    with contextlib.closing(Cluster(dcs={"postgresql": {"parameters": {"autovacuum": "off"}}})) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, dcs={"postgresql": {"parameters": {"autovacuum": "off"}}})) as cluster:
         cluster.start()
         old = cluster.leader()
         old.sql("create table t (n int)")

@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from herdtest import processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
@@ -16,7 +16,8 @@ def is_synchronous(member):
 
 @pytest.mark.parametrize("mode", [True, "quorum"])
 def test_the_last_commit_is_fetched_from_a_standby_that_may_not_lead(mode):
-    with contextlib.closing(Cluster(store="sqlite", dcs={"synchronous_mode": mode}, tags={"c": {"nofailover": True}})) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, store="sqlite", dcs={"synchronous_mode": mode},
+                                    tags={"c": {"nofailover": True}})) as cluster:
         leader, standby, reports = cluster.members
         leader.start()
         cluster.wait_leader().sql("create table t (n int)")

@@ -96,7 +96,8 @@ def test_the_next_leader_undoes_what_a_lost_one_has_not(cluster, change):
     with unseen_by(cluster, leader):
         change_everywhere(leader, change)
         leader.kill_all()
-    cluster.wait_leader(leader)
+    # A new leader is not replaced within its first lease, and standbys that are locked out wait for one more to end.
+    cluster.wait_leader(leader, 3 * cluster.dcs["ttl"])
     leader.start()
     assert wait_until_well(cluster) is not leader
 

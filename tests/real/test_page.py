@@ -9,7 +9,7 @@ from datetime import datetime
 import pytest
 
 from herdtest.browser import Browser
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.local import LocalHerd
 from herdtest.member import PASSWORDS
 from herdtest.waiting import wait_for
@@ -19,7 +19,7 @@ PICTURES = os.environ.get("PICTURES")  # a directory for screenshots
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster(store="sqlite")
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite")
     try:
         yield cluster.start()
     finally:

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from herdtest import processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 USERS = {"superuser": "postgres", "replication": "replicator", "rewind": "rewind_user"}
@@ -43,7 +43,7 @@ def passwords(generation):
 
 @pytest.fixture
 def cluster():
-    cluster = Cluster(store="sqlite")
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite")
     try:
         cluster.secrets = {}
         for member in cluster.members:

@@ -13,7 +13,7 @@ import tempfile
 import pytest
 
 from herdtest import libpq, processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.local import LocalHerd
 from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
@@ -34,7 +34,7 @@ def shared_cluster():
                   "archive_command": f"{unless('archiving-hangs')}; cp %p {archive}/%f.new && mv {archive}/%f.new {archive}/%f"}
     recovery = {"restore_command": f"{unless('restoring-hangs')}; {unless('restoring-is-slow', 1)}; false",
                 "recovery_end_command": unless("ending-hangs")}
-    cluster = Cluster(store="sqlite", dcs={"synchronous_mode": "quorum", "postgresql": {
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", dcs={"synchronous_mode": "quorum", "postgresql": {
         "use_pg_rewind": True, "use_slots": True, "parameters": parameters, "recovery_conf": recovery}})
     cluster.archive = archive
     try:
@@ -244,7 +244,7 @@ def test_a_primary_whose_postmaster_hangs_is_replaced(cluster):
 
 @pytest.mark.programs(postgres="newest")
 def test_defaults_of_the_newest_postgresql_do_not_reach_the_agents_sessions():
-    cluster = Cluster(store="sqlite", names=("a",))
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a",))
     try:
         leader = cluster.start().leader()
         leader.sql("create function refuse() returns event_trigger language plpgsql as $$ begin"

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from herdtest import paths, processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 SLOT = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
@@ -20,7 +20,8 @@ def changes(member, slot="cdc"):
 
 
 def test_a_logical_slot_survives_a_failover():
-    cluster = Cluster(store="sqlite", names=("a", "b"), dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": "logical"}}})
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a", "b"),
+                      dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": "logical"}}})
     try:
         cluster.start()
         leader = cluster.wait_healthy()
@@ -94,7 +95,7 @@ def received(file):
 
 @pytest.fixture(scope="module")
 def shared():
-    cluster = Cluster(dcs={"failsafe_mode": True, "slots": {"cdc": SLOT}, "postgresql": LOGICAL})
+    cluster = Cluster(lease=SHORT_LEASE, dcs={"failsafe_mode": True, "slots": {"cdc": SLOT}, "postgresql": LOGICAL})
     try:
         cluster.start().wait_leader().sql("CREATE TABLE t (n int)")
         yield cluster
@@ -249,7 +250,7 @@ def test_a_slot_without_its_database_is_reported_and_stops_no_other(cluster):
 
 @pytest.mark.long
 def test_the_only_standby_of_a_strict_cluster_is_not_restarted_and_a_slot_that_it_lacks_is_reported():
-    cluster = Cluster(store="sqlite", names=("a", "b"),
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a", "b"),
                       dcs={"synchronous_mode": True, "synchronous_mode_strict": True, "postgresql": LOGICAL})
     try:
         leader = cluster.start().wait_healthy()
@@ -280,7 +281,8 @@ def test_the_only_standby_of_a_strict_cluster_is_not_restarted_and_a_slot_that_i
 @pytest.mark.long
 @pytest.mark.programs(postgres="newest")
 def test_consumers_wait_for_the_source_of_a_cascade_but_not_while_it_is_down():
-    cluster = Cluster(store="sqlite", tags={"c": {"replicatefrom": "b"}}, dcs={"slots": {"cdc": SLOT}, "postgresql": LOGICAL})
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", tags={"c": {"replicatefrom": "b"}},
+                      dcs={"slots": {"cdc": SLOT}, "postgresql": LOGICAL})
     try:
         leader, source, last = cluster.members
         leader.start()

@@ -7,7 +7,7 @@ import tempfile
 import pytest
 
 from herdtest import paths, processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
@@ -19,7 +19,8 @@ def clusters():
     try:
         remote.start()
         host = {"host": "127.0.0.1", "port": remote["r"].port}
-        ours = Cluster(store="sqlite", names=("a", "b"), dcs={"standby_cluster": host, "synchronous_mode": True, "pgherd": {}})
+        ours = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a", "b"),
+                       dcs={"standby_cluster": host, "synchronous_mode": True, "pgherd": {}})
         yield remote, ours
     finally:
         if ours:

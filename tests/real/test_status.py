@@ -6,13 +6,14 @@ import subprocess
 import pytest
 
 from herdtest import faults, processes, user_faults, witness
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
 @pytest.fixture(scope="module")
 def shared():
-    with contextlib.closing(Cluster(store="sqlite", dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True})) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, store="sqlite",
+                                    dcs={"synchronous_mode": "quorum", "synchronous_mode_strict": True})) as cluster:
         witness.prepare(cluster.start())
         yield cluster
 

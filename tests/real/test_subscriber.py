@@ -7,7 +7,7 @@ import pytest
 
 from herdtest import libpq, programs
 from herdtest.by_hand import ByHand
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 TABLES = ("one", "two")  # each has a publication, a subscription and a slot of its name, and no key: a repeated row shows
@@ -36,7 +36,7 @@ class Numbers(threading.Thread):
 
 @pytest.fixture
 def cluster():
-    cluster = Cluster(store="sqlite", dcs={"synchronous_mode": True, "slots": {"one": SLOT},
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite", dcs={"synchronous_mode": True, "slots": {"one": SLOT},
                                            "postgresql": {"parameters": {"wal_level": "logical"}}})
     try:
         yield cluster.start()

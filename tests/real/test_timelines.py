@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from herdtest.by_hand import ByHand
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 
@@ -45,7 +45,7 @@ def timeline_of(member):
 
 
 def test_with_claims_each_promotion_has_its_own_number():
-    cluster = Cluster()
+    cluster = Cluster(lease=SHORT_LEASE)
     try:
         cluster.start()
         first = cluster.leader()
@@ -73,7 +73,8 @@ def test_with_claims_each_promotion_has_its_own_number():
 
 def test_a_member_that_was_killed_in_its_promotion_follows_the_next_leader():
     """It has the history file of a timeline that never began, and PostgreSQL asks every later leader for that timeline."""
-    cluster = Cluster(store="sqlite", dcs={"postgresql": {"use_pg_rewind": True, "parameters": {"archive_mode": "on", "archive_command": "true"}}})
+    cluster = Cluster(lease=SHORT_LEASE, store="sqlite",
+                      dcs={"postgresql": {"use_pg_rewind": True, "parameters": {"archive_mode": "on", "archive_command": "true"}}})
     try:
         cluster.start()
         first, unlucky = cluster.leader(), cluster.standbys()[0]

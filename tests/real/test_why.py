@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 
 from herdtest import processes
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
 PATIENCE = 30  # for a lease that runs out, or a primary that is given up
@@ -16,7 +16,7 @@ PATIENCE = 30  # for a lease that runs out, or a primary that is given up
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster()
+    cluster = Cluster(lease=SHORT_LEASE)
     try:
         for member in cluster.members:
             member.mount_disk("600m")

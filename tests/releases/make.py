@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import surface
 from herdtest import paths, programs
-from herdtest.cluster import FAST
+from herdtest.cluster import SHORT_LEASE
 from herdtest.local import pgherd
 from herdtest.member import configuration
 from herdtest.namespaces import sh
@@ -89,7 +89,7 @@ def make_up_cluster(cluster):
 
 
 def make_etcd_cluster(cluster):
-    dcs = {**FAST, "synchronous_mode": "quorum", "failsafe_mode": True,
+    dcs = {**SHORT_LEASE, "synchronous_mode": "quorum", "failsafe_mode": True,
            "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": {"wal_recycle": "off"}}}
 
     def configure(bin_dir):

@@ -7,7 +7,7 @@ import pytest
 
 import old_release
 from herdtest import paths
-from herdtest.cluster import Cluster
+from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.local import LocalHerd
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
@@ -26,7 +26,7 @@ def test_an_upgrade_member_by_member_loses_no_write():
     released = old_release.program(releases()[-1])
     old, new = build_of(released), build_of(paths.PGHERD)
     assert old != new
-    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"}, agent=[released, "agent"])) as cluster:
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, dcs={"synchronous_mode": "quorum"}, agent=[released, "agent"])) as cluster:
         builds = dict.fromkeys("abc", old)
 
         def listed(*words, program=paths.PGHERD):
