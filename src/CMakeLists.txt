@@ -35,7 +35,7 @@ pgherd_module(NAME postgres/sql DEPS lib/eventloop THIRD_PARTY openssl HIDDEN pq
 pgherd_module(NAME postgres/formats HOT DEPS lib/eventloop postgres/sql)
 pgherd_module(NAME postgres/host DEPS lib/json lib/eventloop cluster/model postgres/backups postgres/guard)
 pgherd_module(NAME postgres/upgrade DEPS lib/json lib/eventloop cluster/model postgres/sql postgres/host)
-pgherd_module(NAME postgres/server TEST_SHARDS 2
+pgherd_module(NAME postgres/server TEST_SHARDS 4
   DEPS lib/json lib/ports lib/eventloop cluster/model cluster/spec cluster/ports postgres/scram
   postgres/backups postgres/guard postgres/sql postgres/formats postgres/host postgres/upgrade)
 if(PGHERD_SANITIZE)
