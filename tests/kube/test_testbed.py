@@ -1,5 +1,7 @@
 """The test Kubernetes itself: what the other tests build on is there, and its faults are real ones."""
 import json
+import select
+import socket
 import time
 import urllib.request
 
@@ -140,6 +142,28 @@ def test_a_volume_outlives_its_pod_and_the_power_of_its_node(kube, keepers):
     keepers.wait_ready()
     assert keepers.starts("keeper-1") == before + 2
     assert keepers.node_of("keeper-1") is node
+
+
+def test_the_peers_of_a_node_that_loses_power_hear_nothing(kube, keepers):
+    node = keepers.node_of("keeper-1")
+    kubelet, pod = (node.address, 10250), (keepers.pod("keeper-1")["status"]["podIP"], 8000)
+
+    def connect(address):
+        return kube.call(lambda: socket.create_connection(address, timeout=1))
+
+    with connect(kubelet) as to_kubelet, connect(pod) as to_pod:
+        node.kill()
+        node.heal()  # the cable makes no difference
+        assert select.select([to_kubelet, to_pod], [], [], 1)[0] == []
+        with pytest.raises(OSError, match="timed out|No route to host"):
+            connect(kubelet)
+        node.start()
+        wait_for("the pod to answer again", lambda: keepers.fetch(f"{keepers.pod('keeper-1')['status']['podIP']}:8000"), 60)
+        assert select.select([to_kubelet, to_pod], [], [], 0)[0] == []
+        to_kubelet.send(b"?")
+        with pytest.raises(ConnectionResetError):
+            to_kubelet.recv(1)
+    keepers.wait_ready()
 
 
 @pytest.mark.parametrize("how", ["cut", "cut_in", "cut_out"])

@@ -16,7 +16,7 @@ examples:
   ./dev kube up                  three nodes; the first time fetches Kubernetes with micromamba
   ./dev kubectl get nodes        as any kubectl with --kubeconfig build/kube/kubeconfig
   ./dev image && ./dev kube load build the workload image and put it on the nodes as pgherd:dev
-  ./dev kube node 2 off          node2 loses power; also on, cut, cut-in, cut-out, heal
+  ./dev kube node 2 off          node2 loses power, silently; also on, cut, cut-in, cut-out, heal
   ./dev kube api stop            the control plane dies, its data stays; ./dev kube api start
   ./dev kube down                everything is gone, data included
 """

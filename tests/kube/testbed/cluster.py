@@ -109,10 +109,6 @@ class Cluster:
 
     def _start_nodes(self):
         say(f"starting {len(self.nodes)} nodes")
-        numbers = [node.number for node in self.nodes]
-        for node in self.nodes:
-            node.net.create()
-            node.net.know(numbers)
         with ThreadPoolExecutor(len(self.nodes)) as pool:
             list(pool.map(lambda node: node.start(wait=False), self.nodes))
         for node in self.nodes:

@@ -22,6 +22,11 @@ def node_address(number):
     return f"10.77.0.1{number}"
 
 
+def hardware_address(number):
+    """0 is the bridge. Peers remember it, so it must not change when a node is switched on again."""
+    return f"02:00:00:00:00:{number:02}"
+
+
 def pods_of(number):
     return f"10.78.{number}.0/24"
 
@@ -57,7 +62,7 @@ class Bridge(Namespace):
     """The control plane's namespace."""
     def create(self):
         self._create()
-        sh("ip", "-n", self.name, "link", "add", "br0", "type", "bridge")
+        sh("ip", "-n", self.name, "link", "add", "br0", "address", hardware_address(0), "type", "bridge")
         sh("ip", "-n", self.name, "addr", "add", f"{CONTROL_PLANE}/24", "dev", "br0")
         sh("ip", "-n", self.name, "link", "set", "br0", "up")
         sh("ip", "-n", self.name, "route", "add", "default", "dev", "br0")
@@ -70,8 +75,13 @@ class Cabled(Namespace):
         self.bridge, self.number, self.port = bridge, number, f"n{number}"
 
     def create(self):
+        """It replaces an earlier one, in which the kernel still tries to close the connections of dead processes."""
+        if self.exists():
+            sh("ip", "-n", self.bridge.name, "link", "del", self.port)
+            self.delete()
         self._create()
-        sh("ip", "-n", self.bridge.name, "link", "add", self.port, "type", "veth", "peer", "name", "eth0", "netns", self.name)
+        sh("ip", "-n", self.bridge.name, "link", "add", self.port, "type", "veth",
+           "peer", "name", "eth0", "address", hardware_address(self.number), "netns", self.name)
         sh("ip", "-n", self.bridge.name, "link", "set", self.port, "master", "br0", "up")
         sh("ip", "-n", self.name, "addr", "add", f"{node_address(self.number)}/24", "dev", "eth0")
         sh("ip", "-n", self.name, "link", "set", "eth0", "up")
@@ -83,6 +93,10 @@ class Cabled(Namespace):
         for other in others:
             if other != self.number:
                 sh("ip", "-n", self.name, "route", "replace", pods_of(other), "via", node_address(other))
+
+    def silence(self):
+        """Nothing comes from it any more, whatever happens to the cable."""
+        sh("ip", "-n", self.name, "link", "set", "eth0", "down")
 
     def pull(self):
         """Takes the cable out: the node keeps its addresses."""

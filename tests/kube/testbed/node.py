@@ -82,10 +82,12 @@ class Node:
     # --- power -------------------------------------------------------------------------------------------------------------
 
     def start(self, wait=True):
-        """Power on. With `wait` it returns when Kubernetes calls the node ready."""
+        """Power on, with the cable in. With `wait` it returns when Kubernetes calls the node ready."""
+        if self.is_on():
+            raise RuntimeError(f"{self.name} is on already")
         programs = self.cluster.programs
-        if not self.net.exists():
-            self.net.create()
+        self.net.create()
+        self.net.know(node.number for node in self.cluster.nodes)
         self.store.seed(self.cluster.prototype)
         self._write_files(programs)
         started = time.time()
@@ -98,7 +100,11 @@ class Node:
         return self
 
     def kill(self):
-        """Power off: everything on the node is gone at once, its disk stays."""
+        """Power off: everything on the node is gone at once, its disk stays. Its peers hear nothing of it."""
+        self.net.silence()
+        self._end_processes()
+
+    def _end_processes(self):
         init = self.init()
         self.cluster.daemons.kill(self.name)
         if init:
@@ -121,7 +127,7 @@ class Node:
 
     def remove(self):
         """Ends the node and takes away what it left in the kernel."""
-        self.kill()
+        self._end_processes()
         self.net.delete()
 
     def _remove_cgroups(self):
