@@ -7,6 +7,7 @@ import json
 import lzma
 import os
 import pathlib
+import subprocess
 import sys
 import tempfile
 
@@ -16,6 +17,7 @@ from herdtest.s3 import S3Server
 from nodeless import OWNED, Namespace
 from testbed.cluster import Cluster
 from testbed.network import CONTROL_PLANE
+from testbed.waiting import wait_for
 
 FILE = "operator.json.xz"
 NAMESPACE = NAME = "shop"
@@ -26,7 +28,7 @@ NOT_OURS = ("default", "kube-root-ca.crt")
 # Nothing here depends on the calendar: certificates last for a century, and no backup is scheduled.
 SPEC = {"members": 2, "storage": {"size": "2Gi"}, "databases": {"shop": {"owner": "shop"}}, "parameters": {"work_mem": "16MB"},
         "users": {"shop": {"connections": 80}, "reporting": {"reads": ["shop"], "passwordSecretRef": {"name": "mine"}}},
-        "tls": {"lifetime": "36500d", "caLifetime": "36500d"}}
+        "gateway": {"replicas": 1}, "tls": {"lifetime": "36500d", "caLifetime": "36500d"}}
 SCHEDULES = {"keep": "36500d", "full": "", "incremental": "", "verify": ""}
 
 
@@ -54,9 +56,20 @@ def restore(place, file):
                 place.api.merge(f"{place.path(kind, name)}/status?fieldValidation=Strict", {"status": status})
 
 
+def replace_gateway_certificate(pg):
+    """The first one lasts 30 days whatever the spec says."""
+    def lasts_fifty_years():
+        certificate = operated.secret_values(pg, f"{NAME}.gateway")["tls.crt"]
+        return subprocess.run(["openssl", "x509", "-noout", "-checkend", str(50 * 365 * 86400)], input=certificate, text=True,
+                              capture_output=True, check=False).returncode == 0
+
+    pg.kubectl("delete", "secret", f"{NAME}.gateway", "--wait=false")
+    wait_for("a certificate that lasts", lasts_fifty_years, hint=pg.story)
+
+
 def live(kube, checkout, folder):
-    """A cluster with users, a backup and a switchover."""
-    kube.load(f"{checkout}/build/image/pgherd-15.tar")
+    """A cluster with users, a gateway, a backup and a switchover."""
+    kube.load(f"{checkout}/build/image/pgherd.tar")
     operated.install(kube, f"{checkout}/deploy/kubernetes/operator.yaml")
     place, pg = Namespace(kube, NAMESPACE), operated.Operated(kube, NAMESPACE, folder, NAME)
     bucket = S3Server(folder, host=CONTROL_PLANE, inside=kube.command).start()
@@ -64,6 +77,7 @@ def live(kube, checkout, folder):
         pg.put_secret("mine", password="chosen by the user")
         pg.create(**SPEC, backup={**SCHEDULES, "repositories": {"s3": operated.repository(pg, bucket)}})
         pg.wait_reason("Ready")
+        replace_gateway_certificate(pg)
         pg.apply(operated.BACKUP)
         pg.kubectl("wait", "--for=condition=Complete", "--timeout=200s", "pgb/before-release")
         pg.lead_with(f"{NAME}-1")

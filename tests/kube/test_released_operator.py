@@ -26,6 +26,7 @@ def lasting(objects):
             "spec": objects["postgresclusters"][NAME]["spec"],
             "members": objects["statefulsets"][NAME]["spec"]["replicas"],
             "pods": objects["statefulsets"][NAME]["spec"]["template"],
+            "gateway": {name: (one["spec"]["replicas"], one["spec"]["template"]) for name, one in objects["deployments"].items()},
             "backup": (backup["status"]["phase"], backup["status"]["label"])}
 
 
@@ -36,6 +37,7 @@ def test_the_objects_of_a_release_are_accepted_and_kept(kube, file):
     before = lasting(objects_in(place))
     assert {f"{NAME}-passwords", f"{NAME}-shop", f"{NAME}-reporting"} <= set(before["secrets"])
     assert before["backup"][0] == "Completed"
+    assert list(before["gateway"]) == ([f"{NAME}-gateway"] if "gateway" in before["spec"] else [])
     with Operator(kube):
         place.wait_until_applied(NAME)
         assert lasting(objects_in(place)) == before

@@ -10,13 +10,17 @@ import os
 import pathlib
 import typing
 
-from herdtest import privileges, programs, unix_http
+import pytest
+
+from herdtest import paths, privileges, programs, unix_http
 from herdtest.cluster import Cluster
 from herdtest.etcd import Etcd
+from herdtest.imports import Source
 from herdtest.local import LocalHerd
 from herdtest.member import Member
 from herdtest.namespaces import sh
 from herdtest.net import Loopback
+from herdtest.sites import LocalSite
 
 HERE = pathlib.Path(__file__).resolve().parent
 PLACE = pathlib.Path("/var/lib/pgherd-release")
@@ -24,6 +28,7 @@ PLACE = pathlib.Path("/var/lib/pgherd-release")
 CLIENT = PLACE / "client"
 FACTS = PLACE / "facts.json"
 ROWS = "select count(*), md5(string_agg(id || ':' || note, ',' order by id)) from orders"
+ADD = "insert into orders (note) select md5(n::text) from generate_series(1, 100) n"
 RESTORE_POINT = "before_the_last_orders"
 
 _REVISIONS = 300  # more than the etcd of any release has seen
@@ -38,9 +43,8 @@ class Release(typing.NamedTuple):
     def __str__(self):
         return f"{self.version}-{self.commit}"
 
-    @property
-    def archive(self):
-        return HERE / str(self) / "stored.tar.xz"
+    def archive(self, name):
+        return HERE / str(self) / f"{name}.tar.xz"
 
     @property
     def surface(self):
@@ -56,6 +60,23 @@ def releases():
     found = [Release(*folder.name.split("-")) for folder in HERE.glob("[0-9]*-*")]
     assert found, f"there is no release in {HERE}"
     return sorted(found, key=lambda release: [int(number) for number in release.version.split(".")])
+
+
+def releases_with(archive):
+    found = [release for release in releases() if release.archive(archive).exists()]
+    assert found, f"no release in {HERE} has {archive}.tar.xz"
+    return found
+
+
+def newest_as_journey():
+    """All releases as the parameters of a test that starts a cluster."""
+    *earlier, newest = releases()
+    return [*earlier, pytest.param(newest, marks=pytest.mark.journey)]
+
+
+def begins_with(now, then):
+    """Whether the list still begins with what it had. Entries may have gained fields."""
+    return 0 < len(then) <= len(now) and all(old.items() <= new.items() for new, old in zip(now, then, strict=False))
 
 
 @contextlib.contextmanager
@@ -81,10 +102,10 @@ def empty_place():
 
 
 @contextlib.contextmanager
-def unpacked(release):
+def unpacked(release, archive="stored"):
     """Meanwhile PLACE is as the release has left it. Gives the facts that were true then."""
     with empty_place():
-        sh("tar", "--extract", "--file", str(release.archive), "--directory", str(PLACE))
+        sh("tar", "--extract", "--file", str(release.archive(archive)), "--directory", str(PLACE))
         facts = json.loads(FACTS.read_text())
         with programs.using(postgres=facts["postgres"]):
             yield facts
@@ -106,6 +127,35 @@ class UpCluster(LocalHerd):
 
     def close(self):
         self.run("down", "--dir", self.directory)
+
+
+class NamedCluster(LocalSite):
+    """A cluster of `pgherd up` at PLACE: one of two sites, or the target of an import."""
+
+    def __init__(self, name):
+        self.parent, self.directory, self.writers = str(PLACE), str(PLACE / name), []
+
+    def json(self, *words):
+        return json.loads(self.ctl(*words, "--format", "json"))
+
+    def as_application(self, text, password):
+        """Through the gateway."""
+        return self.psql(f"host=127.0.0.1 port={self.ports['member-1']['gateway_port']} user=shop dbname=shop password='{password}'", text)
+
+    def close(self):
+        self.stop()
+
+
+class ImportSource(Source):
+    """The plain PostgreSQL at PLACE. It is stopped at first."""
+
+    def __init__(self):
+        self.binaries, self.inside, self.port = paths.postgres_bin(), list, 5452
+        self.folder = PLACE / "source"
+        self.password_file = self.folder / "password"
+
+    def close(self):
+        self.control("stop")
 
 
 class EtcdCluster(Cluster):

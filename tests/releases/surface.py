@@ -14,15 +14,16 @@ from herdtest.local import pgherd
 from herdtest.waiting import wait_for
 
 # A server does not list its routes, so each of these is tried with each method. A new route is added here.
-PATHS = ("/", "/async", "/asynchronous", "/cluster", "/config", "/config/check", "/decisions", "/events", "/failover", "/failsafe",
-         "/health", "/heartbeat", "/history", "/leader", "/liveness", "/log", "/mark", "/master", "/metrics", "/patroni", "/primary",
-         "/quorum", "/read-only", "/read-only-quorum", "/read-only-sync", "/read-only-synchronous", "/read-write", "/readiness",
-         "/reinitialize", "/reload", "/replica", "/restart", "/standby-leader", "/standby_leader", "/steward", "/switchover",
-         "/switchover/ready", "/sync", "/synchronous", "/timeline", "/ui", "/upgrade", "/why")
+PATHS = ("/", "/async", "/asynchronous", "/checks", "/cluster", "/config", "/config/check", "/decisions", "/events", "/failover",
+         "/failsafe", "/gateway", "/health", "/heartbeat", "/history", "/leader", "/liveness", "/log", "/mark", "/master", "/metrics",
+         "/patroni", "/primary", "/quorum", "/read-only", "/read-only-quorum", "/read-only-sync", "/read-only-synchronous", "/read-write",
+         "/readiness", "/reinitialize", "/reload", "/replica", "/restart", "/site", "/site/exchange", "/site/failover", "/site/join",
+         "/site/switchover", "/standby-leader", "/standby_leader", "/steward", "/steward/secret", "/switchover", "/switchover/ready",
+         "/sync", "/synchronous", "/timeline", "/ui", "/ui/page.css", "/ui/page.js", "/upgrade", "/upgrade/piece", "/why")
 METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
 # The configuration is not among these: its fields are the user's own, and test_stored.py compares it as a whole.
-JSON_PATHS = ("/patroni", "/cluster", "/history", "/steward", "/why")
-JSON_VERBS = ("list", "list --extended", "status", "why", "history", "backups")
+JSON_PATHS = ("/patroni", "/cluster", "/checks", "/gateway", "/history", "/steward", "/why")
+JSON_VERBS = ("list", "list --extended", "status", "why", "history", "backups", "operations")
 JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number"}
 
 

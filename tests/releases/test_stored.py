@@ -9,12 +9,10 @@ from herdtest import unix_http
 from herdtest.member import PASSWORDS
 from herdtest.namespaces import sh
 from herdtest.waiting import wait_for
-from stored import CLIENT, RESTORE_POINT, ROWS, EtcdCluster, UpCluster, releases, unpacked
-
-pytestmark = pytest.mark.journey
+from stored import CLIENT, RESTORE_POINT, ROWS, EtcdCluster, UpCluster, begins_with, newest_as_journey, releases, unpacked
 
 
-@pytest.fixture(params=releases(), ids=str)
+@pytest.fixture(params=newest_as_journey(), ids=str)
 def facts(request):
     with unpacked(request.param) as found:
         yield found
@@ -31,11 +29,6 @@ def up(facts):
 def agents(facts):
     with contextlib.closing(EtcdCluster()) as cluster:
         yield cluster
-
-
-def begins_with(now, then):
-    """Whether the list still begins with what it had. Entries may have gained fields."""
-    return 0 < len(then) <= len(now) and all(old.items() <= new.items() for new, old in zip(now, then, strict=False))
 
 
 def test_the_directory_of_up_has_its_rows_passwords_configuration_and_history(facts, up):
@@ -88,6 +81,7 @@ def test_agents_go_on_with_the_records_in_etcd(facts, agents):
     wait_for("the change on the standby", lambda: agents.standbys()[0].sql("select count(*) from orders") == "0")
 
 
+@pytest.mark.journey
 @pytest.mark.parametrize("release", releases(), ids=str)
 def test_the_records_of_running_members_tell_their_roles_and_no_wrong_build(release):
     with unpacked(release) as facts, contextlib.closing(EtcdCluster()) as agents:

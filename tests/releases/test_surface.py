@@ -8,9 +8,8 @@ import pytest
 import surface
 from herdtest import paths, programs
 from herdtest.waiting import wait_for
-from stored import UpCluster, releases, unpacked
+from stored import UpCluster, newest_as_journey, releases, unpacked
 
-pytestmark = pytest.mark.journey
 CHARM = os.path.join(paths.ROOT, "build", "charm", "pgherd.charm")
 each_release = pytest.mark.parametrize("release", releases(), ids=str)
 
@@ -22,28 +21,32 @@ def missing(release, kinds, today):
     return sorted(promised - today - {re.sub(r"^(metric \S+): \w+$", r"\1: untyped", line) for line in today})
 
 
+@pytest.mark.journey
 @each_release
 def test_commands_and_flags_are_still_there(release):
     assert missing(release, ("command", "flag"), surface.commands()) == []
 
 
+@pytest.mark.journey
 @each_release
 def test_the_keys_of_the_cluster_spec_are_still_there(release):
     assert missing(release, ("key",), surface.spec_keys()) == []
 
 
+@pytest.mark.journey
 @each_release
 def test_the_options_actions_and_relations_of_the_charm_are_still_there(release):
     assert os.path.exists(CHARM), f"{CHARM} is missing: ./dev charm"
     assert missing(release, ("charm",), surface.charm(CHARM)) == []
 
 
+@pytest.mark.journey
 @pytest.mark.parametrize("release", releases()[1:], ids=str)  # the first had no operator
 def test_the_fields_of_the_operators_resources_are_still_there(release):
     assert missing(release, ("resource",), surface.resources(paths.ROOT)) == []
 
 
-@each_release
+@pytest.mark.parametrize("release", newest_as_journey(), ids=str)
 def test_routes_json_fields_and_metrics_are_still_there(release):
     # Which statistics there are depends on the versions of PgBouncer and postgres_exporter.
     with programs.using(pgbouncer="oldest", exporter="oldest"), unpacked(release), contextlib.closing(UpCluster()) as cluster:
@@ -60,6 +63,7 @@ def test_routes_json_fields_and_metrics_are_still_there(release):
             wait_for("all fields and metrics, which the stewards report one by one", all_there, 30, every=0.5)
 
 
+@pytest.mark.journey
 def test_a_field_counts_as_missing_when_it_is_renamed_moved_or_of_another_type():
     promised = surface.fields("", {"members": [{"lag": 0}]})
     assert promised <= surface.fields("", {"members": [{"lag": 1.5, "more": True}], "more": None})
