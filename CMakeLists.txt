@@ -12,7 +12,7 @@ endif()
 set(CMAKE_BUILD_TYPE Release CACHE STRING "The kind of build")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -ffunction-sections -fdata-sections" CACHE STRING "The compiler's flags for a release")
 
-project(pgherd VERSION 0.3.0 LANGUAGES CXX)
+project(pgherd VERSION 0.4.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
