@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from herdtest import faults
 from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
@@ -31,8 +32,9 @@ def stale(cluster):
     wait_for("the voters on the disk", lambda: kept_voters(stale) == ["a", "b", "c"])
     stale.stop()
     leader.sql("create table acknowledged ()")
-    other.kill_all()
-    leader.kill_all()
+    with faults.cut_off(cluster, other), faults.cut_off(cluster, leader):
+        other.kill_all()
+        leader.kill_all()
     cluster.etcd.lose_data()
     stale.start()
     wait_for("the member to wait for the others", lambda: stale.has_decided("wait-for-the-recalled-members"))

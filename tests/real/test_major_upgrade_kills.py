@@ -206,13 +206,19 @@ def guard(held, name):
 def power_off(held, name):
     scratch = processes.with_variable(upgrades.MARK, held.site.data[name])
     scratch += [child for pid in scratch for child in processes.descendants(pid)]
+    held.site.cluster[name].host.cut()
     held.site.cluster[name].kill_all()
     kill(scratch)
 
 
+def power_on(held, name):
+    held.site.cluster[name].host.heal()
+    held.site.cluster[name].start()
+
+
 def reboot(held, name):
     power_off(held, name)
-    held.site.cluster[name].start()
+    power_on(held, name)
 
 
 def machine(held, name):
@@ -224,7 +230,7 @@ def machine(held, name):
     wait_for("the end of the upgrade", lambda: json.loads(others[0].request("GET", "/upgrade")[1])["phase"] in ("done", "failed"), 300)
     cluster.wait_healthy(180, others)
     held.writer.wait_for_a_write(180)
-    cluster[name].start()
+    power_on(held, name)
     # No standby has streamed since its start, so none can prove that a commit of this leader was never acknowledged.
     if (held.step, name) == (6, held.leader):
         wait_for("its return", lambda: (told := cluster[name].status()).get("replication_state") or told.get("ailment") == "diverged", 180)
