@@ -376,5 +376,7 @@ Timeline other_sites_timeline(const Observation& seen);
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.
 bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
+// Whether enough synchronous standbys have reported their positions to elect this leader's successor.
+bool voters_can_elect(const Facts& facts);
 
 }  // namespace pgherd::ha

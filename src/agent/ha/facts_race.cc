@@ -143,10 +143,11 @@ void judge_round(Facts& f) {
     // later.
     const auto& full_since = f.memory.disk_full_since;
     const bool shows_others_room = !full_since || round.asked >= *full_since + kOthersFillUp;
+    const bool may_hand_over = shows_others_room && voters_can_elect(f);
     for (const auto& [name, answer] : round.answers) {
         if (can_take_over(f, name, answer)) {
             f.failover_possible = true;
-            f.room_elsewhere = f.room_elsewhere || (shows_others_room && has_room(answer, kRoomToTakeOver));
+            f.room_elsewhere = f.room_elsewhere || (may_hand_over && has_room(answer, kRoomToTakeOver));
         }
         if (is_on_an_earlier_timeline(f, name, answer)) f.failover_possible_with_loss = true;
     }
@@ -304,6 +305,15 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
 bool can_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
     const Timeline theirs = answer.position.timeline, mine = own_timeline(f);
     return is_close(f, name, answer) && (!theirs.known() || !mine.known() || theirs == mine);
+}
+
+bool voters_can_elect(const Facts& f) {
+    const auto votes = std::ranges::count_if(f.seen.peers.answers, [&](const auto& entry) {
+        const auto& [name, answer] = entry;
+        return f.view.sync.contains(name) && answer.in_recovery && answer.position.lsn.valid() &&
+               !answer.wal_unverified;
+    });
+    return !f.synchronous || votes > f.view.sync.quorum;
 }
 
 void derive_race(Facts& f) {

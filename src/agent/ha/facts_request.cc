@@ -44,10 +44,11 @@ void judge_sense(Facts& f) {
 }
 
 // What would hold up the promotion of a standby that has all WAL, or be lost by it. Empty: nothing.
-std::string_view obstacle_at(const PeerAnswer& answer) {
+std::string_view obstacle_at(const Facts& f, const PeerAnswer& answer) {
     if (answer.replay_held) return "its WAL replay is stalled";
     if (has_backlog(answer.replayed, answer.position.lsn)) return "it has too much WAL left to replay";
     if (answer.lacks_slots) return "it has no copy of a permanent logical slot yet";
+    if (!voters_can_elect(f)) return "too few synchronous standbys are responding to elect it";
     return {};
 }
 
@@ -65,7 +66,7 @@ void judge_candidates(Facts& f) {
         if (!wanted.candidate.empty() && name != wanted.candidate) continue;
         bool lives = answer.reachable && answer.in_recovery && !answer.nofailover &&
                      !answer.watchdog_failed && f.view.member(name);
-        const std::string_view obstacle = f.standby_cluster ? "" : obstacle_at(answer);
+        const std::string_view obstacle = f.standby_cluster ? "" : obstacle_at(f, answer);
         const bool close = can_take_over(f, name, answer);
         const bool replays = has_time && answer.replayed.valid() &&
                              bytes_between(answer.replayed, answer.position.lsn) > kShortBacklog;

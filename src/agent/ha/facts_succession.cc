@@ -49,16 +49,9 @@ bool is_ready(const Facts& f, const MemberName& name, const PeerAnswer& answer) 
            !answer.lacks_slots;
 }
 
-// Enough voters must be there to elect it.
 std::optional<MemberName> sooner_standby(const Facts& f) {
-    const auto& answers = f.seen.peers.answers;
-    const auto votes = std::ranges::count_if(answers, [&](const auto& entry) {
-        return f.view.sync.contains(entry.first) && entry.second.in_recovery &&
-               entry.second.position.lsn.valid() && !entry.second.wal_unverified;
-    });
-    if (votes <= f.view.sync.quorum) return std::nullopt;
-
-    for (const auto& [name, answer] : answers)
+    if (!voters_can_elect(f)) return std::nullopt;
+    for (const auto& [name, answer] : f.seen.peers.answers)
         if (is_ready(f, name, answer) &&
             (recovers_slowly(f) || bytes_between(f.seen.pg.control->redo, answer.replayed) > kWorthAFailover))
             return name;
