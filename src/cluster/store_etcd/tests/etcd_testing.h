@@ -1,6 +1,7 @@
 // A real etcd for the tests.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -28,6 +29,14 @@ inline std::string etcd_program() {
     for (const char* path : {"/usr/bin/etcd", "/usr/local/bin/etcd"})
         if (std::filesystem::exists(path)) return path;
     return {};
+}
+
+// etcd syncs every write, and would wait for all that others write to the disk. But each one takes 128 MB for
+// its log, which is more than a container's /dev/shm has.
+inline std::filesystem::path place_for_etcd() {
+    constexpr std::uintmax_t kEnough = 1U << 30;
+    return std::filesystem::space("/dev/shm").available >= kEnough ? "/dev/shm"
+                                                                   : std::filesystem::temp_directory_path();
 }
 
 // One etcd, a cluster of its own. The heartbeat is short, so that it elects itself at once and leases may be
@@ -66,7 +75,7 @@ class EtcdServer {
     }
 
   private:
-    TempDir dir_{"/dev/shm"};  // etcd syncs every write, and would wait for all that others write to the disk
+    TempDir dir_{place_for_etcd()};
     std::uint16_t port_ = free_port();
     std::unique_ptr<Program> program_;
 };
