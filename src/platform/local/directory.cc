@@ -116,6 +116,21 @@ MemberSpec member_spec(const Directory& directory, const LocalMember& local,
     return spec;
 }
 
+// Root may have started this program from a place that the cluster's user cannot reach, such as root's home.
+// The members then run a copy.
+Result<fs::path> program_for_members(const fs::path& copy) {
+    constexpr const char* kSelf = "/proc/self/exe";
+    std::error_code error;
+    const fs::path program = fs::read_symlink(kSelf, error);
+    if (error) return fail(fmt::format("cannot find own executable: {}", error.message()));
+    if (program == copy) return program;
+    fs::remove(copy, error);
+    if (::access(program.c_str(), X_OK) == 0) return program;
+    if (fs::copy_file(kSelf, copy, error)) return copy;
+    return fail(fmt::format("the cluster's user cannot run {}, nor copy it to {}: {}", program.string(),
+                            copy.string(), error.message()));
+}
+
 }  // namespace
 
 Status make_directory(const fs::path& path) {
@@ -257,9 +272,7 @@ Status Directory::render(const Description& description, const std::string& post
     PGHERD_TRY(cluster.rest_password.text, password(path_, "rest"));
     for (const fs::path& folder : {sockets(), logs(), layers(), ca_key().parent_path()})
         PGHERD_CHECK(make_directory(folder));
-    std::error_code error;
-    const fs::path program = fs::read_symlink("/proc/self/exe", error);
-    if (error) return fail(fmt::format("cannot find own executable: {}", error.message()));
+    PGHERD_TRY(const fs::path program, program_for_members(path_ / "pgherd"));
     Installation installation{.program = program.string(), .layers_dir = layers().string()};
     const std::set<std::string> with_certificates = members_with_certificates(*this, description);
     cluster.verifies_servers = with_certificates.empty();
