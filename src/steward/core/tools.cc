@@ -17,7 +17,9 @@ Result<sql::ConnectionParameters> address_of_server(const AgentConfig& agent) {
     const auto pid_file = read_file(agent.postgres.data_dir + "/postmaster.pid");
     if (!pid_file) return fail(ErrorCode::unavailable, "PostgreSQL is not running on this member");
     const std::vector<std::string> lines = split(*pid_file, '\n');
-    if (lines.size() <= kSocketDirectory) return fail(ErrorCode::unavailable, "PostgreSQL is starting");
+    // A standalone backend, as in initdb, has a negative number. It names a port on which it does not listen.
+    if (lines.size() <= kSocketDirectory || lines.front().starts_with('-'))
+        return fail(ErrorCode::unavailable, "PostgreSQL is starting");
     return sql::ConnectionParameters{
         {"host", lines[kSocketDirectory].empty() ? "127.0.0.1" : lines[kSocketDirectory]},
         {"port", std::string(trim(lines[kPort]))}};
