@@ -220,15 +220,27 @@ bool lives(pid_t pid) {
     return ::kill(std::abs(pid), 0) == 0;
 }
 
+// Without CAP_SYS_PTRACE, as in an ordinary container, root cannot look into the processes of the data's
+// owner.
+bool may_be_a_hidden_server(pid_t pid, const std::string& data_dir) {
+    struct stat process{}, data{};
+    return ::geteuid() == 0 && ::stat(fmt::format("/proc/{}", pid).c_str(), &process) == 0 &&
+           ::stat(data_dir.c_str(), &data) == 0 && process.st_uid == data.st_uid;
+}
+
 // Every server process works in its data directory, also before it has made its lock file.
 Result<bool> works_in(pid_t pid, const std::string& data_dir) {
     if (pid <= 1 || !lives(pid)) return false;
     const std::string place = fmt::format("/proc/{}/cwd", pid);
     struct stat its{}, ours{};
     if (::stat(place.c_str(), &its) != 0) {
-        // The process has ended, or belongs to another user, so that it is no server of ours.
-        if (errno == ENOENT || errno == ESRCH || errno == EACCES || errno == EPERM) return false;
-        return cannot_read(place, errno);
+        if (errno == ENOENT || errno == ESRCH) return false;
+        if (errno != EACCES && errno != EPERM) return cannot_read(place, errno);
+        if (!may_be_a_hidden_server(pid, data_dir)) return false;
+        return fail(
+            fmt::format("cannot tell whether process {} is the server of {}: run pgherd as the owner of that "
+                        "directory, or with CAP_SYS_PTRACE",
+                        pid, data_dir));
     }
     if (::stat(data_dir.c_str(), &ours) != 0) {
         if (errno == ENOENT) return false;

@@ -1,0 +1,49 @@
+"""pgherd as root in an ordinary container: from root's home, without CAP_SYS_PTRACE, and beside another PostgreSQL."""
+import contextlib
+import shutil
+import signal
+import socket
+
+import pytest
+
+from herdtest import paths, processes
+from herdtest.cluster import Cluster
+from herdtest.local import LocalHerd
+from herdtest.waiting import wait_for
+
+pytestmark = pytest.mark.needs("root")
+
+
+@pytest.mark.journey
+def test_up_runs_from_a_directory_that_only_root_can_enter(tmp_path, monkeypatch):
+    tmp_path.chmod(0o700)
+    monkeypatch.setattr(paths, "PGHERD", shutil.copy(paths.PGHERD, tmp_path))
+    with contextlib.closing(LocalHerd()) as herd:
+        herd.begin(gateway=True)
+        assert herd.psql(herd.dsn("gateway_port"), "select 1") == "1"
+        postmaster = herd.postmaster("member-1")
+        herd.stop()
+        assert not processes.alive(postmaster)
+
+
+@pytest.mark.needs("namespaces")  # for the port
+def test_nothing_connects_to_the_default_port_while_initdb_runs():
+    with socket.create_server(("127.0.0.1", 5432), backlog=100) as other_server, contextlib.closing(LocalHerd()) as herd:
+        herd.start()
+        other_server.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            other_server.accept()
+
+
+def test_an_agent_that_cannot_look_into_a_server_leaves_its_lock_file():
+    agent = ["setpriv", "--bounding-set", "-sys_ptrace", "--inh-caps", "-sys_ptrace", paths.PGHERD, "agent"]
+    with contextlib.closing(Cluster(names=("a",), store="sqlite", agent=agent)) as cluster:
+        member = cluster.start().leader()
+        member.request("PATCH", "/config", {"pause": True})
+        wait_for("the pause", lambda: member.status().get("pause"))
+        processes.send(member.guard, signal.SIGTERM)
+        member.process.wait()
+        member.start()
+        wait_for("the end of the pause", lambda: member.request("PATCH", "/config?force=true", {"pause": False})[0] == 200)
+        wait_for("a start that fails", lambda: member.status()["state"] == "start failed", every=0.1)
+        assert processes.alive(member.postmaster)
