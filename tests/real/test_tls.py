@@ -188,7 +188,7 @@ def test_a_cluster_leaves_tls_and_comes_back_while_it_runs(herd):
             wait_for(f"members that speak {scheme}", lambda: herd.schemes() == {scheme}, 60)
             wait_for("standbys that follow", lambda: herd.standbys_with_tls() == (2 if scheme == "https" else 0) and herd.streaming(), 60)
     assert clients.written > 0 and not clients.failures, f"{clients.failures}\n{herd.complaints()}"
-    with Connection(herd.printed) as session:
+    with wait_for("TLS at the gateway", lambda: Connection(herd.printed), 60) as session:
         assert session.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
 
 
