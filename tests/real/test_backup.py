@@ -324,12 +324,12 @@ if __name__ == "__main__":
 def test_a_backup_may_begin_before_the_first_checkpoint_after_a_promotion():
     with cluster(members=2) as herd:
         herd.sql("create table dirty as select generate_series(1, 1000000)")
-        herd.ctl("switchover", "--force")
-        checkpointer = int(herd.sql("select pid from pg_stat_activity where backend_type = 'checkpointer'"))
+        standby = herd.dsn(members=set(herd.ports) - {herd.leader()})
+        checkpointer = int(herd.psql(standby, "select pid from pg_stat_activity where backend_type = 'checkpointer'"))
         processes.send(checkpointer, signal.SIGSTOP)
         try:
-            if herd.sql("select timeline_id from pg_control_checkpoint()") != "1":
-                pytest.skip("the checkpoint had completed before it could be stopped")
+            herd.ctl("switchover", "--force")
+            assert herd.sql("select timeline_id from pg_control_checkpoint()") == "1"
             backup = herd.begin_ctl("backup")
             wait_for("the backup to begin", lambda: "work" in herd.duty())
             wait_for("its checkpoint", lambda: herd.sql("select 1 from pg_stat_activity where wait_event like 'Checkpoint%'"
