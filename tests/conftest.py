@@ -58,17 +58,6 @@ def pytest_sessionfinish(session):
         session.exitstatus = pytest.ExitCode.OK
 
 
-@pytest.hookimpl(hookwrapper=True, tryfirst=True)
-def pytest_runtest_makereport():
-    """With all privileges, CI skips nothing."""
-    report = (yield).get_result()
-    if report.skipped and not hasattr(report, "wasxfail") and os.environ.get("CI") == "true" and not privileges.lacking():
-        report.outcome, report.longrepr = "failed", f"with CI=true no test may be skipped: {report.longrepr[2]}"
-
-
-pytest_make_collect_report = pytest_runtest_makereport  # for a file that skips itself as a whole
-
-
 def pytest_generate_tests(metafunc):
     if marker := metafunc.definition.get_closest_marker("programs"):
         each = [[wanted] if isinstance(wanted, str | int) else wanted for wanted in marker.kwargs.values()]

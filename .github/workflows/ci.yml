@@ -22,7 +22,7 @@ jobs:
     # The tests make namespaces, mounts and control groups.
     container:
       image: debian:12
-      options: --privileged --init
+      options: --privileged --cgroupns=host --init
     timeout-minutes: 90
     strategy:
       fail-fast: false
@@ -30,6 +30,9 @@ jobs:
         shard: ${{ fromJSON(github.event_name == 'schedule' && '["1/4", "2/4", "3/4", "4/4"]' || '["ci"]') }}
     env:
       CCACHE_DIR: /var/cache/ccache
+      COMPILED: |
+        /var/cache/ccache
+        ~/.cache/pgherd/clang-tidy
     steps:
       - run: |
           apt-get update && apt-get install --yes --no-install-recommends ca-certificates git zstd
@@ -41,20 +44,26 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache/restore@v4
+        id: cache
         with:
-          path: |
-            /var/cache/ccache
-            ~/.cache/pgherd/clang-tidy
-          key: compiled-${{ github.sha }}
-          restore-keys: compiled-
+          path: ${{ env.COMPILED }}
+          key: compiled-${{ matrix.shard }}-${{ github.sha }}
+          restore-keys: |
+            compiled-${{ matrix.shard }}-
+            compiled-
       - if: matrix.shard == 'ci'
         run: .ci/run
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - if: matrix.shard != 'ci'
         run: ./dev test full --shard ${{ matrix.shard }}
-      - if: failure()
+      - if: always() && steps.cache.outcome == 'success' && steps.cache.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v4
+        with:
+          path: ${{ env.COMPILED }}
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+      - if: failure() || cancelled()
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ strategy.job-index }}

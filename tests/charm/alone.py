@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-from herdtest import faults, paths, processes, s3, unix_http
+from herdtest import faults, paths, privileges, processes, s3, unix_http
 from herdtest.etcd import Etcd
 from herdtest.net import Net
 
@@ -35,6 +35,7 @@ ETCD = """export PATRONI_ETCD3_HOSTS={endpoint} PATRONI_RESTAPI_CONNECT_ADDRESS=
 class Container:
     """A workload container with its Pebble. `host`: whose network it has; None: one of its own, without a way out."""
     def __init__(self, host=None, store=""):
+        privileges.require("namespaces")
         self.folder = tempfile.mkdtemp(prefix="pgherd-container-")
         os.chmod(self.folder, 0o755)
         os.mkdir(os.path.join(self.folder, "pebble"))

@@ -94,3 +94,18 @@ def test_a_system_header_compiles_again_only_what_includes_it(tmp_path):
     assert machine.build(checkout) == (["cache_miss"], 2)
     machine.install("precompiled", 4)
     assert machine.build(checkout) == (["cache_miss"] * 2, 6)
+
+
+def test_a_checkout_that_was_copied_builds_its_own_sources(tmp_path):
+    machine = Machine(tmp_path)
+    machine.build(original := machine.checkout("original"))
+    copy = shutil.copytree(original, tmp_path / "copy", symlinks=True)
+    (copy / "embedded").write_bytes(b"\1")
+    assert machine.build(copy)[1] == 1
+
+
+def test_the_tests_do_not_inherit_the_repository_of_a_git_hook(tmp_path):
+    checkout = Machine(tmp_path).checkout("checkout")
+    (checkout / "tools/testrun.py").write_text("import os; print(os.environ.get('GIT_DIR'))")
+    said = subprocess.check_output([checkout / "dev", "test"], env={**os.environ, "GIT_DIR": str(tmp_path)}, text=True)
+    assert said == "None\n"

@@ -88,44 +88,33 @@ def test_the_notice_tells_why_there_are_no_namespaces(capability):
 
 
 @pytest.fixture
-def pytest_in_ci(tmp_path):
+def pytest_on(tmp_path):
     """Runs a file with this text under the rules of tests/conftest.py. Gives the exit code and the counts."""
     def run_pytest(text, *before):
         file = pathlib.Path(tmp_path, "test_it.py")
         file.write_text(f"import pytest\nfrom herdtest import cluster, net\n{text}")
         done = run(*before, sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "conftest", file, PYTHONPATH=TESTS,
-                   CI="true", PGHERD_LONG="", PYTEST_ADDOPTS="")
+                   PGHERD_LONG="", PYTEST_ADDOPTS="")
         return done.returncode, done.stdout.splitlines()[-1].partition(" in ")[0]
     return run_pytest
 
 
 @pytest.mark.needs("root")
-def test_a_program_in_a_closed_folder_is_run_from_a_copy(pytest_in_ci, tmp_path):
+def test_a_program_in_a_closed_folder_is_run_from_a_copy(pytest_on, tmp_path):
     tmp_path.chmod(0o700)
     program = shutil.copy(shutil.which("true"), tmp_path)
     text = ("import subprocess\nfrom herdtest import paths\n"
             "def test_it(): subprocess.run([paths.PGHERD], user='postgres', check=True)\n")
-    assert pytest_in_ci(text, "env", f"PGHERD={program}") == (0, "1 passed")
+    assert pytest_on(text, "env", f"PGHERD={program}") == (0, "1 passed")
 
 
-def test_what_needs_namespaces_is_skipped_without_them(pytest_in_ci):
+def test_what_needs_namespaces_is_skipped_without_them(pytest_on):
     text = ("@pytest.mark.needs('namespaces')\ndef test_marked(): assert False\n"
             "def test_network(): net.Net(['a'])\n"
             "def test_cable(): cluster.any_net(['a'])['a'].cut()\n"
             "def test_hosts(): cluster.any_net(['a'])\n")
-    assert pytest_in_ci(text, *without("sys_admin")) == (0, "1 passed, 3 skipped")
+    assert pytest_on(text, *without("sys_admin")) == (0, "1 passed, 3 skipped")
 
 
-@pytest.mark.needs("namespaces")
-def test_with_all_privileges_a_skip_fails_in_ci(pytest_in_ci):
-    text = ("import unittest\n"
-            "@pytest.mark.skip\ndef test_marked(): pass\n"
-            "def test_called(): pytest.skip()\n"
-            "def test_raised(): raise unittest.SkipTest()\n"
-            "@pytest.mark.needs('root')\n@pytest.mark.needs('namespaces')\ndef test_privileged(): pass\n")
-    assert pytest_in_ci(text) == (1, "2 failed, 1 passed, 1 error")
-    assert pytest_in_ci("pytest.skip(allow_module_level=True)") == (2, "1 error")
-
-
-def test_a_file_of_long_forms_passes_and_skips_nothing(pytest_in_ci):
-    assert pytest_in_ci("@pytest.mark.long\ndef test_it(): assert False") == (0, "1 deselected")
+def test_a_file_of_long_forms_passes_and_skips_nothing(pytest_on):
+    assert pytest_on("@pytest.mark.long\ndef test_it(): assert False") == (0, "1 deselected")

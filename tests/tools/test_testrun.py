@@ -1,9 +1,13 @@
 """The scheduler of `./dev test` hides no failure, and starts the right job next."""
 import os
 import signal
+import subprocess
+import sys
 
 import pytest
 
+from herdtest import paths, processes
+from herdtest.waiting import wait_for
 from testrun import report
 from testrun.jobs import Job, Pool, Verdict
 from testrun.scheduler import Scheduler
@@ -26,6 +30,11 @@ def scheduler(tmp_path):
     return make
 
 
+def reporting(case):
+    """A script that writes a JUnit file with this content of a test case."""
+    return f"folder=${{GTEST_OUTPUT#xml:}}; mkdir -p $folder; echo '<testcase>{case}</testcase>' >$folder/one.xml"
+
+
 def verdicts(outcomes):
     return {outcome.job.name: outcome.verdict for outcome in outcomes}
 
@@ -42,7 +51,7 @@ def test_a_failure_stops_only_what_needs_it_and_is_counted(scheduler):
     broken = job("broken", "exit 1")
     outcomes = scheduler().run([job("dependent", needs=[broken]), job("killed", "kill -9 $$"), job("other")])
     assert verdicts(outcomes) == {"broken": Verdict.FAILED, "dependent": Verdict.NOT_RUN, "killed": Verdict.FAILED, "other": Verdict.PASSED}
-    assert report.summary(outcomes).endswith("\n0 passed, 2 failed, 1 skipped")
+    assert report.summary(outcomes).endswith("\n0 passed, 2 failed, 0 skipped, 1 jobs not run")
 
 
 @pytest.mark.parametrize(("ci", "expected"), [("", [Verdict.SKIPPED, Verdict.SKIPPED, Verdict.PASSED]),
@@ -52,6 +61,14 @@ def test_a_missing_program_skips_what_needs_it_except_in_ci(scheduler, monkeypat
     missing = job("missing", "exit 77")
     outcomes = scheduler().run([job("needs", needs=[missing]), job("after", after=[missing])])
     assert [outcome.verdict for outcome in outcomes] == expected
+
+
+@pytest.mark.parametrize(("case", "ci", "lacking", "expected"), [
+    ("<skipped/>", "true", [], Verdict.FAILED), ("<skipped/>", "", [], Verdict.PASSED), ("<skipped/>", "true", ["root"], Verdict.PASSED),
+    ('<skipped type="pytest.xfail"/>', "true", [], Verdict.PASSED)])
+def test_a_skipped_test_fails_its_job_in_ci_with_all_privileges(scheduler, monkeypatch, case, ci, lacking, expected):
+    monkeypatch.setenv("CI", ci)
+    assert verdicts(scheduler(lacking).run([job("tests", reporting(case))])) == {"tests": expected}
 
 
 def test_a_lacking_privilege_skips_what_needs_it_and_is_named(scheduler):
@@ -94,13 +111,29 @@ def test_a_background_job_has_the_lowest_priority(scheduler):
     assert (int(usual.output), int(background.output)) == (os.nice(0), 19)
 
 
-def test_an_interrupted_job_has_no_verdict_and_nothing_starts_after_it(scheduler, tmp_path):
-    made = scheduler(done=(3, 1), interrupted=(2, 1), later=(1, 1))
+def test_a_job_that_hangs_fails_at_its_limit(scheduler):
+    outcome, = scheduler().run([job("hangs", "sleep 20", limit="0.1s")])
+    assert (outcome.verdict, outcome.remark) == (Verdict.FAILED, "interrupted after 0.1s")
+
+
+def test_the_jobs_end_with_a_runner_that_is_killed(tmp_path):
+    program = ("import pathlib; from testrun.jobs import *; from testrun.scheduler import *; here = pathlib.Path()\n"
+               "job = Job('lane', 'long', ['sh', '-c', 'echo $$ >pid; exec sleep 100'], Pool())\n"
+               "Scheduler(here, Times(here / 'none', here / 'none'), [], print).run([job])")
+    with subprocess.Popen([sys.executable, "-c", program], cwd=tmp_path, env={**os.environ, "PYTHONPATH": f"{paths.ROOT}/tools"}) as runner:
+        pid = wait_for("the job", lambda: processes.Pid((tmp_path / "pid").read_text()))
+        runner.kill()
+    processes.wait_gone([pid])
+
+
+@pytest.mark.parametrize(("case", "expected"), [("", Verdict.NOT_RUN), ("<failure/>", Verdict.FAILED)])
+def test_an_interrupted_job_counts_only_if_a_test_had_failed_and_nothing_starts_after_it(scheduler, tmp_path, case, expected):
+    made, serial = scheduler(done=(3, 1), interrupted=(2, 1), later=(1, 1)), Pool()
+    script = f"{reporting(case)}; kill -USR1 {os.getpid()}; sleep 20; touch {tmp_path}/ran"
     former = signal.signal(signal.SIGUSR1, lambda *_: made.interrupt())
     try:
-        outcomes = made.run([job("done", pool=(serial := Pool())), job("later", f"touch {tmp_path}/ran", serial),
-                             job("interrupted", f"kill -USR1 $PPID; sleep 20; touch {tmp_path}/ran", serial)])
+        outcomes = made.run([job("done", pool=serial), job("interrupted", script, serial), job("later", f"touch {tmp_path}/ran", serial)])
     finally:
         signal.signal(signal.SIGUSR1, former)
-    assert verdicts(outcomes) == {"done": Verdict.PASSED, "interrupted": Verdict.NOT_RUN, "later": Verdict.NOT_RUN}
+    assert verdicts(outcomes) == {"done": Verdict.PASSED, "interrupted": expected, "later": Verdict.NOT_RUN}
     assert not (tmp_path / "ran").exists()

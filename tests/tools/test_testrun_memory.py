@@ -20,7 +20,7 @@ HERE, COPY = pathlib.Path(), pathlib.Path("build/snapshot")
 def write(checkout):
     for name in ("src/main.cc", "tests/real/test_a.py", "tests/real/test_b.py", "docs/a.md", "docs/b.md"):
         checkout(name, "first")
-    checkout(".gitignore", "/build/\n")
+    checkout(".gitignore", "/build/\n__pycache__/\n")
     commit()
     return checkout
 
@@ -85,7 +85,7 @@ def test_own_times_change_the_order_but_not_the_weights(tmp_path):
 
 
 def status(within):
-    return snapshot.git("--no-optional-locks", "status", "--porcelain=v2", "--branch", within=within).replace("(detached)", "").split("\n", 2)[::2]
+    return snapshot.git("rev-parse", "HEAD", within=within), snapshot.git("status", "--porcelain", within=within)
 
 
 def test_the_snapshot_has_the_commit_and_the_uncommitted_changes_and_no_later_ones(write):
@@ -107,6 +107,7 @@ def test_the_next_snapshot_rewrites_only_what_differs_and_keeps_its_build(write)
     checkout = HERE.absolute()
     with snapshot.taken(checkout, checkout / COPY):
         write("build/program", "built")
+        write("tests/__pycache__/ignored", "")
         os.utime("src/main.cc", (0, 0))
     write("docs/a.md", "other")
     os.unlink("docs/b.md")

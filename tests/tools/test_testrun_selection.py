@@ -61,8 +61,8 @@ def test_a_file_waits_for_the_downloads_of_the_helpers_that_it_imports(by_lane):
 
 @pytest.mark.parametrize(("word", "expected"), [
     ("test_tls.py", ["real: real/test_tls.py"]), ("./tests/real/test_tls.py", ["real: real/test_tls.py"]),
-    ("soak:test_tls.py", ["soak: real/test_tls.py"]), ("tests/package/", ["package: package/test_contents.py", "package: package/test_fresh_debian.py"]),
-    ("faults", ["faults: real/test_random_faults.py"])])
+    ("soak:test_tls.py", ["soak: real/test_tls.py"]), ("faults", ["faults: real/test_random_faults.py"]),
+    ("tests/package/", ["package: package/test_contents.py", "package: package/test_fresh_debian.py"])])
 def test_a_name_selects_a_lane_a_file_or_a_folder(by_lane, word, expected):
     assert titles(selection.named(word, by_lane)) == expected
 
@@ -76,7 +76,8 @@ def test_an_unknown_name_is_refused(by_lane, word):
 def test_journeys_do_not_run_again_beside_their_whole_file(by_lane):
     jobs = [job for word in ("tours:test_tls.py", "test_tls.py", "test_tls.py", "tours:test_pooler.py", "soak:test_pooler_stops.py")
             for job in selection.named(word, by_lane)]
-    assert titles(selection.without_repeats(jobs)) == ["real: real/test_tls.py", "tours: real/test_pooler.py", "soak: real/test_pooler_stops.py"]
+    assert titles(selection.without_repeats(jobs)) == ["real: real/test_tls.py", "tours: real/test_pooler.py",
+                                                       "soak: real/test_pooler_stops.py"]
 
 
 @pytest.mark.parametrize(("changed", "among", "not_among"), [

@@ -1,6 +1,7 @@
 """./dev test"""
 import argparse
 import contextlib
+import os
 import pathlib
 import re
 import signal
@@ -44,6 +45,10 @@ def read_options() -> argparse.Namespace:
     options = parser.parse_intermixed_args()
     if not options.changed and (options.since or options.within is not None):
         parser.error("--since and --within need --changed")
+    if options.since == "" or not (options.within is None or options.within > 0):
+        parser.error("--since needs a commit, and --within a positive number")
+    if os.environ.get("REWRITE"):
+        parser.error("REWRITE would change only the snapshot; run the page's test directly, as docs/internals/testing.md describes")
     options.names = [name.removeprefix(f"{CHECKOUT}/") for name in options.names] or (["static"] if options.changed else ["quick"])
     return options
 
@@ -86,8 +91,9 @@ class Run:
             return outcome
 
         scheduler = Scheduler(LOGS, self._times, privileges.lacking(), judge)
-        former = {number: signal.signal(number, lambda *_: scheduler.interrupt())
-                  for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP) if signal.getsignal(number) is not signal.SIG_IGN}
+        # SIGINT is handled even if the caller ignores it, or the jobs would ignore it too. SIGHUP is not, for the sake of nohup.
+        hangup = [] if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else [signal.SIGHUP]
+        former = {number: signal.signal(number, lambda *_: scheduler.interrupt()) for number in (signal.SIGINT, signal.SIGTERM, *hangup)}
         self.outcomes += scheduler.run(jobs)
         self.interrupted = scheduler.interrupted
         for number, handler in former.items():
@@ -104,6 +110,8 @@ class Run:
                 raise SystemExit(1)
             print("Each job's output is in build/logs. The first build takes some minutes.", flush=True)
             self.schedule(due, verdicts)
+        else:
+            print("No job is left to run.")
 
     def end(self) -> int:
         print(f"\n{report.summary(self.outcomes)}")
@@ -128,8 +136,11 @@ def main() -> int:
         by_lane = lanes.of_working_directory()
         jobs = choose(options, by_lane, times, verdicts)
         if options.list:
-            report.list_jobs([*static, *jobs], times)
+            report.list_jobs([job for job in jobs if not (options.resume and verdicts.recall(job))], times)
             return 0
+        (SNAPSHOT / "build").mkdir(exist_ok=True)
+        with contextlib.suppress(FileExistsError):
+            (SNAPSHOT / "build/logs").symlink_to("../../logs")  # for the jobs that write logs of their own
         print(privileges.notice(), end="", flush=True)
         with contextlib.chdir(CHECKOUT):  # where the linters have their caches
             run.schedule(static)

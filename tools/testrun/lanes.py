@@ -3,8 +3,10 @@
 Compilers take all the processor time that they can get, and a cluster whose agent waits for a processor loses its lease. So builds,
 downloads and the simulator run in the background, on the time that the tests leave."""
 import dataclasses
+import math
 import os
 import pathlib
+import re
 from collections.abc import Mapping, Sequence
 
 from . import sources
@@ -17,10 +19,18 @@ SUITES: Mapping[str, Sequence[str]] = {
     "long": ("soak", "install", "newest", "asan", "tsan", "sweep", "strict", "hunt"),
 }
 
-CORES = int(os.environ.get("DEV_JOBS") or len(os.sched_getaffinity(0)))
-CHECKS, DOWNLOADS, COMPUTING = Pool(cores=float("inf")), Pool(background=True), Pool(background=True)
-# A test is weighed by its average, so some room stays free for its peaks.
-TESTS = Pool(cores=float(os.environ.get("DEV_TEST_CORES") or 0.85 * CORES))
+
+def _number(variable: str, default: float) -> float:
+    text = os.environ.get(variable)
+    if text and not re.fullmatch(r"[1-9]\d*(\.\d+)?|0\.\d+", text):
+        raise SystemExit(f'dev: {variable} is "{text}", which is not a positive number')
+    return float(text or default)
+
+
+CORES = math.ceil(_number("DEV_JOBS", len(os.sched_getaffinity(0))))
+CHECKS, DOWNLOADS, COMPUTING = Pool(cores=math.inf), Pool(background=True), Pool(background=True)
+# A test is weighed by its average, so some room stays free for its peaks and for the kernel.
+TESTS = Pool(cores=_number("DEV_TEST_CORES", 0.75 * CORES))
 # The cores of those files that must not wait for one.
 RESERVED = {"tests/real/test_tls.py": 2,  # its clients keep two cores busy, while certificates are renewed 5 s before they expire
             "tests/docs/test_machines_guide.py": 2}  # the guide promises a time
@@ -70,11 +80,11 @@ LONG_USES = {"drivers": _download("drivers"), "programs": _download("postgres"),
 
 
 def _files(*folders: str) -> list[str]:
-    return sorted(str(path) for folder in folders for path in pathlib.Path("tests", folder).glob("test_*.py"))
+    return sorted(str(path) for folder in folders for path in pathlib.Path("tests", folder).glob("test_*.py") if path.is_file())
 
 
 def _having(files: Sequence[str], *texts: str) -> list[str]:
-    return [file for file in files if any(text in pathlib.Path(file).read_text() for text in texts)]
+    return [file for file in files if any(text in pathlib.Path(file).read_text(errors="replace") for text in texts)]
 
 
 def _by_imports(file: str, table: Mapping[str, Job]) -> list[Job]:
@@ -86,13 +96,11 @@ def _program() -> dict[str, str]:
 
 
 def _pytest(lane: str, file: str, *options: str, needs: Sequence[Job] = (), **environment: str) -> Job:
-    """A job that hangs is interrupted, and shows where."""
-    limit = ("timeout", "--foreground", "--signal=INT", "--kill-after=1m", "2h" if "PGHERD_LONG" in environment else "30m")
     pytest = ("/usr/bin/python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", file, *options)
     on_kubernetes = [KUBERNETES, IMAGE] if file.startswith("tests/kube/") else []
-    return Job(lane, file.removeprefix("tests/"), ("tools/isolated", *limit, *pytest), TESTS, needs=[PACKAGE, *on_kubernetes, *needs],
+    return Job(lane, file.removeprefix("tests/"), ("tools/isolated", *pytest), TESTS, needs=[PACKAGE, *on_kubernetes, *needs],
                environment={**_program(), **environment}, packages=("run", "test"), cores=RESERVED.get(file), file=file,
-               covers=sources.covered_by(file))
+               covers=sources.covered_by(file), limit="2h" if "PGHERD_LONG" in environment else "30m")
 
 
 def _journeys(lane: str, files: Sequence[str]) -> list[Job]:
@@ -125,7 +133,7 @@ def _under_tsan(files: Sequence[str]) -> list[Job]:
 def _ctest(lane: str, name: str, preset: str, label: str, *before: str, needs: Sequence[Job] = (), **environment: str) -> Job:
     ctest = ("ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(2 * CORES), "-L", label)
     covers = ("src", "sim", "docs") if label == "unit" else ("src/cluster",)
-    return Job(lane, name, (*before, *ctest), TESTS, needs=[_build(lane, preset, f"pgherd_{label}_tests"), *needs],
+    return Job(lane, name, ("tools/isolated", *before, *ctest), TESTS, needs=[_build(lane, preset, f"pgherd_{label}_tests"), *needs],
                environment={**_program(), **environment}, packages=("run", "test"), covers=covers)
 
 
@@ -175,7 +183,7 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "faults": [_whole("faults", FAULTS)],
         "pods": _journeys("pods", kube),
         "kube": [*(_whole("kube", file) for file in kube),
-                 _ctest("kube", "store", "release", "kube", "tools/isolated", "tests/kube/with-programs", needs=[PACKAGE, KUBERNETES, PYPI])],
+                 _ctest("kube", "store", "release", "kube", "tests/kube/with-programs", needs=[PACKAGE, KUBERNETES, PYPI])],
         "lint": [_build("lint", "release", "pgherd_link_tests", covers=["src"]), _clang_tidy("lint")],
         "fuzz": [_fuzz("fuzz")],
 

@@ -37,12 +37,13 @@ def _counts(outcome: Outcome) -> collections.Counter[str]:
     if outcome.verdict is Verdict.FAILED:
         counts["failed"] = max(counts["failed"], 1)
     elif outcome.verdict is not Verdict.PASSED:
-        counts["skipped"] += 1
+        counts[outcome.verdict.value] += 1
     return counts
 
 
 def _tests(counts: collections.Counter[str]) -> str:
-    return f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped"
+    not_run = f", {counts['not run']} jobs not run" if counts["not run"] else ""
+    return f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped{not_run}"
 
 
 def _times(outcomes: Sequence[Outcome]) -> str:

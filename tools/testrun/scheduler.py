@@ -3,6 +3,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
@@ -14,6 +15,9 @@ from .jobs import Job, Outcome, Pool, Verdict, with_all_they_need
 from .times import Times
 
 SKIP_CODE = 77  # by which a command says that something is missing on this machine
+TIMEOUT_CODE = 124
+# `timeout` passes a signal on to the job's process group. It also gets one if this process is killed.
+SUPERVISED = ("setpriv", "--pdeathsig=INT", "timeout", "--signal=INT", "--kill-after=1m")
 
 
 def count_tests(folder: pathlib.Path) -> collections.Counter[str]:
@@ -22,7 +26,7 @@ def count_tests(folder: pathlib.Path) -> collections.Counter[str]:
     for path in folder.rglob("*.xml"):
         with contextlib.suppress(ElementTree.ParseError):
             for case in ElementTree.parse(path).iter("testcase"):
-                tags = {child.tag for child in case}
+                tags = {child.tag for child in case if child.get("type") != "pytest.xfail"}
                 counts["failed" if tags & {"failure", "error"} else "skipped" if "skipped" in tags else "passed"] += 1
     return counts
 
@@ -54,7 +58,7 @@ class Scheduler:
         self.interrupted = False
 
     def run(self, jobs: Sequence[Job]) -> list[Outcome]:
-        """After an interruption, the jobs that have not ended count as not run."""
+        """After an interruption, the jobs that have not ended count as not run, unless a test of theirs had failed."""
         everything = with_all_they_need(jobs)
         waiting = self._in_order(everything)
         while self._running or (waiting and not self.interrupted):
@@ -69,7 +73,10 @@ class Scheduler:
         """The first call lets the jobs clean up, and the second one kills them."""
         for pid in self._running:
             with contextlib.suppress(ProcessLookupError):
-                os.killpg(pid, signal.SIGKILL if self.interrupted else signal.SIGINT)
+                if self.interrupted:
+                    os.killpg(pid, signal.SIGKILL)
+                else:
+                    os.kill(pid, signal.SIGINT)
         self.interrupted = True
 
     def _in_order(self, jobs: Sequence[Job]) -> list[Job]:
@@ -106,13 +113,14 @@ class Scheduler:
         """Each job is a session, like each process of PostgreSQL, so that a busy job does not take another's share of the processors."""
         results = self._results(job).absolute()
         shutil.rmtree(results, ignore_errors=True)
-        reports = {"PYTEST_ADDOPTS": f"--junitxml='{results}/pytest.xml'", "GTEST_OUTPUT": f"xml:{results}/"}
+        reports = {"PYTEST_ADDOPTS": shlex.quote(f"--junitxml={results}/pytest.xml"), "GTEST_OUTPUT": f"xml:{results}/"}
         with self._log(job).open("wb") as log:
-            process = subprocess.Popen(job.command, env={**os.environ, **reports, **job.environment}, stdin=subprocess.DEVNULL, stdout=log,
-                                       stderr=log, start_new_session=True, preexec_fn=_enter_background if job.pool.background else None)
+            process = subprocess.Popen([*SUPERVISED, job.limit, *job.command], env={**os.environ, **reports, **job.environment},
+                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
+                                       preexec_fn=_enter_background if job.pool.background else None)
         self._running[process.pid] = job, time.monotonic(), process
         if self.interrupted:  # while it was starting
-            os.killpg(process.pid, signal.SIGINT)
+            os.kill(process.pid, signal.SIGINT)
 
     def _await_one(self) -> None:
         pid, status, usage = os.wait4(-1, 0)
@@ -120,13 +128,15 @@ class Scheduler:
             return
         job, began, process = self._running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
-        if self.interrupted:
+        ended, tests = time.monotonic(), count_tests(self._results(job))
+        if self.interrupted and not tests["failed"]:
             return
-        may_skip = os.environ.get("CI") != "true"
-        verdict = {0: Verdict.PASSED, SKIP_CODE: Verdict.SKIPPED if may_skip else Verdict.FAILED}.get(process.returncode, Verdict.FAILED)
-        ended = time.monotonic()
+        remark = f"interrupted after {job.limit}" if process.returncode == TIMEOUT_CODE else ""
+        verdict = {0: Verdict.PASSED, SKIP_CODE: Verdict.SKIPPED}.get(process.returncode, Verdict.FAILED)
+        if (verdict is Verdict.SKIPPED or tests["skipped"]) and os.environ.get("CI") == "true" and not self._lacking:
+            verdict, remark = Verdict.FAILED, "with CI=true and all privileges, nothing may be skipped"
         self._end(Outcome(job, verdict, ended - began, usage.ru_utime + usage.ru_stime, ended, self._log(job).read_text(errors="replace"),
-                          count_tests(self._results(job))))
+                          tests, remark))
 
     def _log(self, job: Job) -> pathlib.Path:
         return self._logs / f"{job.file_name}.log"

@@ -16,6 +16,8 @@ def named(word: str, lanes: Lanes) -> list[Job]:
     """`word` is a suite, a lane, a file or folder of tests (in the suite `full`), or LANE:FILE."""
     if word in SUITES or word in lanes:
         return [job for lane in SUITES.get(word, [word]) for job in lanes[lane]]
+    if "::" in word:
+        raise ValueError("single tests are run with `python3 -m pytest`")
     lane, _, path = word.rpartition(":")
     if lane and lane not in SUITES and lane not in lanes:
         raise ValueError(f'there is no lane "{lane}" of the tests')

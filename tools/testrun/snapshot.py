@@ -40,6 +40,8 @@ def _copy_files(checkout: pathlib.Path, copy: pathlib.Path) -> None:
     for name in wanted:
         if not _is_same(checkout / name, copy / name):
             (copy / name).parent.mkdir(parents=True, exist_ok=True)
+            if (copy / name).is_dir() and not (copy / name).is_symlink():  # it has only ignored files left
+                shutil.rmtree(copy / name)
             (copy / name).unlink(missing_ok=True)
             shutil.copy(checkout / name, copy / name, follow_symlinks=False)
 

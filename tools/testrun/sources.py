@@ -32,7 +32,7 @@ def matching(paths: Collection[str], patterns: Sequence[str]) -> list[str]:
 def _imports(file: str) -> set[str]:
     """The modules of tests/ that it imports."""
     modules = set()
-    for package, listed in IMPORT.findall(pathlib.Path(file).read_text()):
+    for package, listed in IMPORT.findall(pathlib.Path(file).read_text(errors="replace")):
         modules |= {package, *(f"{package}.{name}" for name in re.findall(r"[\w.]+", listed))}
     names = [f"{module.strip('.').replace('.', '/')}.py" for module in modules]
     return {path for name in names for folder in (os.path.dirname(file), *IMPORT_PATH) if os.path.isfile(path := f"{folder}/{name}")}
@@ -49,7 +49,14 @@ def with_its_helpers(file: str) -> list[str]:
 
 @functools.cache
 def areas() -> dict[str, dict[str, list[str]]]:
-    return tomllib.loads(AREAS.read_text())
+    try:
+        found = tomllib.loads(AREAS.read_text())
+    except tomllib.TOMLDecodeError as error:
+        raise SystemExit(f"dev: {AREAS}: {error}") from None
+    for name, area in found.items():
+        if not isinstance(area, dict) or {key: type(value) for key, value in area.items()} != {"sources": list, "tests": list}:
+            raise SystemExit(f'dev: {AREAS}: the area "{name}" must have the lists "sources" and "tests", and nothing else')
+    return found
 
 
 def covered_by(file: str) -> list[str]:
@@ -72,4 +79,4 @@ class Sources:
 
     def digest(self, covers: Sequence[str], settings: object) -> str:
         own = b"".join(self._separate[path] for path in matching(self._separate, covers))
-        return hashlib.sha256(self._common + own + ascii(settings).encode()).hexdigest()[:16]
+        return hashlib.sha256(self._common + own + ascii(settings).replace(ascii(os.getcwd())[1:-1], "").encode()).hexdigest()[:16]

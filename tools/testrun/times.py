@@ -2,9 +2,8 @@
 
 tests/times.tsv has the figures of one run. They decide how many jobs run at once and how shards are made, so that both are the same on
 every machine. The figures of this checkout's own runs are kept in a file of the same form, and only decide the order."""
-import csv
 import pathlib
-from collections.abc import Mapping
+import re
 from typing import NamedTuple
 
 from .jobs import Job, Outcome
@@ -22,18 +21,18 @@ UNKNOWN = Time(120, 60)
 
 
 def _read(path: pathlib.Path) -> dict[str, Time]:
-    rows = csv.reader(path.read_text().splitlines()[1:] if path.exists() else [], "excel-tab")
+    rows = re.findall(r"(?m)^(.+)\t(\d+)\t(\d+)$", path.read_text(errors="replace") if path.exists() else "")
     return {title: Time(float(seconds), float(cpu_seconds)) for title, seconds, cpu_seconds in rows}
 
 
 class Times:
     def __init__(self, table: pathlib.Path, own_table: pathlib.Path) -> None:
         self._own_table = own_table
-        self.shared: Mapping[str, Time] = _read(table)
+        self._shared = _read(table)
         self._own = _read(own_table)
 
     def of(self, job: Job) -> Time:
-        return self.shared.get(job.title, UNKNOWN)
+        return self._shared.get(job.title, UNKNOWN)
 
     def cores(self, job: Job) -> float:
         return job.cores or max(LEAST_CORES, self.of(job).cpu_seconds / max(self.of(job).seconds, 1))
@@ -47,7 +46,7 @@ class Times:
 
     def keep(self, outcome: Outcome) -> None:
         self._own[outcome.job.title] = Time(outcome.seconds, outcome.cpu_seconds)
-        rows = [COLUMNS, *((title, *(f"{number:.0f}" for number in time)) for title, time in sorted({**self.shared, **self._own}.items()))]
+        rows = [COLUMNS, *((title, *(f"{number:.0f}" for number in time)) for title, time in sorted((self._shared | self._own).items()))]
         new = self._own_table.with_suffix(".new")
         new.write_text("".join("\t".join(row) + "\n" for row in rows))
         new.replace(self._own_table)

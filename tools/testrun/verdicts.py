@@ -13,7 +13,7 @@ from .jobs import Job, Outcome, Verdict
 from .sources import Sources
 
 # Variables of the caller with these prefixes change what the tests do.
-SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "KUBE_", "GTEST_FILTER=", "CI=")
+SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "KUBE_", "GTEST_FILTER=", "HISTORY=", "HISTORIES=", "CI=")
 
 
 class Verdicts:
@@ -30,7 +30,10 @@ class Verdicts:
         """What came of this job in an earlier run with the same inputs."""
         if not (self._folder / job.file_name).exists() or not self._path(job).exists():
             return None
-        kept = json.loads(self._path(job).read_text())
+        try:
+            kept = json.loads(self._path(job).read_text())
+        except ValueError:
+            raise SystemExit(f"dev: {self._path(job)} is damaged; delete it") from None
         verdict, log = Verdict(kept["verdict"]), self._path(job).with_suffix(".log")
         remark = f"at {kept['at']}" + (f", see {os.path.relpath(log, self._folder.parents[1])}" if verdict is Verdict.FAILED else "")
         return Outcome(job, verdict, kept["seconds"], kept["cpu_seconds"], tests=kept["tests"], remark=remark)
