@@ -1,8 +1,10 @@
 """pgherd as root in an ordinary container: from root's home, without CAP_SYS_PTRACE, and beside another PostgreSQL."""
 import contextlib
+import pathlib
 import shutil
 import signal
 import socket
+import subprocess
 
 import pytest
 
@@ -35,9 +37,23 @@ def test_nothing_connects_to_the_default_port_while_initdb_runs():
             other_server.accept()
 
 
-def test_an_agent_that_cannot_look_into_a_server_leaves_its_lock_file():
+def without_ptrace():
     agent = ["setpriv", "--bounding-set", "-sys_ptrace", "--inh-caps", "-sys_ptrace", paths.PGHERD, "agent"]
-    with contextlib.closing(Cluster(names=("a",), store="sqlite", agent=agent)) as cluster:
+    return contextlib.closing(Cluster(names=("a",), store="sqlite", agent=agent))
+
+
+def test_a_server_that_has_ended_but_was_never_reaped_does_not_hold_up_the_next():
+    with without_ptrace() as cluster, subprocess.Popen(["true"], user="postgres") as unreaped:
+        member = cluster.start().leader()
+        lock_file = pathlib.Path(member.data_dir, "postmaster.pid")
+        other_lines = lock_file.read_text().partition("\n")[2]
+        member.stop()
+        lock_file.write_text(f"{unreaped.pid}\n{other_lines}")
+        cluster.start(30)
+
+
+def test_an_agent_that_cannot_look_into_a_server_leaves_its_lock_file():
+    with without_ptrace() as cluster:
         member = cluster.start().leader()
         member.request("PATCH", "/config", {"pause": True})
         wait_for("the pause", lambda: member.status().get("pause"))

@@ -223,8 +223,10 @@ bool lives(pid_t pid) {
 // Without CAP_SYS_PTRACE, as in an ordinary container, root cannot look into the processes of the data's
 // owner.
 bool may_be_a_hidden_server(pid_t pid, const std::string& data_dir) {
+    const auto info = process_info(pid);
+    if (::geteuid() != 0 || !info || info->state == 'Z') return false;
     struct stat process{}, data{};
-    return ::geteuid() == 0 && ::stat(fmt::format("/proc/{}", pid).c_str(), &process) == 0 &&
+    return ::stat(fmt::format("/proc/{}", pid).c_str(), &process) == 0 &&
            ::stat(data_dir.c_str(), &data) == 0 && process.st_uid == data.st_uid;
 }
 
