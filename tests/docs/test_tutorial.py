@@ -26,7 +26,7 @@ def run(herd, commands):
 
 
 def gateway_port(herd):
-    """In a network of the test's own, nobody has taken the page's."""
+    """The first gateway's port. It must be the tutorial's, unless the test shares the machine's network and that port is taken."""
     port = json.loads(Path(herd.directory, "cluster.json").read_text())["members"][0]["gateway_port"]
     assert port == GATEWAY_PORT or "namespaces" in privileges.lacking()
     return port
