@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
-from . import booted_root, cache, cgroups, fresh_debian, privileges, processes
+from . import booted_root, cache, cgroups, fresh_debian, paths, privileges, processes
 from .etcd import Etcd
 from .namespaces import sh
 from .net import Host, Net
@@ -235,8 +235,8 @@ class Site:
 
     def psql(self, dsn: str, statement: str) -> str:
         """From the client."""
-        done = subprocess.run(self.client.command(["psql", "-XAtw", dsn, "-c", statement]), capture_output=True, text=True, timeout=180,
-                              check=False)
+        done = subprocess.run(self.client.command([paths.psql(), "-XAtw", dsn, "-c", statement]), capture_output=True, text=True,
+                              timeout=180, check=False)
         if done.returncode:
             raise CommandFailed(f"{statement}\n{done.stderr}")
         return done.stdout.strip()

@@ -62,7 +62,7 @@ class Container:
         """The answer to a client that verifies the server, if it has an authority to do so; None while there is none."""
         dsn = (f"host={NAME} hostaddr={self.host.address} port={port} user=postgres dbname=postgres connect_timeout=5 "
                + (f"sslmode=verify-full sslrootcert={authority}" if authority else "sslmode=prefer"))
-        done = subprocess.run(self.host.command(["psql", "-XAtqw", dsn, "-c", statement]), capture_output=True, text=True,
+        done = subprocess.run(self.host.command([paths.psql(), "-XAtqw", dsn, "-c", statement]), capture_output=True, text=True,
                               env={**os.environ, "PGPASSWORD": SECRETS["superuser-password"]}, timeout=30, check=False)
         return done.stdout.strip() if done.returncode == 0 else None
 

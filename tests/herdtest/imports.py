@@ -75,7 +75,7 @@ class Source:
         return f"host={self.folder} port={self.port} user=postgres dbname={database}"
 
     def sql(self, *commands, database="shop"):
-        return _run(os.path.join(paths.postgres_bin(), "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", self.dsn(database),
+        return _run(paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1", self.dsn(database),
                     text="".join(f"{command};\n" for command in commands))
 
     def create(self, *commands, database="shop"):

@@ -101,12 +101,18 @@ class LocalHerd:
         return {row["Member"]: row for row in json.loads(self.ctl("list", "--format", "json"))}
 
     def healthy(self):
-        """The leader's name, when it runs and all others stream on its timeline."""
+        """The leader's name, when it runs and all others stream on its timeline, in its eyes too."""
         rows = self.members()
         leaders = [name for name, row in rows.items() if row["Role"] == "Leader" and row["State"] == "running"]
         streaming = [name for name, row in rows.items() if row["Role"] != "Leader" and row["State"] == "streaming"]
         timelines = {row["TL"] for row in rows.values()}
-        return leaders[0] if len(leaders) == len(timelines) == 1 and len(streaming) == len(self.ports) - 1 else None
+        in_order = len(leaders) == len(timelines) == 1 and len(streaming) == len(self.ports) - 1
+        return leaders[0] if in_order and self.feeds_all(leaders[0]) else None
+
+    def feeds_all(self, leader):
+        """A standby says that it streams while it is still catching up."""
+        receivers = self.seen_by(leader).get("replication", [])
+        return sum(receiver["state"] == "streaming" for receiver in receivers) >= len(self.ports) - 1
 
     def wait_healthy(self, deadline=60):
         return wait_for("a leader and streaming standbys", self.healthy, deadline)
@@ -142,7 +148,7 @@ class LocalHerd:
                 f" passfile={self.directory}/pgpass {more}")
 
     def psql(self, dsn, sql):
-        done = subprocess.run([os.path.join(paths.postgres_bin(), "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", sql, dsn],
+        done = subprocess.run([paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", sql, dsn],
                               capture_output=True, text=True, timeout=60)
         if done.returncode != 0:
             raise ValueError(done.stderr)

@@ -205,7 +205,7 @@ class Member:
     # --- SQL ----------------------------------------------------------------------------------------------------------
     def sql(self, text, database="postgres", timeout=10):
         """Runs psql over the unix socket and gives its output."""
-        done = subprocess.run(["psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", self.directory, "-p", str(self.port), "-U", "postgres",
+        done = subprocess.run([paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", self.directory, "-p", str(self.port), "-U", "postgres",
                                "-d", database, "-c", text], capture_output=True, text=True, timeout=timeout)
         if done.returncode:
             raise ValueError(f"{self.name}: {done.stderr.strip()}")

@@ -16,5 +16,10 @@ def postgres_bin():
     return versions[-1]
 
 
+def psql():
+    """The one on the PATH is a Perl script on Debian, which costs several times as much."""
+    return os.path.join(postgres_bin(), "psql")
+
+
 def etcd_binary():
     return shutil.which("etcd") or "/usr/bin/etcd"

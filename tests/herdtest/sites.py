@@ -30,7 +30,7 @@ class LocalSite(LocalHerd):
         rows = self.members()
         leaders = [name for name, row in rows.items() if row["Role"].endswith("Leader") and row["State"] not in ("starting", "stopped")]
         streaming = [row for row in rows.values() if not row["Role"].endswith("Leader") and row["State"] == "streaming"]
-        return leaders[0] if len(leaders) == 1 and len(streaming) == len(self.ports) - 1 else None
+        return leaders[0] if len(leaders) == 1 and len(streaming) == len(self.ports) - 1 and self.feeds_all(leaders[0]) else None
 
     def leader(self) -> str:
         return {row["Role"].endswith("Leader"): name for name, row in self.members().items()}[True]

@@ -8,7 +8,6 @@ A run of `ctl status` is blind if it lies wholly within an outage and exits with
 outage to the beginning of that run, so it is the time that pgherd had to notice the outage.
 """
 import itertools
-import os
 import subprocess
 import threading
 import time
@@ -68,7 +67,7 @@ def run_as(cluster, member, user, password, statement):
     """Whether a new connection from the client's host carries the statement out in time."""
     conninfo = f"host={member.host.address} port={member.port} user={user} password={password} dbname=postgres"
     conninfo += " target_session_attrs=primary"  # or each attempt would leave an error in the log of a standby
-    return succeeds(cluster.client.command([os.path.join(paths.postgres_bin(), "psql"), "-Xw", "-c", statement, conninfo]), PATIENCE)
+    return succeeds(cluster.client.command([paths.psql(), "-Xw", "-c", statement, conninfo]), PATIENCE)
 
 
 def status_is_well(cluster):

@@ -12,6 +12,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "charm"))
 
+from herdtest import paths  # noqa: E402
 from herdtest.writer import Writer  # noqa: E402
 from juju import DISPATCH, Deployment, Juju  # noqa: E402
 
@@ -128,7 +129,8 @@ class Charm(Deployment):
 
     def psql(self, uri, statement):
         """As an application in the cluster's network; names of Services are resolved here."""
-        return subprocess.run(self.kube.command(["psql", "-XAtw", self._resolved(uri), "-c", statement]), capture_output=True, text=True, timeout=30)
+        return subprocess.run(self.kube.command([paths.psql(), "-XAtw", self._resolved(uri), "-c", statement]), capture_output=True,
+                              text=True, timeout=30)
 
     def timeline(self, uri):
         """Grows by one with each promotion."""

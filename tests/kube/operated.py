@@ -49,7 +49,7 @@ def query_as(pg, secret, statement):
         file.write(secret["ca.crt"])
     # The names of Services are not known outside of the pods.
     variables = {"PGHOSTADDR": pg.service("primary"), "PGSSLMODE": "verify-full", "PGSSLROOTCERT": ca, "PGCONNECT_TIMEOUT": "10"}
-    done = subprocess.run(pg.kube.command(["psql", "-XAtw", secret["uri"], "-c", statement]), env={**os.environ, **variables},
+    done = subprocess.run(pg.kube.command([paths.psql(), "-XAtw", secret["uri"], "-c", statement]), env={**os.environ, **variables},
                           capture_output=True, text=True, timeout=60, check=False)
     print(done.stderr, end="")
     return None if done.returncode else done.stdout.strip()

@@ -10,6 +10,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
+from herdtest import paths
 from herdtest.member import decisions_in
 from herdtest.writer import Writer
 from testbed.waiting import wait_for
@@ -176,5 +177,5 @@ class Pg:
 
     def psql(self, statement, role="primary"):
         """From outside of every node, through a Service."""
-        return subprocess.run(self.kube.command(["psql", "-XAtq", "-v", "ON_ERROR_STOP=1", self.dsn(role), "-c", statement]),
+        return subprocess.run(self.kube.command([paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1", self.dsn(role), "-c", statement]),
                               capture_output=True, text=True, check=True, timeout=30).stdout.strip()

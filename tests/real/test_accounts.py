@@ -32,7 +32,7 @@ class Herd(LocalHerd):
         member = member or wait_for("a leader", self.leader)
         secret = {"PGPASSFILE": os.path.join(self.directory, "pgpass")} if user == "postgres" else {"PGPASSWORD": PASSWORD}
         port = str(self.ports[member]["port"])
-        done = subprocess.run(["psql", "-XAtqw", "-v", "ON_ERROR_STOP=1", "-h", host, "-p", port, "-U", user, "-d", database],
+        done = subprocess.run([paths.psql(), "-XAtqw", "-v", "ON_ERROR_STOP=1", "-h", host, "-p", port, "-U", user, "-d", database],
                               input=sql, capture_output=True, text=True, timeout=20, env={**os.environ, **secret})
         if done.returncode:
             raise ValueError(done.stderr.strip())

@@ -88,7 +88,7 @@ def wait_for_the_complaint(herd):
 
 
 def repair(herd, duty):
-    subprocess.run([os.path.join(paths.postgres_bin(), "psql"), "-Xq", "-f", duty["script"], herd.dsn(members=[herd.leader()])], check=True)
+    subprocess.run([paths.psql(), "-Xq", "-f", duty["script"], herd.dsn(members=[herd.leader()])], check=True)
     wait_for("the end of the complaint", lambda: all(told(herd, name)["text"] == "" for name in herd.ports), 120)
     assert metrics(herd) == {"changed": "0", "indexes": "0"} and not os.path.exists(duty["script"])
 

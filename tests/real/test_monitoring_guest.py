@@ -62,7 +62,7 @@ class Herd(LocalHerd):
         """The arguments of subprocess for a psql that reads its statements."""
         login = {"PGHOST": "127.0.0.1", "PGPORT": str(self.ports[self.leader()]["port"]), "PGUSER": user, "PGDATABASE": database,
                  "PGPASSFILE": f"{self.directory}/pgpass"}
-        return {"args": [os.path.join(paths.postgres_bin(), "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1"], "stdout": subprocess.PIPE,
+        return {"args": [paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1"], "stdout": subprocess.PIPE,
                 "env": os.environ | login | environment, "text": True, "errors": "surrogateescape"}
 
     def script(self, text, database="postgres", user="postgres", **environment):

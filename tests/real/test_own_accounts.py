@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from herdtest import processes
+from herdtest import paths, processes
 from herdtest.cluster import Cluster
 from herdtest.local import LocalHerd
 from herdtest.member import PASSWORDS
@@ -30,7 +30,7 @@ def cluster():
 
 def psql(member, user, password, statement, more=""):
     dsn = f"host=127.0.0.1 port={member.port} user={user} password={password} dbname=postgres {more}"
-    done = subprocess.run(["psql", "-XAtqw", dsn, "-c", statement], capture_output=True, text=True, timeout=20, check=False)
+    done = subprocess.run([paths.psql(), "-XAtqw", dsn, "-c", statement], capture_output=True, text=True, timeout=20, check=False)
     if done.returncode:
         raise ValueError(done.stderr)
     return done.stdout.strip()

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from herdtest import processes
+from herdtest import paths, processes
 from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.waiting import wait_for
 
@@ -63,7 +63,7 @@ def cluster():
 def accepts(member, user, password, replication=False):
     """Whether the member lets the user in over TCP."""
     dsn = f"host={member.host.address} port={member.port} user={user} dbname=postgres" + (" replication=true" if replication else "")
-    done = subprocess.run(["psql", "-Xw", dsn, "-c", "IDENTIFY_SYSTEM" if replication else "select 1"], capture_output=True, text=True,
+    done = subprocess.run([paths.psql(), "-Xw", dsn, "-c", "IDENTIFY_SYSTEM" if replication else "select 1"], capture_output=True, text=True,
                           env={**os.environ, "PGPASSWORD": password}, timeout=20)
     return done.returncode == 0
 

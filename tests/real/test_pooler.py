@@ -144,7 +144,7 @@ def test_a_dead_primary_costs_only_the_transaction_that_was_under_way(herd):
 def console(herd, name, command):
     """The lines that PgBouncer answers."""
     user = ["runuser", "-u", "postgres", "--"] if os.geteuid() == 0 else []
-    return subprocess.run([*user, os.path.join(paths.postgres_bin(), "psql"), "-XAt", "-h", os.path.join(herd.directory, name, "steward"), "-p",
+    return subprocess.run([*user, paths.psql(), "-XAt", "-h", os.path.join(herd.directory, name, "steward"), "-p",
                            str(herd.ports[name]["pooler_port"]), "-U", "pgbouncer", "-c", command, "pgbouncer"],
                           check=True, capture_output=True, text=True).stdout.splitlines()
 

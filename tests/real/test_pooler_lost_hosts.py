@@ -1,6 +1,5 @@
 """The pooler tells a host that is lost from a peer that only pauses, on machines as `pgherd render` sets them up."""
 import contextlib
-import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -48,7 +47,7 @@ def test_sessions_with_a_lost_client_or_standby_are_closed_and_a_paused_reader_i
     with contextlib.ExitStack() as ends, ThreadPoolExecutor() as threads:
         reader, lost = wait_for("a standby", reader_on_a_standby)
         survivor = next(machine for machine in machines if machine not in (leader, lost))
-        export = subprocess.Popen(survivor.host.command([os.path.join(paths.postgres_bin(), "psql"), "-Xc", EXPORT, survivor.pooler_dsn()]),
+        export = subprocess.Popen(survivor.host.command([paths.psql(), "-Xc", EXPORT, survivor.pooler_dsn()]),
                                   stdout=subprocess.PIPE)
         ends.callback(export.kill)
         export.stdout.readline()

@@ -129,7 +129,8 @@ def test_the_jobs_end_with_a_runner_that_is_killed(tmp_path):
 @pytest.mark.parametrize(("case", "expected"), [("", Verdict.NOT_RUN), ("<failure/>", Verdict.FAILED)])
 def test_an_interrupted_job_counts_only_if_a_test_had_failed_and_nothing_starts_after_it(scheduler, tmp_path, case, expected):
     made, serial = scheduler(done=(3, 1), interrupted=(2, 1), later=(1, 1)), Pool()
-    script = f"{reporting(case)}; kill -USR1 {os.getpid()}; sleep 20; touch {tmp_path}/ran"
+    # A signal that arrives between two commands ends the shell only after the second one, so that must be short.
+    script = f"{reporting(case)}; kill -USR1 {os.getpid()}; for _ in $(seq 200); do sleep 0.1; done; touch {tmp_path}/ran"
     former = signal.signal(signal.SIGUSR1, lambda *_: made.interrupt())
     try:
         outcomes = made.run([job("done", pool=serial), job("interrupted", script, serial), job("later", f"touch {tmp_path}/ran", serial)])
