@@ -1,11 +1,12 @@
 """`./dev test` tests a snapshot, and remembers each verdict for as long as the job's inputs stay the same."""
 import os
 import pathlib
+import shutil
 import subprocess
 
 import pytest
 
-from testrun import snapshot
+from testrun import selection, snapshot
 from testrun.jobs import Job, Outcome, Pool, Verdict
 from testrun.sources import Sources
 from testrun.times import Times
@@ -123,3 +124,42 @@ def test_a_second_run_is_refused_while_the_snapshot_is_in_use(write):
     checkout = HERE.absolute()
     with snapshot.taken(checkout, checkout / COPY), pytest.raises(SystemExit, match="another ./dev test"):
         snapshot.taken(checkout, checkout / COPY).__enter__()
+
+
+def take():
+    """Returns the names in the snapshot."""
+    with snapshot.taken(HERE.absolute(), COPY.absolute()):
+        assert status(HERE) == status(HERE.absolute().parents[1])
+    return snapshot.files_of(COPY)
+
+
+def test_the_snapshot_deletes_nothing_through_a_link_that_was_a_folder(write, tmp_path_factory):
+    names = [write(f"docs/{number}.md", "precious") for number in range(50)]
+    commit()
+    take()
+    elsewhere = tmp_path_factory.mktemp("elsewhere")
+    os.symlink(shutil.move("docs", elsewhere), "docs")
+    take()
+    commit()
+    take()
+    assert all((elsewhere / name).exists() for name in names)
+
+
+def test_the_snapshot_has_its_own_build_folder_if_that_of_the_checkout_is_a_link(write, tmp_path_factory):
+    os.symlink(tmp_path_factory.mktemp("disk"), "build")
+    with snapshot.taken(HERE.absolute(), COPY.absolute()):
+        assert not os.path.lexists("build")
+    assert selection.changed_files("HEAD", HERE) == []
+
+
+@pytest.mark.parametrize("damaged", ["HEAD", "index"])
+def test_a_deleted_file_leaves_a_snapshot_that_was_only_half_written(write, damaged):
+    take()
+    write(COPY / ".git" / damaged, "")
+    os.unlink("docs/b.md")
+    assert take() == snapshot.files_of(HERE)
+
+
+def test_a_split_index_is_copied_whole(write):
+    snapshot.git("update-index", "--split-index")
+    assert take() == snapshot.files_of(HERE)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from . import sources
 from .jobs import Job, with_all_they_need
 from .lanes import SUITES
-from .snapshot import git
+from .snapshot import UNTRACKED, git
 from .times import Times
 
 Lanes = Mapping[str, Sequence[Job]]
@@ -37,7 +37,7 @@ def without_repeats(jobs: Iterable[Job]) -> list[Job]:
 def changed_files(commit: str, within: pathlib.Path) -> list[str]:
     """Those that differ from the commit, or that git does not track yet."""
     listed = git("diff", "-z", "--name-only", "--no-renames", "--end-of-options", commit, "--", within=within)
-    return sorted(set(filter(None, (listed + git("ls-files", "-z", "--others", "--exclude-standard", within=within)).split("\0"))))
+    return sorted(set(filter(None, (listed + git("ls-files", "-z", *UNTRACKED, within=within)).split("\0"))))
 
 
 def touched(jobs: Sequence[Job], changed: Sequence[str], times: Times) -> list[Job]:

@@ -5,11 +5,13 @@ are incremental; and the compiler cache gives it what the original has compiled 
 import contextlib
 import fcntl
 import filecmp
-import os
 import pathlib
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+
+# For `git ls-files`. A pattern for the folder build does not match a link to another disk.
+UNTRACKED = ("--others", "--exclude-standard", "--exclude=/build")
 
 
 def git(*words: str | pathlib.Path, within: pathlib.Path = pathlib.Path()) -> str:
@@ -20,9 +22,11 @@ def git(*words: str | pathlib.Path, within: pathlib.Path = pathlib.Path()) -> st
 
 
 def files_of(checkout: pathlib.Path) -> list[str]:
-    """Also those that are not committed yet, but none that git ignores."""
-    listed = git("ls-files", "-z", "--cached", "--others", "--exclude-standard", within=checkout).split("\0")
-    return sorted({name for name in listed if (checkout / name).is_file() or (checkout / name).is_symlink()})
+    """Also those that are not committed yet, but none that git ignores, and none below a link that has replaced their folder."""
+    listed = git("ls-files", "-z", "--cached", *UNTRACKED, within=checkout).split("\0")
+    links = {name for name in listed if (checkout / name).is_symlink()}
+    below_links = tuple(f"{link}/" for link in links)
+    return sorted({name for name in listed if (name in links or (checkout / name).is_file()) and not name.startswith(below_links)})
 
 
 def _is_same(one: pathlib.Path, other: pathlib.Path) -> bool:
@@ -31,17 +35,26 @@ def _is_same(one: pathlib.Path, other: pathlib.Path) -> bool:
     return other.exists() and one.stat().st_mode == other.stat().st_mode and filecmp.cmp(one, other, shallow=False)
 
 
+def _remove_all_but(files: Collection[pathlib.Path], copy: pathlib.Path) -> None:
+    """What the builds and Python have compiled stays too. No link is followed, because it may lead out of the copy."""
+    folders, unread = {folder for file in files for folder in file.parents}, [copy]
+    while unread:
+        for path in list(unread.pop().iterdir()):
+            if path.is_symlink() or not path.is_dir():
+                if path not in files:
+                    path.unlink()
+            elif path in folders:
+                unread.append(path)
+            elif path != copy / "build" and path.name != "__pycache__":
+                shutil.rmtree(path)
+
+
 def _copy_files(checkout: pathlib.Path, copy: pathlib.Path) -> None:
     wanted = files_of(checkout)
-    for name in set(files_of(copy)).difference(wanted):
-        (copy / name).unlink()
-        with contextlib.suppress(OSError):
-            os.removedirs((copy / name).parent)
+    _remove_all_but({copy / name for name in wanted}, copy)
     for name in wanted:
         if not _is_same(checkout / name, copy / name):
             (copy / name).parent.mkdir(parents=True, exist_ok=True)
-            if (copy / name).is_dir() and not (copy / name).is_symlink():  # it has only ignored files left
-                shutil.rmtree(copy / name)
             (copy / name).unlink(missing_ok=True)
             shutil.copy(checkout / name, copy / name, follow_symlinks=False)
 
@@ -51,12 +64,12 @@ def _copy_history(checkout: pathlib.Path, copy: pathlib.Path) -> None:
     def inside(name: str) -> pathlib.Path:
         return (checkout / git("rev-parse", "--git-path", name, within=checkout).strip()).absolute()
 
+    git("init", "--quiet", within=copy)
     (copy / ".git/objects/info/alternates").write_text(f"{inside('objects')}\n")
     (copy / ".git/HEAD").write_text(git("rev-parse", "HEAD", within=checkout))
-    for name in ("index", "shallow"):
-        (copy / ".git" / name).unlink(missing_ok=True)
-        if inside(name).exists():
-            shutil.copy(inside(name), copy / ".git" / name)
+    for path in (inside("index"), *inside("index").parent.glob("sharedindex.*"), inside("shallow")):
+        if path.exists():
+            shutil.copy(path, copy / ".git")
     git("update-index", "-q", "--unmerged", "--refresh", within=copy)
 
 
@@ -69,7 +82,6 @@ def taken(checkout: pathlib.Path, copy: pathlib.Path) -> Iterator[None]:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise SystemExit(f"dev: another ./dev test is using {copy}; wait for it, or use a second clone") from None
-        git("init", "--quiet", within=copy)
         _copy_files(checkout, copy)
         _copy_history(checkout, copy)
         with contextlib.chdir(copy):
