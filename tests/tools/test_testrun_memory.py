@@ -56,10 +56,11 @@ def test_a_kept_verdict_has_its_times_and_counts_and_survives_a_commit(write):
     assert (kept.verdict, kept.seconds, kept.cpu_seconds, kept.tests) == (Verdict.PASSED, 12, 3, {"passed": 2})
 
 
-def test_a_verdict_does_not_count_for_other_privileges_or_settings(write, monkeypatch):
+@pytest.mark.parametrize("variable", ["PGHERD_SEEDS", "SEED", "GTEST_REPEAT", "ASAN_OPTIONS", "FUZZ_BUILD"])
+def test_a_verdict_does_not_count_for_other_privileges_or_settings(write, monkeypatch, variable):
     verdicts(lacking=["root"]).keep(ended(Verdict.PASSED))
     assert not verdicts().recall(JOB)
-    monkeypatch.setenv("PGHERD_SEEDS", "7")
+    monkeypatch.setenv(variable, "another value")
     assert not verdicts(lacking=["root"]).recall(JOB)
 
 
@@ -70,6 +71,12 @@ def test_a_failure_stays_with_its_output_until_the_code_has_changed(write):
     assert pathlib.Path(again.remark.split()[-1]).read_text() == "what it printed"
     write("src/main.cc", "mended")
     assert verdicts().keep(ended(Verdict.PASSED)).verdict is Verdict.PASSED
+
+
+@pytest.mark.parametrize("verdict", [Verdict.SKIPPED, Verdict.NOT_RUN])
+def test_a_failure_stays_if_the_job_cannot_run_again(write, verdict):
+    verdicts().keep(ended(Verdict.FAILED))
+    assert verdicts().keep(Outcome(JOB, verdict)).verdict is Verdict.FAILED
 
 
 def test_a_failed_download_is_not_remembered(write):

@@ -1,6 +1,10 @@
 """Which jobs `./dev test` chooses in this checkout."""
 import contextlib
+import dataclasses
+import os
 import pathlib
+import subprocess
+import sys
 
 import pytest
 
@@ -104,3 +108,15 @@ def test_each_job_is_in_one_shard_and_the_shards_cost_about_the_same(full):
     assert sorted(titles(job for shard in shards for job in shard)) == sorted(titles(full))
     costs = [sum(map(TIMES.cost, shard)) for shard in shards]
     assert max(costs) < 1.1 * min(costs)
+
+
+def test_the_shards_do_not_depend_on_the_cores_of_the_machine(full):
+    def first_shard(cores):
+        return titles(selection.shard([dataclasses.replace(full[0], cores=cores), *full[1:]], 1, 4, TIMES))
+    assert first_shard(1) == first_shard(64)
+
+
+def test_shards_of_a_limited_time_are_refused():
+    done = subprocess.run([sys.executable, "-m", "testrun", "--list", "--changed", "--within=5", "--shard=1/2"], cwd=paths.ROOT, text=True,
+                          capture_output=True, check=False, env={**os.environ, "PYTHONPATH": "tools:tests"})
+    assert "cannot be combined" in done.stderr

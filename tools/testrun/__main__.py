@@ -47,6 +47,8 @@ def read_options() -> argparse.Namespace:
         parser.error("--since and --within need --changed")
     if options.since == "" or not (options.within is None or options.within > 0):
         parser.error("--since needs a commit, and --within a positive number")
+    if options.shard and options.within is not None:
+        parser.error("--shard and --within cannot be combined: what fits depends on the machine, so the parts would not match")
     if os.environ.get("REWRITE"):
         parser.error("REWRITE would change only the snapshot; run the page's test directly, as docs/internals/testing.md describes")
     options.names = [name.removeprefix(f"{CHECKOUT}/") for name in options.names] or (["static"] if options.changed else ["quick"])

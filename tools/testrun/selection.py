@@ -1,4 +1,5 @@
 """Which jobs a run has: those that are named, those that a change touches, and one shard of them."""
+import dataclasses
 import os
 import pathlib
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -69,8 +70,11 @@ def affordable(jobs: Sequence[Job], seconds: float, cores: float, times: Times, 
 
 
 def shard(jobs: Sequence[Job], number: int, count: int, times: Times) -> list[Job]:
-    """The shards 1 to `count` cost about the same, and each job is in exactly one."""
+    """The shards 1 to `count` cost about the same, and each job is in exactly one.
+
+    A job that reserves cores counts with two, because it may ask for all that this machine has."""
+    cost = {job: times.cost(dataclasses.replace(job, cores=2) if job.cores else job) for job in jobs}
     shards: list[list[Job]] = [[] for _ in range(count)]
-    for job in sorted(jobs, key=lambda job: (-times.cost(job), job.title)):
-        min(shards, key=lambda own: sum(map(times.cost, own))).append(job)
+    for job in sorted(jobs, key=lambda job: (-cost[job], job.title)):
+        min(shards, key=lambda own: sum(cost[other] for other in own)).append(job)
     return shards[number - 1]

@@ -13,7 +13,8 @@ from .jobs import Job, Outcome, Verdict
 from .sources import Sources
 
 # Variables of the caller with these prefixes change what the tests do.
-SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "KUBE_", "GTEST_FILTER=", "HISTORY=", "HISTORIES=", "CI=")
+SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "KUBE_", "GTEST_", "SEED=", "HISTORY=", "HISTORIES=", "CI=", "FUZZ_BUILD=",
+            "ASAN_OPTIONS=", "LSAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS=")
 
 
 class Verdicts:
@@ -40,13 +41,16 @@ class Verdicts:
 
     def keep(self, outcome: Outcome) -> Outcome:
         """Returns the outcome that counts."""
-        if not outcome.job.covers or outcome.verdict not in (Verdict.PASSED, Verdict.FAILED):
+        if not outcome.job.covers:
             return outcome
         earlier = self.recall(outcome.job)
         if earlier and earlier.verdict is Verdict.FAILED:
-            remark = f"passed now, but failed with the same code {earlier.remark}"
+            now = "passed" if outcome.verdict is Verdict.PASSED else outcome.verdict.value
+            remark = f"{now} now, but failed with the same code {earlier.remark}"
             return outcome if outcome.verdict is Verdict.FAILED else dataclasses.replace(outcome, verdict=Verdict.FAILED, output="",
                                                                                          remark=remark)
+        if outcome.verdict not in (Verdict.PASSED, Verdict.FAILED):
+            return outcome
         path = self._path(outcome.job)
         path.parent.mkdir(parents=True, exist_ok=True)
         if outcome.verdict is Verdict.FAILED:
