@@ -1,4 +1,5 @@
 """`./dev test` tests a snapshot, and remembers each verdict for as long as the job's inputs stay the same."""
+import dataclasses
 import os
 import pathlib
 import shutil
@@ -62,6 +63,13 @@ def test_a_verdict_does_not_count_for_other_privileges_or_settings(write, monkey
     assert not verdicts().recall(JOB)
     monkeypatch.setenv(variable, "another value")
     assert not verdicts(lacking=["root"]).recall(JOB)
+
+
+def test_a_verdict_does_not_count_for_another_build_or_limit(write):
+    def job(preset="asan", limit="1h"):
+        return dataclasses.replace(JOB, needs=[Job("build", "it", ["build", preset], Pool())], limit=limit)
+    verdicts().keep(Outcome(job(), Verdict.PASSED))
+    assert [bool(verdicts().recall(other)) for other in (job(), job(preset="tsan"), job(limit="2h"))] == [True, False, False]
 
 
 def test_a_failure_stays_with_its_output_until_the_code_has_changed(write):

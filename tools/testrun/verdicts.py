@@ -9,7 +9,7 @@ import os
 import pathlib
 from collections.abc import Collection
 
-from .jobs import Job, Outcome, Verdict
+from .jobs import Job, Outcome, Verdict, with_all_they_need
 from .sources import Sources
 
 # Variables of the caller with these prefixes change what the tests do.
@@ -24,7 +24,8 @@ class Verdicts:
         self._path = functools.cache(self._find_path)
 
     def _find_path(self, job: Job) -> pathlib.Path:
-        digest = self._sources.digest(job.covers, (job.command, sorted(job.environment.items()), self._settings))
+        steps = [(step.command, sorted(step.environment.items()), step.limit) for step in with_all_they_need([job])]
+        digest = self._sources.digest(job.covers, (steps, self._settings))
         return self._folder / job.file_name / f"{digest}.json"
 
     def recall(self, job: Job) -> Outcome | None:
