@@ -30,7 +30,7 @@ class Juju:
         self.now = None  # the time that hooks go by, if it is not the real one
         os.mkdir(os.path.join(self.folder, "tools"))
         for tool in TOOLS:
-            os.symlink(os.path.join(HERE, "hook_tools"), os.path.join(self.folder, "tools", tool))
+            os.symlink(os.path.join(HERE, "call_tool"), os.path.join(self.folder, "tools", tool))
         options = yaml.safe_load(subprocess.run([dispatch, "config"], stdout=subprocess.PIPE, check=True).stdout)["options"]
         self._write("state.json", {
             "leader": f"{app}/0", "units": [], "secrets": {}, "config": {name: o["default"] for name, o in options.items() if "default" in o},
@@ -81,7 +81,8 @@ class Juju:
     def hook(self, unit, name, **more):
         """What the hook has set takes effect if it ends well."""
         self._write("pending.json", self.state)
-        done = self.run(unit, [self.dispatch], self._environment(unit, JUJU_HOOK_NAME=name, JUJU_DISPATCH_PATH=f"hooks/{name}", **more))
+        command = [os.path.join(HERE, "hook_tools"), self.dispatch]
+        done = self.run(unit, command, self._environment(unit, JUJU_HOOK_NAME=name, JUJU_DISPATCH_PATH=f"hooks/{name}", **more))
         if done.returncode == 0:
             with open(self._path("pending.json")) as file:
                 state = json.load(file)
