@@ -1,6 +1,7 @@
 #include "sim/narrator.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -30,6 +31,10 @@ Narrator::Narrator(Trace& trace, VirtualClock& clock, StoreServer& store) : trac
 void Narrator::decided(const ha::Observation& seen, const ha::Decision& decision) {
     if (!trace_.read()) return;
     const int member = number_of(seen.self.name);
+    std::string receivers = "WAL goes to:";
+    for (const ReplicationRow& row : seen.pg.replication) receivers += " " + row.application_name;
+    if (std::exchange(receivers_[seen.self.name], receivers) != receivers)
+        trace_.tell(member, "sees", receivers);
     auto text = fmt::format("{}: {}", decision.rule, decision.text);
     if (std::string& last = decisions_[seen.self.name]; last != text) {
         trace_.tell(member, "decides", text);

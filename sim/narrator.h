@@ -25,6 +25,7 @@ class Narrator {
     Trace& trace_;
     StoreServer& store_;
     std::map<MemberName, std::string> decisions_;  // the last one of each member
+    std::map<MemberName, std::string> receivers_;  // to whom each member last saw its server send WAL
     std::map<std::string, std::string> records_;   // the store as it was last told
     std::shared_ptr<void> listening_;
 };

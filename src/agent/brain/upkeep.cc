@@ -97,8 +97,8 @@ void Agent::maintain() {
     slots_.keep(questions_.failsafe_positions());
 }
 
-// A standby that has begun to stream from this primary can join the synchronous set at once. It says so in
-// its record, before this PostgreSQL would be looked at again.
+// A standby says in its record that it has begun to stream, before this PostgreSQL would be looked at again.
+// With a new look it can join the synchronous set at once, and the status finds the two in agreement.
 void Agent::notice_standbys() {
     std::set<MemberName> streaming;
     if (const auto view = mirror_.view())
@@ -106,7 +106,7 @@ void Agent::notice_standbys() {
             if (member.streams()) streaming.insert(name);
     const bool more = !std::ranges::includes(streaming_, streaming);
     streaming_ = std::move(streaming);
-    if (more && instance_.state().primary()) instance_.observe();
+    if (more && (instance_.state().primary() || led())) instance_.observe();
 }
 
 void Agent::call_back() {
