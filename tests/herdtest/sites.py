@@ -51,7 +51,8 @@ class LocalSite(LocalHerd):
 
     def story(self) -> str:
         logs = (f"--- {log}\n" + "".join(log.read_text().splitlines(True)[-30:])
-                for log in sorted(pathlib.Path(self.directory).glob("log/member-?.log")))
+                for pattern in ("log/member-?.log", "log/member-?-steward.log", "member-?/postgresql-*.log")
+                for log in sorted(pathlib.Path(self.directory).glob(pattern)))
         return "\n".join([self.try_ctl("status").stdout, *logs])
 
 

@@ -61,6 +61,24 @@ def test_the_sites_switch_over_and_back_within_one_recovery_window():
         wait_in_step(paris, lyon)
 
 
+@pytest.mark.parametrize("pair", [sites.backed_up_pair, sites.local_pair], ids=["from the repository", "by a new copy"])
+def test_a_standby_gets_wal_that_the_leader_of_its_replica_site_lacks(pair):
+    with pair(members=2) as (paris, lyon):
+        leader = lyon.leader()
+        [standby] = set(lyon.ports) - {leader}
+        data = pathlib.Path(lyon.directory, standby, "data")
+        made = data.stat().st_ino
+        with lyon.without(standby):
+            paris.sql("create table t (n int)", *(f"insert into t values ({n}); select pg_switch_wal()" for n in (1, 2)), "checkpoint")
+            oldest = paris.sql("insert into t values (3); select redo_wal_file from pg_control_checkpoint()")
+            wait_for("the leader's replay", lambda: lyon.sql(ROWS) == "1,2,3")
+            for file in lyon.data("pg_wal").glob("0" * 7 + "?" * 17):  # a new copy of the primary site would not have them
+                if file.name < oldest:
+                    file.unlink()
+        lyon.wait_reads(ROWS, "1,2,3")
+        assert (data.stat().st_ino == made) == (pair is sites.backed_up_pair)
+
+
 def rows_of_kept_copy(copy):
     """As the manual says."""
     pg_ctl = ["runuser", "-u", "postgres", "--", os.path.join(paths.postgres_bin(), "pg_ctl"), "-D", copy]

@@ -29,16 +29,18 @@ Async<Report> StandbyDuty::attend(News& news) {
         (!now->serving_leader() || now->serving_leader() == self))
         co_return feed_replica_site(*now, *self);
     silent_since_ = Instant::max();
-    const api::ClusterMember* primary = now->primary_member();
+    const api::ClusterMember* leader = now->serving_leader();
+    const bool has_leader =
+        leader && leader != self && (leader->is(MemberState::running) || leader->streams());
     // In a paused cluster, and for a member that keeps commits of its own, an operator decides what is
     // copied.
-    const bool may_help = primary && !now->beside_primary() && self && runs(*self) && !now->config.pause &&
-                          self->ailment != "diverged";
+    const bool may_help =
+        has_leader && self && runs(*self) && !now->config.pause && self->ailment != "diverged";
     if (may_help) {
         PGHERD_CO_CHECK(make_place());
         look_for_missed();
     }
-    // A standby says that it streams until the primary has refused to send what it asks for. So that counts
+    // A standby says that it streams until the leader has refused to send what it asks for. So that counts
     // only when PostgreSQL misses nothing.
     const bool streams = may_help && self->streams() && missed_.file.empty();
     care::StandbyFacts facts{.follows = !may_help || streams,
@@ -47,7 +49,7 @@ Async<Report> StandbyDuty::attend(News& news) {
         facts.missed = missed_.file;
         facts.missed_for = missed_.last - missed_.first;
         if (facts.missed_for > Duration::zero()) {
-            PGHERD_CO_TRY(facts.oldest, co_await oldest_wal(*primary));
+            PGHERD_CO_TRY(facts.oldest, co_await oldest_wal(*leader));
         }
     }
     const care::StandbyStep step = care::next_step(facts);
@@ -104,11 +106,11 @@ void StandbyDuty::look_for_missed() {
 }
 
 // The users who rewind may read the names of files.
-Async<std::string> StandbyDuty::oldest_wal(const api::ClusterMember& primary) const {
+Async<std::string> StandbyDuty::oldest_wal(const api::ClusterMember& leader) const {
     const PostgresConfig& server = tools_.settings.agent.postgres;
     const Credentials& user = server.rewind.username.empty() ? server.superuser : server.rewind;
     auto parameters =
-        postgres::replication_conninfo(tools_.settings.agent, {.host = primary.host, .port = primary.port});
+        postgres::replication_conninfo(tools_.settings.agent, {.host = leader.host, .port = leader.port});
     for (const auto& [name, value] : user.options) parameters[name] = value;
     parameters["user"] = user.username;
     parameters["dbname"] = "postgres";

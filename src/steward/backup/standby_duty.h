@@ -1,4 +1,4 @@
-// Helps a standby that needs WAL which the primary has removed (steward/policy/standby.h).
+// Helps a standby that needs WAL which the primary or the standby leader lacks (steward/policy/standby.h).
 #pragma once
 
 #include <filesystem>
@@ -27,7 +27,7 @@ class StandbyDuty : public Duty {
     Result<Report> feed_replica_site(const Situation& now, const api::ClusterMember& self);
     Status make_place() const;
     void look_for_missed();
-    Async<std::string> oldest_wal(const api::ClusterMember& primary) const;
+    Async<std::string> oldest_wal(const api::ClusterMember& leader) const;
     Status permit(bool fetch) const;
 
     const Tools& tools_;
