@@ -3,10 +3,10 @@ import urllib.request
 
 import pytest
 
-from herdtest import backed_up, programs
+from herdtest import backed_up, programs, soaks
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.programs(postgres=programs.ENDS)
+pytestmark = pytest.mark.programs(postgres=soaks.length(["newest"], programs.ENDS))
 
 
 def apply(herd, **document):
@@ -45,6 +45,18 @@ def test_init_sql_runs_once_and_a_failed_attempt_leaves_nothing():
         herd.wait_report("accounts", "1 database, 3 users")
         assert herd.sql("set role reader; select string_agg(name, ' ') from kinds", database="shop") == "first"
         assert herd.sql("select tableowner from pg_tables where tablename = 'kinds'", database="shop") == "shop"
+
+
+def test_work_that_a_newer_spec_has_cut_short_is_not_reported_as_done():
+    with backed_up.cluster() as herd:
+        with herd.session() as blocker:
+            blocker.command("begin; lock table pg_database in share mode")
+            apply(herd, databases={"shop": {"init_sql": ["select missing"]}})
+            wait_for("CREATE DATABASE", lambda: herd.sql("select count(*) > 0 from pg_locks where not granted") == "t")
+            apply(herd, databases={"shop": {"init_sql": ["create table late as select 1 as n from pg_sleep(2)"]}}, gateway=False)
+            wait_for("that the steward has the new spec", lambda: not herd.gateways())
+        herd.wait_report("accounts", "1 database")
+        assert herd.sql("table late", database="shop") == "1"
 
 
 def test_role_attributes_follow_the_spec():

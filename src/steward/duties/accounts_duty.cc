@@ -79,10 +79,12 @@ Async<Report> AccountsDuty::attend(News& news) {
     if (const bool due = boottime_now() >= look_again_; anew || due) {
         forget();
         PGHERD_CO_TRY(const bool whole, co_await settle(news, wishes, due));
-        if (due && whole) look_again_ = after(kBetweenLooks);
-        if (whole) settled_ = wishes;
         // Other duties care for each database, too.
         if (problems_.empty() && (anew || !whole)) news.look_again();
+        // A round that was cut short has not met its problems yet, so it must not report success.
+        if (!whole) co_return co_await attend(news);
+        if (due) look_again_ = after(kBetweenLooks);
+        settled_ = wishes;
     }
     // This runs despite any problems, because a database that stayed due would rerun the duty at once.
     PGHERD_CO_CHECK(co_await cover_new_relations());
