@@ -18,7 +18,8 @@ include(cmake/PgherdToolchain.cmake)
 include_directories(SYSTEM {system})
 add_executable(small small.cc)
 target_compile_options(small PRIVATE -w "SHELL:-Xclang -fno-pch-timestamp")
-target_precompile_headers(small PRIVATE <precompiled.h>)
+target_include_directories(small PRIVATE cmake)
+target_precompile_headers(small PRIVATE <precompiled.h> <own.h>)
 """
 PROGRAM = """
 #include <plain.h>
@@ -57,6 +58,7 @@ class Machine:
         (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler=compiler, system=self.root / "include"))
         (checkout / "small.cc").write_text(PROGRAM)
         (checkout / "embedded").write_bytes(b"\0")
+        (checkout / "cmake/own.h").touch()
         return checkout
 
     def build(self, checkout):
