@@ -164,9 +164,13 @@ def test_a_voter_that_is_reinitialized_leaves_the_synchronous_set_by_itself(clus
     wait_for("the new copy to run", lambda: voter.status()["postmaster_start_time"] != started)
 
 
-def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster):
+@pytest.mark.parametrize("mode", [False, "quorum"])
+def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster, mode):
+    """Not while writes are paused, that is. A voter is waited for before the primary stops."""
     leader = cluster.wait_healthy()
     lost, candidate = cluster.standbys()
+    leader.request("PATCH", "/config", {"synchronous_mode": mode})
+    wait_for("that mode", lambda: bool(leader.sql("show synchronous_standby_names")) == bool(mode))
     writer = cluster.writes()
     leader.host.cut_from(lost.host)
     try:
@@ -174,6 +178,7 @@ def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster):
         assert (status, text) == (200, f'Successfully switched over to "{candidate.name}"')
     finally:
         leader.host.heal()
+        candidate.request("PATCH", "/config", {"synchronous_mode": "quorum"})
     assert finish(cluster, writer, leader) < BEFORE_THE_LEASE  # PostgreSQL itself gives it up after ten seconds
 
 

@@ -146,8 +146,8 @@ constexpr Rule kLeader[] = {
      }},
 
     {"candidate-catches-up",
-     "A switchover is due, and the candidate or its voters have not responded yet, or it has not received "
-     "and replayed the primary's WAL. They are queried again.",
+     "A switchover is due, but the candidate has not received and replayed the primary's WAL, or the "
+     "candidate or a voter has not responded yet. They are queried again.",
      "A planned switchover", false,
      [](const Facts& f) { return request(f) && !f.request.possible && f.request.may_become_possible; },
      [](const Facts& f, Decision& d) {
