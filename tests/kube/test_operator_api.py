@@ -19,7 +19,7 @@ from refusing_leader import refusing_leader
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
-FEW, MANY, BATCH = 10, int(os.environ.get("HISTORIES", "100")), 10  # histories; each takes seven seconds of a core
+FEW, MANY, BATCH = 3, int(os.environ.get("HISTORIES", "100")), 10  # histories; each takes seven seconds of a core
 _numbers = itertools.count(1)
 
 
@@ -458,13 +458,11 @@ def play(kube, seeds):
 
 def test_a_history_ends_the_same_however_often_the_operator_is_killed(kube):
     """HISTORY=SEED plays only that one."""
-    batches = [range(first, first + BATCH) for first in range(0, FEW, BATCH)]
-    for seeds in [[int(os.environ["HISTORY"])]] if "HISTORY" in os.environ else batches:
-        play(kube, seeds)
+    play(kube, [int(os.environ["HISTORY"])] if "HISTORY" in os.environ else range(FEW))
 
 
 @pytest.mark.long
 def test_many_more_histories_end_the_same(kube):
     """HISTORIES=1000 plays that many."""
     for first in range(FEW, MANY, BATCH):
-        play(kube, range(first, first + BATCH))
+        play(kube, range(first, min(first + BATCH, MANY)))

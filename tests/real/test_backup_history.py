@@ -11,10 +11,11 @@ from herdtest import backed_up, programs, soaks
 from herdtest.life import Bucket, Directories, Life
 
 SEEDS = [int(seed) for seed in os.environ.get("PGHERD_SEEDS", "").split(",") if seed]
-SHORT = [("oldest", Directories, 1), ("oldest", Directories, 2), ("newest", Bucket, 4)]
+KINDS = [("oldest", Directories), ("newest", Bucket)]
+SHORT = [("newest", Bucket, 4)]
 LONG = [(end, storage, first + seed) for end, storage, first in [
     ("oldest", Directories, 10), ("oldest", Bucket, 20), ("newest", Directories, 30), ("newest", Bucket, 40)] for seed in range(5)]
-LIVES = [(end, storage, seed) for end, storage, _ in SHORT[1:] for seed in SEEDS] or soaks.length(SHORT, LONG)
+LIVES = [(end, storage, seed) for end, storage in KINDS for seed in SEEDS] or soaks.length(SHORT, LONG)
 
 
 @pytest.mark.parametrize(("end", "storage", "seed"), LIVES)

@@ -9,7 +9,7 @@ import urllib.request
 
 import pytest
 
-from herdtest import backed_up, imports, paths, programs
+from herdtest import backed_up, imports, paths, programs, soaks
 from herdtest.imports import APP_PASSWORD, PASSWORD, Source, app_dsn, application, import_words
 from herdtest.libpq import Connection, Refused
 from herdtest.waiting import meanwhile, wait_for
@@ -366,7 +366,7 @@ def test_an_application_with_both_hosts_outlives_an_import_that_fails_or_is_canc
     assert server_reached(herd, source) == source.port and herd.duty("import")["text"] == ""
 
 
-@pytest.mark.programs(postgres=programs.ENDS, pgbackrest="newest")
+@pytest.mark.programs(postgres=soaks.length(["newest"], programs.ENDS), pgbackrest="newest")
 @pytest.mark.parametrize("offline", [False, True])
 def test_functions_may_rely_on_the_search_path(offline):
     with contextlib.closing(Source(programs.oldest_source_bin())) as source, backed_up.cluster() as herd:

@@ -1,13 +1,14 @@
-"""One import under writes suffers the same fault at each of its steps. The link holds a statement of the step meanwhile, and
-delivers it afterwards, as a slow network could."""
+"""One import under writes suffers a fault at each of its steps. The link holds a statement of the step meanwhile, and delivers it
+afterwards, as a slow network could. The faults take turns; in the long form, each has an import of its own as well."""
 import contextlib
+import itertools
 import json
 import pathlib
 import re
 
 import pytest
 
-from herdtest import backed_up, imports, paths
+from herdtest import backed_up, imports, paths, soaks
 from herdtest.imports import Link, Source, app_dsn, application, import_words
 from herdtest.local import kill
 from herdtest.waiting import wait_for
@@ -82,32 +83,36 @@ def strike(herd, link, fault, step, command):
         fault(herd, link)
 
 
-@pytest.mark.parametrize("fault", [kill_steward, cut_link, restart_source, fail_over], ids=lambda fault: fault.__name__)
-def test_a_fault_at_each_step_loses_nothing(cluster, link, fault):
-    herd, source = cluster, link.source
+FAULTS = [fail_over, kill_steward, restart_source, cut_link]
+
+
+@pytest.mark.parametrize("faults", [FAULTS, *([fault] for fault in FAULTS if soaks.LONG)],
+                         ids=lambda faults: ",".join(fault.__name__ for fault in faults))
+def test_a_fault_at_each_step_loses_nothing(cluster, link, faults):
+    herd, source, turns = cluster, link.source, itertools.cycle(faults)
     writer = herd.writes(app_dsn(source.port, *(member["port"] for member in herd.ports.values())), patience="2s")
     words = import_words(source, user="postgres", port=link.port)
     with application(source) as errors, imports.never_both_open(source, herd):
         for step in COPYING:
-            strike(herd, link, fault, step, words)
+            strike(herd, link, next(turns), step, words)
         herd.ctl("import")
-        fault(herd, link)
+        next(turns)(herd, link)
         for step in CUTTING_OVER:
             herd.ctl("import")
-            strike(herd, link, fault, step, ("import", "--cutover", "--force"))
+            strike(herd, link, next(turns), step, ("import", "--cutover", "--force"))
             wait_for("the cut-over to fail", lambda: [row["State"] for row in operations(herd, "cutover")] == ["failed"])
             writer.wait_for_a_write()
             assert source.databases()["shop"]
         herd.ctl("import")
         flush_standbys(herd)
-        strike(herd, link, fault, OPENED, ("import", "--cutover", "--force"))
+        strike(herd, link, last := next(turns), OPENED, ("import", "--cutover", "--force"))
         wait_for("the end of the import", lambda: operations(herd, "import")[-1]["State"] == "done" and not source.slots())
         writer.wait_for_a_write()
     report = writer.finish()
     assert (report["lost"], report["duplicated"], errors) == (0, 0, [])
     remove_publications_as_advised(source, herd)
     # The last fault came after the cut-over. A crash empties unlogged tables, and advances the sequences that were in use.
-    crashed = fault in (restart_source, fail_over)
+    crashed = last in (restart_source, fail_over)
     if crashed:
         source.sql("truncate sessions")
         herd.sql("truncate sessions", database="shop")

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from herdtest import libpq, paths, programs
+from herdtest import libpq, paths, programs, soaks
 from herdtest.machines import rendered_machines, settled_leader
 from herdtest.waiting import wait_for
 
@@ -13,7 +13,7 @@ ROWS = 50000
 EXPORT = f"copy (select repeat('x', 1000) from generate_series(1, {ROWS})) to stdout"
 
 
-@pytest.fixture(scope="module", params=programs.ENDS)
+@pytest.fixture(scope="module", params=soaks.length(["newest"], programs.ENDS))
 def machines(request):
     with programs.using(pgbouncer=request.param), rendered_machines() as machines:
         yield machines

@@ -49,7 +49,7 @@ WAYS = {"frozen": (frozen("pgbouncer"), "pooler"),
         "refused by PostgreSQL": (refused_by_postgres, "pooler")}
 
 
-@pytest.mark.programs(pgbouncer=programs.ENDS)
+@pytest.mark.programs(pgbouncer=soaks.length(["oldest"], programs.ENDS))
 def test_each_way_shows():
     with contextlib.ExitStack() as ends:
         herds = {way: ends.enter_context(cluster()) for way in WAYS}

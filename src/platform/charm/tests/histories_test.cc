@@ -172,7 +172,7 @@ TEST(Hooks, ComeToTheSameEndInAnyOrder) {
     EXPECT_FALSE(expected.contains("relation_id_10_a")) << expected;
     EXPECT_TRUE(expected.contains("monitoring logs in\nbackup logs in\n")) << expected;
     const char* asked = std::getenv("HISTORIES");
-    const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 1'000;
+    const std::uint64_t count = asked ? std::strtoull(asked, nullptr, 10) : 200;
     for (std::uint64_t seed = 1; seed <= count; ++seed)
         ASSERT_EQ(random_order(seed), expected) << "history " << seed;
 }

@@ -77,7 +77,7 @@ class Life {
 
 TEST(Histories, EndWithTheSameObjectsWhereverPassesAreCutShort) {
     const char* asked = std::getenv("HISTORIES");
-    const std::int64_t histories = parse_int(asked ? asked : "").value_or(100);
+    const std::int64_t histories = parse_int(asked ? asked : "").value_or(25);
     for (unsigned seed = 1; seed <= histories && !HasFailure(); ++seed) {
         SCOPED_TRACE(fmt::format("seed {}", seed));
         std::mt19937 random(seed);

@@ -18,6 +18,7 @@
 #include "lib/eventloop/log.h"
 #include "lib/eventloop/loop.h"
 #include "postgres/guard/tests/harness.h"
+#include "postgres/host/binaries.h"
 #include "postgres/host/identity.h"
 #include "postgres/server/local_postgres.h"
 
@@ -167,7 +168,9 @@ class Member {
 
     // As a client would, through psql.
     std::string sql(const std::string& statement) const {
-        const std::string command = "PGPASSWORD=super-s3cret psql -X -q -A -t -h 127.0.0.1 -p " +
+        // The one on Debian's PATH is a Perl script, which costs several times as much.
+        static const std::string psql = find_binaries({}, std::nullopt).value().path("psql");
+        const std::string command = "PGPASSWORD=super-s3cret " + psql + " -X -q -A -t -h 127.0.0.1 -p " +
                                     std::to_string(config_.postgres.port) + " -U postgres -d postgres -c \"" +
                                     statement + "\" 2>&1";
         std::string text;
