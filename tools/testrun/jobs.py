@@ -30,6 +30,7 @@ class Job:
     packages: Sequence[str] = ()  # groups of tools/apt-packages.txt
     privileges: Sequence[str] = ()  # it is skipped without these; see tests/herdtest/privileges.py
     cores: float | None = None  # to reserve for it, instead of what it was measured to use
+    least_cores: float = 0.15  # even a job that mostly waits needs a core at times
     limit: str = "6h"  # after which it counts as hung, and is interrupted
     file: str = ""  # of the tests that it runs
     covers: Sequence[str] = ()  # paths and patterns. A job that covers nothing only prepares others, and its verdict is not kept.

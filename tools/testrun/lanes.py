@@ -34,6 +34,8 @@ TESTS = Pool(cores=_number("DEV_TEST_CORES", 0.75 * CORES))
 # The cores of those files that must not wait for one.
 RESERVED = {"tests/real/test_tls.py": 2,  # its clients keep two cores busy, while certificates are renewed 5 s before they expire
             "tests/docs/test_machines_guide.py": 2}  # the guide promises a time
+# A Kubernetes that is short of CPU falls ever further behind, and then looks like a light job. Two fit on two cores, but not three.
+KUBERNETES_CORES = 0.7
 # Their journeys take too much processor time for the suite `quick`.
 COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_sites.py", "test_readme.py", "test_charm.py",
                    "test_backup.py", "test_pooler.py")
@@ -98,9 +100,10 @@ def _program() -> dict[str, str]:
 def _pytest(lane: str, file: str, *options: str, needs: Sequence[Job] = (), **environment: str) -> Job:
     pytest = ("/usr/bin/python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", file, *options)
     on_kubernetes = [KUBERNETES, IMAGE] if file.startswith("tests/kube/") else []
-    return Job(lane, file.removeprefix("tests/"), ("tools/isolated", *pytest), TESTS, needs=[PACKAGE, *on_kubernetes, *needs],
-               environment={**_program(), **environment}, packages=("run", "test"), cores=RESERVED.get(file), file=file,
-               covers=sources.covered_by(file), limit="2h" if "PGHERD_LONG" in environment else "30m")
+    job = Job(lane, file.removeprefix("tests/"), ("tools/isolated", *pytest), TESTS, needs=[PACKAGE, *on_kubernetes, *needs],
+              environment={**_program(), **environment}, packages=("run", "test"), cores=RESERVED.get(file), file=file,
+              covers=sources.covered_by(file), limit="2h" if "PGHERD_LONG" in environment else "30m")
+    return dataclasses.replace(job, least_cores=KUBERNETES_CORES) if on_kubernetes else job
 
 
 def _journeys(lane: str, files: Sequence[str]) -> list[Job]:
@@ -111,7 +114,8 @@ def _whole(lane: str, file: str, **environment: str) -> Job:
     """With all that a test may use if it is not a journey."""
     job = _pytest(lane, file, needs=[CHARM, FOR_JOURNEYS, PYPI, *_by_imports(file, NEEDS)], **environment)
     uses = {**USES, **LONG_USES} if "PGHERD_LONG" in environment else USES
-    return dataclasses.replace(job, after=[NEWEST, *_by_imports(file, uses)], packages=(*job.packages, "image", "registry", "monitoring"))
+    packages = (*job.packages, "image", "registry", "monitoring", "lint")
+    return dataclasses.replace(job, after=[NEWEST, *_by_imports(file, uses)], packages=packages)
 
 
 def _fresh_debian() -> Job:
@@ -132,7 +136,7 @@ def _under_tsan(files: Sequence[str]) -> list[Job]:
 
 def _ctest(lane: str, name: str, preset: str, label: str, *before: str, needs: Sequence[Job] = (), **environment: str) -> Job:
     ctest = ("ctest", "--test-dir", f"build/{preset}", "--output-on-failure", "--no-tests=error", "-j", str(2 * CORES), "-L", label)
-    covers = ("src", "sim", "docs") if label == "unit" else ("src/cluster",)
+    covers = ("src", "sim", "docs") if label == "unit" else ("src/cluster", "src/platform/container")
     return Job(lane, name, ("tools/isolated", *before, *ctest), TESTS, needs=[_build(lane, preset, f"pgherd_{label}_tests"), *needs],
                environment={**_program(), **environment}, packages=("run", "test"), covers=covers)
 

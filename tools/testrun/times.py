@@ -9,7 +9,6 @@ from typing import NamedTuple
 from .jobs import Job, Outcome
 
 COLUMNS = ("job", "seconds", "CPU seconds")
-LEAST_CORES = 0.15  # even a job that mostly waits needs a core at times
 
 
 class Time(NamedTuple):
@@ -35,7 +34,7 @@ class Times:
         return self._shared.get(job.title, UNKNOWN)
 
     def cores(self, job: Job) -> float:
-        return job.cores or max(LEAST_CORES, self.of(job).cpu_seconds / max(self.of(job).seconds, 1))
+        return job.cores or max(job.least_cores, self.of(job).cpu_seconds / max(self.of(job).seconds, 1))
 
     def cost(self, job: Job) -> float:
         """In seconds of one core."""
