@@ -99,7 +99,7 @@ def test_a_change_touches_the_jobs_that_cover_it(full, changed, among, not_among
 def test_a_limited_time_goes_to_a_changed_file_of_tests_first(full):
     touched = selection.touched(full, ["src/lib/base/error.h", "tests/real/test_faults.py"], TIMES)
     chosen = selection.affordable(touched, 900, 2, TIMES, with_all_they_need([lanes.PACKAGE]))
-    assert chosen[0].title == "real: real/test_faults.py"
+    assert [job.title for job in chosen[:2]] == ["real: tools/test_testrun_selection.py", "real: real/test_faults.py"]
     assert 1500 < sum(map(TIMES.cost, set(with_all_they_need(chosen)) - {lanes.BUILD, lanes.PACKAGE})) <= 1800
 
 
