@@ -5,6 +5,7 @@ module as one file, and only findings in the chosen files count. What has passed
 read again."""
 import collections
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
@@ -50,9 +51,12 @@ def unit_of(path: str, commands: Mapping[str, Sequence[str]]) -> tuple[str, Sequ
 
 def _is_part_of(path: str, source: str, command: Sequence[str]) -> bool:
     """A module's sources are; a header may be for other modules only."""
-    if path.endswith(".cc"):
-        return True
-    return _tail(path) in subprocess.run([*command, "-MM", source], stdout=subprocess.PIPE, text=True, check=False).stdout
+    return path.endswith(".cc") or _tail(path) in _included_by(source, tuple(command))
+
+
+@functools.cache
+def _included_by(source: str, command: tuple[str, ...]) -> str:
+    return subprocess.run([*command, "-MM", source], stdout=subprocess.PIPE, text=True, check=False).stdout
 
 
 def _tail(path: str) -> str:
