@@ -101,16 +101,20 @@ class LocalHerd:
         return {row["Member"]: row for row in json.loads(self.ctl("list", "--format", "json"))}
 
     def healthy(self):
-        """The leader's name, when it runs and all others stream on its timeline, in its eyes too."""
+        """The leader's name, once it is up and all others stream from it."""
         rows = self.members()
-        leaders = [name for name, row in rows.items() if row["Role"] == "Leader" and row["State"] == "running"]
-        streaming = [name for name, row in rows.items() if row["Role"] != "Leader" and row["State"] == "streaming"]
-        timelines = {row["TL"] for row in rows.values()}
-        in_order = len(leaders) == len(timelines) == 1 and len(streaming) == len(self.ports) - 1
-        return leaders[0] if in_order and self.feeds_all(leaders[0]) else None
+        leaders = self.leaders_in(rows)
+        streaming = [name for name, row in rows.items() if name not in leaders and row["State"] == "streaming"]
+        in_order = len(leaders) == 1 and len(streaming) == len(self.ports) - 1
+        return leaders[0] if in_order and self.has_all_receivers(leaders[0]) else None
 
-    def feeds_all(self, leader):
-        """A standby says that it streams while it is still catching up."""
+    def leaders_in(self, rows):
+        """Those that are up. There is none while the members are on different timelines."""
+        same_timeline = len({row["TL"] for row in rows.values()}) == 1
+        return [name for name, row in rows.items() if same_timeline and row["Role"] == "Leader" and row["State"] == "running"]
+
+    def has_all_receivers(self, leader):
+        """A standby reports "streaming" while it is still catching up. The leader reports it only afterwards."""
         receivers = self.seen_by(leader).get("replication", [])
         return sum(receiver["state"] == "streaming" for receiver in receivers) >= len(self.ports) - 1
 

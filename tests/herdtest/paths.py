@@ -17,7 +17,7 @@ def postgres_bin():
 
 
 def psql():
-    """The one on the PATH is a Perl script on Debian, which costs several times as much."""
+    """The binary itself. Debian's /usr/bin/psql is a Perl wrapper, which takes several times as long to start."""
     return os.path.join(postgres_bin(), "psql")
 
 

@@ -26,11 +26,9 @@ def is_well(status: Status) -> bool:
 
 
 class LocalSite(LocalHerd):
-    def healthy(self) -> str | None:
-        rows = self.members()
-        leaders = [name for name, row in rows.items() if row["Role"].endswith("Leader") and row["State"] not in ("starting", "stopped")]
-        streaming = [row for row in rows.values() if not row["Role"].endswith("Leader") and row["State"] == "streaming"]
-        return leaders[0] if len(leaders) == 1 and len(streaming) == len(self.ports) - 1 and self.feeds_all(leaders[0]) else None
+    def leaders_in(self, rows: dict[str, Status]) -> list[str]:
+        """A standby leader counts too."""
+        return [name for name, row in rows.items() if row["Role"].endswith("Leader") and row["State"] not in ("starting", "stopped")]
 
     def leader(self) -> str:
         return {row["Role"].endswith("Leader"): name for name, row in self.members().items()}[True]

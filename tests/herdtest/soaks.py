@@ -1,8 +1,15 @@
 """The length of tests that find more the longer they run. PGHERD_LONG=1 asks for their long forms."""
 import os
 
+from . import programs
+
 LONG = os.environ.get("PGHERD_LONG") == "1"
 
 
 def length(short, long):
     return long if LONG else short
+
+
+def versions(short):
+    """Of a program: this one, or in the long form both the oldest and the newest."""
+    return length([short], programs.ENDS)

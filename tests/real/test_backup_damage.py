@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from herdtest import backed_up, damage, programs, soaks
+from herdtest import backed_up, damage, soaks
 from herdtest.backed_up import cluster, into
 from herdtest.life import Bucket
 from herdtest.local import LocalHerd
@@ -65,7 +65,7 @@ def test_a_restore_goes_round_a_corrupt_backup_and_a_dropped_tablespace_and_the_
         assert f"backup {bad} is unusable" in herd.wait_backed_up().ctl("status")
 
 
-@pytest.mark.programs(pgbackrest=soaks.length(["oldest"], programs.ENDS))
+@pytest.mark.programs(pgbackrest=soaks.versions("oldest"))
 def test_a_verification_finds_damage_in_older_files_and_wal_is_replaced_from_the_other_repository(repository):
     first, second = repository / "a", repository / "b"
     section = {"repositories": {"a": {"path": str(first)}, "b": {"path": str(second)}}}

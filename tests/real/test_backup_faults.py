@@ -16,7 +16,7 @@ if __name__ == "__main__":
 
 import pytest
 
-from herdtest import backed_up, paths, programs, soaks
+from herdtest import backed_up, paths, soaks
 from herdtest.local import LocalHerd, kill
 from herdtest.moments import Moments, iso
 from herdtest.s3 import S3Server
@@ -162,7 +162,7 @@ def test_a_restore_ends_although_pgbackrest_cannot_fetch_wal_ahead(place):
         assert session.value("select count(*) from fetched") == "0"
 
 
-@pytest.mark.programs(pgbackrest=soaks.length(["newest"], programs.ENDS))
+@pytest.mark.programs(pgbackrest=soaks.versions("newest"))
 def test_a_repository_that_is_away_keeps_neither_wal_nor_backups_from_the_other(repository):
     def wal_in(folder):
         return {path.name for path in folder.glob("archive/shop/*/*/*.zst")}

@@ -4,7 +4,7 @@ import pathlib
 
 import pytest
 
-from herdtest import backed_up, programs, soaks
+from herdtest import backed_up, soaks
 from herdtest.ldap import LdapServer
 from herdtest.libpq import Connection, Refused
 from herdtest.waiting import wait_for
@@ -20,7 +20,7 @@ def logs_in(herd, user, password, port="port", more=""):
     return False
 
 
-@pytest.mark.programs(pgbouncer=soaks.length(["oldest"], programs.ENDS))
+@pytest.mark.programs(pgbouncer=soaks.versions("oldest"))
 def test_the_rules_hold_on_every_port_and_lock_out_no_member(repository):
     (repository / "password").write_text("secret\n")
     users = {name: {"password_file": str(repository / "password")} for name in ("app", "guest")}

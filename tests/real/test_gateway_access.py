@@ -17,7 +17,7 @@ LONG_NAME = "l" * 63
 ROLES = ["ann", "bob", "old_hash", "expired", "no_password", "no_login", LONG_NAME]
 
 
-@pytest.fixture(scope="module", params=soaks.length(["oldest"], programs.ENDS))
+@pytest.fixture(scope="module", params=soaks.versions("oldest"))
 def herd(request):
     with programs.using(postgres=request.param), cluster(users=USERS, gateway={"max_clients": 20, "max_logins": 10}) as herd:
         login = f"login password '{PASSWORD}'"

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from herdtest import programs, soaks, wire
+from herdtest import soaks, wire
 from herdtest.gateways import cluster
 
 AT_ONCE = soaks.length(100, 250)
@@ -164,7 +164,7 @@ def one_switchover(reference, herd, seeds, differences):
         return [session.result() for session in sessions]
 
 
-@pytest.mark.programs(postgres=soaks.length(["newest"], programs.ENDS))
+@pytest.mark.programs(postgres=soaks.versions("newest"))
 def test_each_answer_is_the_same_or_the_session_ends():
     document = {"parameters": {"max_connections": AT_ONCE + 50}}
     with cluster(gateway=False, **document) as reference, cluster(members=2, **document) as herd:

@@ -366,7 +366,7 @@ def test_an_application_with_both_hosts_outlives_an_import_that_fails_or_is_canc
     assert server_reached(herd, source) == source.port and herd.duty("import")["text"] == ""
 
 
-@pytest.mark.programs(postgres=soaks.length(["newest"], programs.ENDS), pgbackrest="newest")
+@pytest.mark.programs(postgres=soaks.versions("newest"), pgbackrest="newest")
 @pytest.mark.parametrize("offline", [False, True])
 def test_functions_may_rely_on_the_search_path(offline):
     with contextlib.closing(Source(programs.oldest_source_bin())) as source, backed_up.cluster() as herd:

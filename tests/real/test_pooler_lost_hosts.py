@@ -13,7 +13,7 @@ ROWS = 50000
 EXPORT = f"copy (select repeat('x', 1000) from generate_series(1, {ROWS})) to stdout"
 
 
-@pytest.fixture(scope="module", params=soaks.length(["newest"], programs.ENDS))
+@pytest.fixture(scope="module", params=soaks.versions("newest"))
 def machines(request):
     with programs.using(pgbouncer=request.param), rendered_machines() as machines:
         yield machines

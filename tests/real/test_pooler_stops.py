@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from herdtest import libpq, paths, processes, programs, soaks
+from herdtest import libpq, paths, processes, soaks
 from herdtest.tenants import cluster
 from herdtest.waiting import wait_for
 
@@ -49,7 +49,7 @@ WAYS = {"frozen": (frozen("pgbouncer"), "pooler"),
         "refused by PostgreSQL": (refused_by_postgres, "pooler")}
 
 
-@pytest.mark.programs(pgbouncer=soaks.length(["oldest"], programs.ENDS))
+@pytest.mark.programs(pgbouncer=soaks.versions("oldest"))
 def test_each_way_shows():
     with contextlib.ExitStack() as ends:
         herds = {way: ends.enter_context(cluster()) for way in WAYS}

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from herdtest import backed_up, paths, processes, programs, soaks
+from herdtest import backed_up, paths, processes, soaks
 from herdtest.backed_up import cluster, heir, into
 from herdtest.local import LocalHerd, kill
 from herdtest.moments import iso
@@ -65,7 +65,7 @@ def test_a_restore_follows_the_timeline_that_was_live_at_its_moment(repository):
             assert notes(new) == expected
 
 
-@pytest.mark.programs(pgbackrest=soaks.length(["oldest"], programs.ENDS))
+@pytest.mark.programs(pgbackrest=soaks.versions("oldest"))
 def test_a_backup_that_a_restore_has_set_aside_can_be_restored_and_leaves_no_recovery_settings(herd):
     note(herd, "a")
     first = herd.now()

@@ -3,10 +3,10 @@ import urllib.request
 
 import pytest
 
-from herdtest import backed_up, programs, soaks
+from herdtest import backed_up, soaks
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.programs(postgres=soaks.length(["newest"], programs.ENDS))
+pytestmark = pytest.mark.programs(postgres=soaks.versions("newest"))
 
 
 def apply(herd, **document):

@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from herdtest import libpq, programs, soaks
+from herdtest import libpq, soaks
 from herdtest.machines import rendered_machines, settled_leader
 from herdtest.waiting import wait_for
 
@@ -23,7 +23,7 @@ def setting(machine, name):
     return next(line.split("|")[1] for line in console(machine, "show config").splitlines() if line.startswith(f"{name}|"))
 
 
-@pytest.mark.programs(pgbouncer=soaks.length(["newest"], programs.ENDS))
+@pytest.mark.programs(pgbouncer=soaks.versions("newest"))
 def test_only_those_whose_transaction_was_under_way_get_an_error():
     with rendered_machines() as machines, contextlib.ExitStack() as ends, ThreadPoolExecutor(POOL + 1) as threads:
         leader = settled_leader(machines)

@@ -165,8 +165,8 @@ def test_a_voter_that_is_reinitialized_leaves_the_synchronous_set_by_itself(clus
 
 
 @pytest.mark.parametrize("mode", [False, "quorum"])
-def test_a_switchover_does_not_wait_for_a_standby_that_is_cut_off(cluster, mode):
-    """Not while writes are paused, that is. A voter is waited for before the primary stops."""
+def test_a_standby_that_is_cut_off_does_not_prolong_the_pause_of_a_switchover(cluster, mode):
+    """With quorum commit, the primary keeps taking writes until that standby has lost its vote."""
     leader = cluster.wait_healthy()
     lost, candidate = cluster.standbys()
     leader.request("PATCH", "/config", {"synchronous_mode": mode})
