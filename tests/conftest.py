@@ -9,6 +9,7 @@ import pytest
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from herdtest import backed_up, paths, privileges, programs, soaks  # noqa: E402
+from herdtest.local import LocalHerd  # noqa: E402
 
 if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration names no bin_dir
     os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
@@ -51,6 +52,13 @@ def pytest_collection_modifyitems(config, items):
 def pytest_report_collectionfinish(config):
     if config.stash.get(ONLY_OTHER_FORMS, False):
         return f"The {OTHER_FORM} forms run only {'without' if soaks.LONG else 'with'} PGHERD_LONG=1."
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport():
+    report = (yield).get_result()
+    if report.failed:
+        report.sections += [(f"logs of {herd.directory}", herd.story()) for herd in LocalHerd.in_use]
 
 
 def pytest_sessionfinish(session):

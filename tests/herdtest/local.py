@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -29,12 +30,14 @@ def pgherd(*words, check=True, text="", cwd=None, patience=180):
 
 class LocalHerd:
     patience = 180  # seconds that a command may take
+    in_use = set()  # conftest.py adds their logs to the report of a failed test
 
     def __init__(self):
         self.parent = tempfile.mkdtemp(prefix="pgherd-")
         os.chmod(self.parent, 0o755)
         self.directory = os.path.join(self.parent, "herd")
         self.writers = []
+        self.in_use.add(self)
 
     # --- its life ------------------------------------------------------------------------------------------------------
     def run(self, *words):
@@ -72,6 +75,8 @@ class LocalHerd:
         self.run("down", "--dir", self.directory)
 
     def purge(self):
+        if sys.exception():  # the test is failing, and the logs are about to go
+            print(self.story())
         subprocess.run([paths.PGHERD, "down", "--dir", self.directory, "--purge"], capture_output=True)
 
     def close(self):
@@ -79,6 +84,7 @@ class LocalHerd:
             writer.kill()
         self.purge()
         shutil.rmtree(self.parent, ignore_errors=True)
+        self.in_use.discard(self)
 
     # --- commands ------------------------------------------------------------------------------------------------------
     def ctl(self, *words):
@@ -141,6 +147,12 @@ class LocalHerd:
         except AssertionError:
             print(self.get("steward"))
             raise
+
+    def story(self, lines=40):
+        """The end of each log."""
+        logs = (log for pattern in ("log/member-?.log", "log/member-?-steward.log", "member-?/postgresql-*.log")
+                for log in sorted(pathlib.Path(self.directory).glob(pattern)))
+        return "".join(f"--- {log}\n" + "".join(log.read_text(errors="replace").splitlines(True)[-lines:]) for log in logs)
 
     def data(self, *parts):
         return pathlib.Path(self.directory, self.leader(), "data", *parts)

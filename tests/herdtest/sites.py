@@ -1,8 +1,6 @@
 """Two sites: a pair of `pgherd up` clusters on loopback, or agents with an etcd each and a slow link between them."""
 import contextlib
 import json
-import os
-import pathlib
 import subprocess
 from collections.abc import Iterator
 from typing import Any
@@ -47,12 +45,6 @@ class LocalSite(LocalHerd):
     def wait_reads(self, query: str, answer: str, deadline: float = 60) -> None:
         wait_for(f"{answer} from each member", lambda: self.read(query) == {answer}, deadline)
 
-    def story(self) -> str:
-        logs = (f"--- {log}\n" + "".join(log.read_text().splitlines(True)[-30:])
-                for pattern in ("log/member-?.log", "log/member-?-steward.log", "member-?/postgresql-*.log")
-                for log in sorted(pathlib.Path(self.directory).glob(pattern)))
-        return "\n".join([self.try_ctl("status").stdout, *logs])
-
 
 def wait_in_step(*sites: LocalSite, deadline: float = 90) -> None:
     wait_for("sites that are well", lambda: all(site.healthy() and is_well(site.site()) for site in sites), deadline)
@@ -62,17 +54,13 @@ def wait_in_step(*sites: LocalSite, deadline: float = 90) -> None:
 def local_pair(replica: Status | None = None, replica_name: str = "shop", **spec: object) -> Iterator[tuple[LocalSite, LocalSite]]:
     """paris and its replica lyon, from the same spec. `replica` is lyon's section `site`."""
     with contextlib.closing(LocalSite()) as paris, contextlib.closing(LocalSite()) as lyon:
-        try:
-            paris.begin(**spec)
-            if "backup" in spec:
-                paris.wait_backed_up()
-            paris.ctl("site", "add", "lyon", "--from", "paris", "--output", f"{lyon.parent}/link")
-            lyon.begin(**spec, name=replica_name, site={"link_file": "link", **(replica or {})})
-            wait_in_step(paris, lyon)
-            yield paris, lyon
-        except BaseException:
-            print(*(site.story() for site in (paris, lyon) if os.path.exists(site.directory)), sep="\n")
-            raise
+        paris.begin(**spec)
+        if "backup" in spec:
+            paris.wait_backed_up()
+        paris.ctl("site", "add", "lyon", "--from", "paris", "--output", f"{lyon.parent}/link")
+        lyon.begin(**spec, name=replica_name, site={"link_file": "link", **(replica or {})})
+        wait_in_step(paris, lyon)
+        yield paris, lyon
 
 
 @contextlib.contextmanager
