@@ -115,7 +115,7 @@ class LocalHerd:
         return leaders[0] if in_order and self.has_all_receivers(leaders[0]) else None
 
     def leaders_in(self, rows):
-        """Those that are up. There is none while the members are on different timelines."""
+        """Returns the running leaders, or none while the members are on different timelines."""
         same_timeline = len({row["TL"] for row in rows.values()}) == 1
         return [name for name, row in rows.items() if same_timeline and row["Role"] == "Leader" and row["State"] == "running"]
 

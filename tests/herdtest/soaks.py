@@ -11,5 +11,5 @@ def length(short, long):
 
 
 def versions(short):
-    """Of a program: this one, or in the long form both the oldest and the newest."""
+    """The versions of a program to test: only `short`, or in the long form both the oldest and the newest."""
     return length([short], programs.ENDS)
