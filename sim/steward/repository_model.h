@@ -48,7 +48,7 @@ struct RepositoryModel {
     std::map<care::WalFile, File> segments;
     std::map<Timeline, std::string> histories;
     std::optional<care::Seal> seal;
-    std::map<std::string, std::optional<care::Finding>> findings;
+    std::map<std::string, std::optional<care::Damage>> findings;
 };
 
 }  // namespace pgherd::sim

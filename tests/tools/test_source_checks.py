@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from checks import clang_tidy, files, python_lint
+from checks import clang_tidy, definitions, files, python_lint
 from checks import paths as named_paths
 from herdtest import paths
 
@@ -80,6 +80,21 @@ def test_links_and_paths_must_exist(checkout, name, text, finding):
     checkout("docs/other.md", "# Other\n## TLS, and `CA`\n")
     checkout("src/lib/a.h", "")
     assert named_paths.findings(checkout(name, text), files.all_files()) == ([finding] if finding else [])
+
+
+@pytest.mark.parametrize(("first", "second", "name"), [
+    ("struct A {", "class A final : public B {", "x::y::A"),
+    ("enum class A { one };", "struct [[nodiscard]] A\n    : B {", "x::y::A"),
+    ("inline constexpr int kA = 1;", "inline const std::string kA{};", "x::y::kA"),
+    ("inline bool a(int b) {", "constexpr bool a(int b) { return b; }", "x::y::a(int b)"),
+    ("inline bool a(int b) {", "inline bool a(char b) {", None),
+    ("struct A {", "struct A;", None),
+    ("struct A {", "struct B {\n    struct A {", None),
+    ("struct A {", "namespace z {\nstruct A {};\n}  // namespace z", None),
+    ("namespace {\nstruct A {};\n}  // namespace", "namespace {\nstruct A {};\n}  // namespace", None)])
+def test_a_name_must_not_be_defined_in_two_files(first, second, name):
+    sources = {"a.h": f"namespace x::y {{\n{first}\n", "b.cc": f"namespace x {{\nnamespace y {{\n{second}\n"}
+    assert definitions.findings(sources) == ([f"{name} is defined more than once: a.h:2, b.cc:3"] if name else [])
 
 
 def test_the_build_refuses_a_dependency_against_the_order_of_the_wings(tmp_path):

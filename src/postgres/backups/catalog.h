@@ -60,13 +60,13 @@ std::string write_seal(const Seal& seal);
 Result<Seal> read_seal(std::string_view text);
 
 // Damage to a backup or a WAL segment. Whoever finds it records it in the archive (findings.h).
-struct Finding {
+struct Damage {
     std::string why;
     // If a backup has read invalid pages: the member, which copy of the data it had, and the files.
     std::string member = {};
     std::string copy = {};
     std::vector<std::string> files = {};
-    bool operator==(const Finding&) const = default;
+    bool operator==(const Damage&) const = default;
 };
 
 // The first 64 bits of a segment's SHA-1, which pgBackRest puts into the name of its file.
@@ -94,7 +94,7 @@ struct Repository {
     bool has_seal = false;
     std::optional<Seal> seal;
     // By the label of a backup or the name of a segment; with the text, once that was read.
-    std::map<std::string, std::optional<Finding>> findings;
+    std::map<std::string, std::optional<Damage>> findings;
 
     // What it has from before each major upgrade, the latest first, as long as there is a backup of it.
     std::vector<Repository> former;

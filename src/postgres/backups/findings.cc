@@ -12,8 +12,8 @@
 
 namespace pgherd::care {
 
-void fields(Codec& codec, Finding& finding);
-void fields(Codec& codec, Finding& finding) {
+void fields(Codec& codec, Damage& finding);
+void fields(Codec& codec, Damage& finding) {
     codec.always("why", finding.why);
     codec.field("member", finding.member);
     codec.field("copy", finding.copy);
@@ -51,12 +51,12 @@ std::optional<std::string> subject_of(std::string_view path, const Repository& r
 
 }  // namespace
 
-std::string write_finding(const Finding& finding) {
+std::string write_finding(const Damage& finding) {
     return write_json(finding) + "\n";
 }
 
-Finding read_finding(std::string_view text) {
-    Finding finding = parse_as<Finding>(text).value_or(Finding{});
+Damage read_finding(std::string_view text) {
+    Damage finding = parse_as<Damage>(text).value_or(Damage{});
     if (finding.why.empty()) finding.why = "it was found to be damaged";
     return finding;
 }
@@ -90,8 +90,8 @@ std::vector<std::string> expired_findings(const Repository& repository) {
     return subjects;
 }
 
-std::map<std::string, Finding> findings_in(std::string_view log, const Repository& repository) {
-    std::map<std::string, Finding> findings;
+std::map<std::string, Damage> findings_in(std::string_view log, const Repository& repository) {
+    std::map<std::string, Damage> findings;
     for (const std::string& line : split(log, '\n'))
         for (const std::string_view complaint : kComplaints) {
             const auto at = line.find(complaint);
@@ -102,8 +102,8 @@ std::map<std::string, Finding> findings_in(std::string_view log, const Repositor
             const std::string path = line.substr(begin, line.find_first_of("':", begin) - begin);
             if (const auto subject = subject_of(path, repository))
                 findings.try_emplace(
-                    *subject, Finding{fmt::format("file {} is {}", path,
-                                                  complaint == kComplaints[0] ? "missing" : "corrupt")});
+                    *subject, Damage{fmt::format("file {} is {}", path,
+                                                 complaint == kComplaints[0] ? "missing" : "corrupt")});
         }
     return findings;
 }

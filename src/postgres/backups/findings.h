@@ -18,8 +18,8 @@ namespace pgherd::care {
 // The subject follows it in the name of the file: the label of a backup, or the name of a segment.
 inline constexpr std::string_view kFindingPrefix = "pgherd-damaged-";
 
-std::string write_finding(const Finding& finding);
-Finding read_finding(std::string_view text);  // a text that cannot be read gives a general reason
+std::string write_finding(const Damage& finding);
+Damage read_finding(std::string_view text);  // a text that cannot be read gives a general reason
 
 // Marks the subjects of the repository's findings, and the backups that build on a suspect one.
 void apply_findings(Repository& repository);
@@ -28,7 +28,7 @@ std::vector<std::string> expired_findings(const Repository& repository);
 
 // By subject, what `pgbackrest verify --log-level-console=info` reports of the backups and segments that the
 // repository still has, and that are not known to be damaged.
-std::map<std::string, Finding> findings_in(std::string_view log, const Repository& repository);
+std::map<std::string, Damage> findings_in(std::string_view log, const Repository& repository);
 
 // A segment that a repository needs, and lacks or has damaged.
 struct WalRepair {

@@ -69,8 +69,8 @@ Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, Situat
 Async<std::string> BackupRun::record_invalid_pages(const Survey& survey, std::string label,
                                                    std::string member, std::string copy) const {
     PGHERD_CO_TRY(const std::string info, co_await survey.ask({"info", "--output=json", "--set=" + label}));
-    care::Finding finding{fmt::format("{} has pages with invalid checksums", member), member, std::move(copy),
-                          care::files_with_page_errors(info)};
+    care::Damage finding{fmt::format("{} has pages with invalid checksums", member), member, std::move(copy),
+                         care::files_with_page_errors(info)};
     co_await repositories_.record(survey.place().number, label, finding);
     co_return finding.why;
 }

@@ -19,13 +19,13 @@ std::string copy_identity(const Tools& tools) {
 }
 
 // A member whose steward does not answer is taken to have the same files as before.
-asio::awaitable<std::map<std::string, std::string>> find_damaged_members(
-    const Tools& tools, SituationPtr now, std::vector<care::Finding> findings) {
+asio::awaitable<std::map<std::string, std::string>> find_damaged_members(const Tools& tools, SituationPtr now,
+                                                                         std::vector<care::Damage> findings) {
     const auto is_in_use = [&](const std::string& file) {
         return postgres::exists(fmt::format("{}/{}", tools.settings.agent.postgres.data_dir, file));
     };
     std::map<std::string, std::string> damaged;
-    for (const care::Finding& finding : findings) {
+    for (const care::Damage& finding : findings) {
         const api::ClusterMember* member = now->member(finding.member);
         const auto file = std::ranges::find_if(finding.files, is_in_use);
         if (!member || file == finding.files.end() || damaged.contains(member->name)) continue;

@@ -20,6 +20,6 @@ std::string copy_identity(const Tools& tools);
 
 // Beside the primary. By member, a text for people.
 asio::awaitable<std::map<std::string, std::string>> find_damaged_members(const Tools& tools, SituationPtr now,
-                                                                         std::vector<care::Finding> findings);
+                                                                         std::vector<care::Damage> findings);
 
 }  // namespace pgherd::steward

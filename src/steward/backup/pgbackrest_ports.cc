@@ -98,7 +98,7 @@ Async<void> PgBackRestPorts::look(Look look) {
     PGHERD_CO_CHECK(co_await watch_.look(look));
     const Status names = co_await check_database_names(tools_);
     wrong_name_ = !names && names.error().code == ErrorCode::invalid ? names.error().message : "";
-    std::vector<care::Finding> findings;
+    std::vector<care::Damage> findings;
     for (const care::Repository& repository : repositories_.all())
         for (const auto& [subject, finding] : repository.findings)
             if (finding && !finding->member.empty()) findings.push_back(*finding);

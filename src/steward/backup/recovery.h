@@ -32,7 +32,7 @@ class Recovery {
     // Takes the routes one after the other, until one leads to its target.
     Async<Arrival> run(std::vector<care::Route> routes);
     // The damage that it has met, whether it has arrived or not: by repository and subject.
-    using Findings = std::map<std::pair<int, std::string>, care::Finding>;
+    using Findings = std::map<std::pair<int, std::string>, care::Damage>;
     const Findings& findings() const { return findings_; }
 
   private:

@@ -95,7 +95,7 @@ Async<void> Repositories::put(int number, std::string name, std::string content)
     co_return co_await push(number, file.path());
 }
 
-asio::awaitable<void> Repositories::record(int number, std::string subject, care::Finding finding) const {
+asio::awaitable<void> Repositories::record(int number, std::string subject, care::Damage finding) const {
     const Status recorded = co_await put(number, fmt::format("{}{}", care::kFindingPrefix, subject),
                                          care::write_finding(finding));
     const auto one = survey(number);

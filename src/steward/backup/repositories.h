@@ -49,7 +49,7 @@ class Repositories {
     // The same for a small file with this content.
     Async<void> put(int number, std::string name, std::string content) const;
     // Records damage in a repository (postgres/backups/findings.h), and in the log.
-    asio::awaitable<void> record(int number, std::string subject, care::Finding finding) const;
+    asio::awaitable<void> record(int number, std::string subject, care::Damage finding) const;
     // Gives one repository the WAL that waits for another one.
     Async<void> push_ahead(int number) const;
 

@@ -26,7 +26,7 @@ std::optional<WalPosition> sealed_position(const care::Repository& repository) {
 
 }  // namespace
 
-asio::awaitable<void> VerifyRun::record(int number, std::string subject, care::Finding finding) {
+asio::awaitable<void> VerifyRun::record(int number, std::string subject, care::Damage finding) {
     recorded_ = true;
     co_await repositories_.record(number, std::move(subject), std::move(finding));
 }

@@ -37,7 +37,7 @@ class VerifyRun {
   private:
     Async<void> restore(const std::vector<care::Repository>& alone, care::Route route);
     Async<void> check_files(int number);
-    asio::awaitable<void> record(int number, std::string subject, care::Finding finding);
+    asio::awaitable<void> record(int number, std::string subject, care::Damage finding);
 
     const Tools& tools_;
     const PgBackRest& pgbackrest_;

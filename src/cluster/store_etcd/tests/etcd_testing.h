@@ -81,7 +81,7 @@ class EtcdServer {
 };
 
 // What Proxy::lose_next_answer means here.
-inline bool is_write(std::string_view request) {
+inline bool is_etcd_write(std::string_view request) {
     return request.contains("/kv/txn") || request.contains("/lease/");
 }
 

@@ -113,7 +113,7 @@ TEST_F(EtcdStoreTest, GivesUpAWriteFromBeforeAnElectionWithoutWaitingForItsDeadl
     std::vector<std::move_only_function<void(HttpResponse)>> dropped;
     const HttpHandler etcd = [&](const HttpRequest& request,
                                  std::move_only_function<void(HttpResponse)> respond) {
-        if (is_write(request.path)) return dropped.push_back(std::move(respond));
+        if (is_etcd_write(request.path)) return dropped.push_back(std::move(respond));
         respond({.body = fmt::format(R"({{"header":{{"revision":"1","raft_term":"{}"}}}})", term)});
     };
     const auto server = HttpServer::listen(loop_, {.listen = {"127.0.0.1", 0}}, etcd).value();
@@ -232,7 +232,7 @@ TEST_F(EtcdStoreTest, AWatchTellsThatEtcdIsBehindWhatOnlyAReadHasShown) {
 TEST_F(EtcdStoreTest, AWatchMovesAwayFromAnEndpointThatFailsAWrite) {
     EtcdServer server;
     Proxy working(loop_, server.port());
-    Proxy breaking(loop_, server.port(), is_write);
+    Proxy breaking(loop_, server.port(), is_etcd_write);
     StoreConfig config = server.config();
     config.endpoints = {{"127.0.0.1", breaking.port()}, {"127.0.0.1", working.port()}};
     const auto store = open(config);

@@ -16,12 +16,11 @@
 #include <unistd.h>
 
 #include "lib/base/testing/temp_dir.h"
+#include "lib/eventloop/testing/loop_test.h"
 #include "lib/http/client.h"
 #include "lib/http/server.h"
 
 namespace pgherd {
-
-inline constexpr Duration kLimit = std::chrono::seconds(10);
 
 // A CA, certificates of it for 127.0.0.1 and for a client, and a stranger's.
 struct Certificates {

@@ -14,12 +14,11 @@
 #include <unistd.h>
 
 #include "lib/eventloop/loop.h"
+#include "lib/eventloop/testing/loop_test.h"
 #include "lib/process/pipe.h"
 #include "lib/process/process.h"
 
 namespace pgherd {
-
-inline constexpr Duration kLimit = std::chrono::seconds(10);
 
 class ProcessTest : public ::testing::Test {
   protected:

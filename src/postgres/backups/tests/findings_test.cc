@@ -9,7 +9,7 @@ namespace {
 using example::changed;
 
 TEST(Finding, IsReadAsItWasWrittenAndCountsAlsoIfItIsGarbage) {
-    const Finding finding{"why", "member-2", "12-34", {"base/5/16384"}};
+    const Damage finding{"why", "member-2", "12-34", {"base/5/16384"}};
     EXPECT_EQ(read_finding(write_finding(finding)), finding);
     EXPECT_FALSE(read_finding("garbage").why.empty());
 }
