@@ -55,6 +55,12 @@ std::string_view obstacle_at(const Facts& f, const PeerAnswer& answer) {
 // A voter that is cut off stops being one after wal_sender_timeout, which is 10 s by default.
 constexpr Duration kVoterIsDropped = std::chrono::seconds(16);
 
+Duration patience_for_live_candidate(const Facts& f) {
+    if (f.standby_cluster || voters_can_elect(f)) return kCatchUp;
+    // Once the poolers have been asked, their clients wait too.
+    return f.memory.poolers_asked ? kSlowAnswer : kVoterIsDropped;
+}
+
 void judge_candidates(Facts& f) {
     RequestFacts& request = f.request;
     const FailoverRequest& wanted = *request.wanted;
@@ -80,8 +86,9 @@ void judge_candidates(Facts& f) {
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);
-        const Duration if_it_lives = f.standby_cluster || voters_can_elect(f) ? kCatchUp : kVoterIsDropped;
-        const Duration patience = lives ? if_it_lives : may_be_slow ? kSlowAnswer : Duration{};
+        const Duration patience = lives         ? patience_for_live_candidate(f)
+                                  : may_be_slow ? kSlowAnswer
+                                                : Duration{};
         if (since && f.now < *since + patience) request.may_become_possible = true;
         if (lives && !wanted.candidate.empty()) request.candidate_lives = name;
     }
