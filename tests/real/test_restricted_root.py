@@ -42,13 +42,16 @@ def without_ptrace():
     return contextlib.closing(Cluster(names=("a",), store="sqlite", agent=agent))
 
 
-def test_a_server_that_has_ended_but_was_never_reaped_does_not_hold_up_the_next():
-    with without_ptrace() as cluster, subprocess.Popen(["true"], user="postgres") as unreaped:
+@pytest.mark.parametrize("command", ["postgres --version", "cat"], ids=["never reaped", "number reused"])
+def test_a_server_that_has_ended_does_not_hold_up_the_next(command):
+    path = {"PATH": f"{paths.postgres_bin()}:/usr/bin"}
+    with (without_ptrace() as cluster,
+          subprocess.Popen(command.split(), user="postgres", cwd="/", env=path, stdin=subprocess.PIPE) as other):
         member = cluster.start().leader()
         lock_file = pathlib.Path(member.data_dir, "postmaster.pid")
         other_lines = lock_file.read_text().partition("\n")[2]
         member.stop()
-        lock_file.write_text(f"{unreaped.pid}\n{other_lines}")
+        lock_file.write_text(f"{other.pid}\n{other_lines}")
         cluster.start(30)
 
 

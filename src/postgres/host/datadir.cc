@@ -220,11 +220,16 @@ bool lives(pid_t pid) {
     return ::kill(std::abs(pid), 0) == 0;
 }
 
+// True also if it cannot be told.
+bool is_named_like_a_server(pid_t pid) {
+    return read_file(fmt::format("/proc/{}/comm", pid)).value_or("post").contains("post");
+}
+
 // Without CAP_SYS_PTRACE, as in an ordinary container, root cannot look into the processes of the data's
 // owner.
 bool may_be_a_hidden_server(pid_t pid, const std::string& data_dir) {
     const auto info = process_info(pid);
-    if (::geteuid() != 0 || !info || info->state == 'Z') return false;
+    if (::geteuid() != 0 || !info || info->state == 'Z' || !is_named_like_a_server(pid)) return false;
     struct stat process{}, data{};
     return ::stat(fmt::format("/proc/{}", pid).c_str(), &process) == 0 &&
            ::stat(data_dir.c_str(), &data) == 0 && process.st_uid == data.st_uid;
@@ -255,8 +260,7 @@ Result<bool> works_in(pid_t pid, const std::string& data_dir) {
 bool a_server_may_work_in(const std::string& data_dir) {
     const auto processes = all_processes();
     return processes.empty() || std::ranges::any_of(processes, [&](const ProcessInfo& process) {
-               return works_in(process.pid, data_dir).value_or(true) &&
-                      read_file(fmt::format("/proc/{}/comm", process.pid)).value_or("post").contains("post");
+               return works_in(process.pid, data_dir).value_or(true) && is_named_like_a_server(process.pid);
            });
 }
 
