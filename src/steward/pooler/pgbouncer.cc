@@ -158,9 +158,7 @@ Async<void> PgBouncer::stop() {
 
 Async<void> PgBouncer::claim_port(Setup setup) {
     if (process() == 0 || process() == listening_process_) co_return Status{};
-    const PortUse use = examine_port(
-        {pgbouncer_setting(configuration_, "listen_addr"), (tools_.settings.*identity_.listens).port},
-        process());
+    const PortUse use = examine_port(listens_at(), process());
     port_trouble_ = use.text;
     if (use.state == PortUse::State::own) listening_process_ = process();
     // If a restart has not helped, the cause is another one.
@@ -235,12 +233,23 @@ Async<std::unique_ptr<sql::Connection>> PgBouncer::open_console(Instant deadline
     while (true) {
         auto console = co_await sql::Connection::open(console_address(), deadline);
         if (console) co_return console;
-        if (boottime_now() + kMoment >= deadline)
-            co_return std::unexpected(
-                with_context(std::move(console).error(),
-                             "PgBouncer is not responding; see the log of " + identity_.service));
+        if (boottime_now() + kMoment >= deadline) co_return std::unexpected(why_no_console(console.error()));
         co_await pause_for(kMoment);
     }
+}
+
+// Releases after 1.18 may exit if they cannot bind their port. A timeout means that ours runs and has the
+// port.
+Error PgBouncer::why_no_console(Error failure) const {
+    if (failure.code != ErrorCode::timeout)
+        if (const Status port = check_port_not_taken(listens_at()); !port)
+            return with_context(port.error(), "cannot start PgBouncer");
+    return with_context(std::move(failure),
+                        "PgBouncer is not responding; see the log of " + identity_.service);
+}
+
+Endpoint PgBouncer::listens_at() const {
+    return {pgbouncer_setting(configuration_, "listen_addr"), (tools_.settings.*identity_.listens).port};
 }
 
 Async<void> PgBouncer::tell(std::string command) {

@@ -45,8 +45,8 @@ class PgBouncer final : public HeldPooler {
     // does not run yet.
     Async<void> run(Setup setup);
     Async<void> stop();
-    // After run(). PgBouncer keeps running on its Unix-domain socket if it cannot bind its port, and never
-    // tries again. This restarts it once the port is free.
+    // After run(). PgBouncer 1.18 keeps running on its Unix-domain socket if it cannot bind its port, and
+    // never tries again. This restarts it once the port is free.
     Async<void> claim_port(Setup setup);
     // Names the program that has the port. Empty if there is none.
     const std::string& port_trouble() const { return port_trouble_; }
@@ -77,6 +77,8 @@ class PgBouncer final : public HeldPooler {
 
     const care::PgbouncerVersion& version() const { return version_; }
     Async<std::unique_ptr<sql::Connection>> open_console(Instant deadline) const;
+    Error why_no_console(Error failure) const;
+    Endpoint listens_at() const;
     // Resets a setting to the value in the configuration.
     Async<void> restore(sql::Connection& console, std::string_view name) const;
 
