@@ -4,6 +4,7 @@ import contextlib
 import pytest
 
 from herdtest import sites
+from herdtest.libpq import Connection
 from herdtest.local import kill
 from herdtest.waiting import wait_for
 
@@ -37,8 +38,17 @@ def test_it_routes_to_the_standby_leader_and_tells_drivers_the_truth():
         herd.ctl("switchover", "--force", "--candidate", other)
         wait_for_route(herd, other, "t", "target_session_attrs=standby")
 
+        herd.wait_healthy()
+        with Connection(herd.dsn("pooler_port", [leader])) as client:
+            client.command("begin")
+            herd.ctl("switchover", "--force", "--candidate", leader)
+            wait_for_route(herd, leader, "t", "target_session_attrs=standby")
+            assert client.value("select inet_server_port() from pg_sleep(2)") == str(herd.ports[other]["port"])
+            client.command("commit")
+            assert client.value("select inet_server_port()") == str(herd.ports[leader]["port"])
+
         herd.configure(standby_cluster=None)
-        wait_for_route(herd, other, "f", "target_session_attrs=read-write")
+        wait_for_route(herd, leader, "f", "target_session_attrs=read-write")
 
 
 def test_it_stays_closed_if_the_source_has_no_login_for_it():

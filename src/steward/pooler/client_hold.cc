@@ -23,7 +23,7 @@ care::PoolerFacts ClientHold::facts(const Route& route) const {
     return {.has_primary = route.has_primary,
             .leads_there = pooler_.configuration() == route.ini,
             .on_former_primary = pgbouncer_servers(pooler_.configuration()) != pgbouncer_servers(route.ini) &&
-                                 !pooler_.abandons(),
+                                 !route.former_serves && !pooler_.abandons(),
             .handing_over = handing_over(),
             .announced = announced_,
             .session = primary_.state(),

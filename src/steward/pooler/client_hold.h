@@ -60,8 +60,9 @@ class ClientHold {
     using Announce = std::function<void(const api::ClusterMember& leader, const std::string& self)>;
     struct Route {
         bool has_primary = false;
-        std::string ini;    // that routes to it
-        std::string login;  // as in HeldPooler::resume
+        std::string ini;             // that routes to it
+        std::string login;           // as in HeldPooler::resume
+        bool former_serves = false;  // transactions may finish on the server that it replaces
     };
 
     ClientHold(const Clock& clock, HeldPooler& pooler, const PrimaryWatch& primary, Announce announce)

@@ -1,5 +1,7 @@
 #include "steward/pooler/pooler_duty.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -72,7 +74,8 @@ class PoolerDuty : public Duty {
         PGHERD_CO_CHECK(co_await pooler_.claim_port(setup(*now, primary)));
         session_.signal(pooler_.process(), PgBouncer::kPauseSignal);
         if (logged_in) PGHERD_CO_CHECK(co_await pooler_.expect_recovery(session_.in_recovery()));
-        ClientHold::Route route{primary.has_value(), setup(*now, primary).ini, files_->login().role};
+        ClientHold::Route route{primary.has_value(), setup(*now, primary).ini, files_->login().role,
+                                read_only && routes_to_a_running_member(*now)};
         PGHERD_CO_TRY(const std::string_view rule, co_await hold_.steer(now, std::move(route)));
         PGHERD_CO_CHECK(co_await pooler_.expect_defaults(files_->defaults().digest()));
         if (!pooler_.port_trouble().empty()) {
@@ -107,6 +110,15 @@ class PoolerDuty : public Duty {
 
     static const api::ClusterMember* target(const Situation& now) {
         return now.config.standby_cluster ? now.serving_leader() : now.primary_member();
+    }
+
+    // A standby leader keeps running when it hands over.
+    bool routes_to_a_running_member(const Situation& now) const {
+        const std::string servers = pgbouncer_servers(pooler_.configuration());
+        return std::ranges::any_of(now.members, [&](const auto& entry) {
+            const api::ClusterMember& member = entry.second;
+            return member.runs() && pgbouncer_servers(setup(now, address_of(&member)).ini) == servers;
+        });
     }
 
     // A standby cluster cannot create the pooler's login, and its source need not have one. That is no
