@@ -118,6 +118,14 @@ def test_up_brings_a_changed_document_into_the_cluster_that_exists(place, herd):
     assert len(json.loads(run(place, "ctl", "--dir", "herd", "list", "--format", "json").stdout)) == 3
 
 
+def test_a_key_that_may_be_a_misplaced_setting_is_stored_with_a_warning(place, herd):
+    def warnings(setting):
+        return run(place, "ctl", "--dir", "herd", "edit-config", "--force", "-s", setting).stderr
+    assert 'has no effect on pgherd; did you mean "pgherd.gateway"?' in warnings("gateway.enable=false")
+    assert warnings("team=payments") == ""
+    assert config(place)["gateway"] == {"enable": False}
+
+
 def test_members_restart_by_themselves_when_a_parameter_needs_it(place, herd):
     """A lower limit has to reach the primary first: standbys keep its limit as long as it has not restarted."""
     run(place, "ctl", "--dir", "herd", "edit-config", "--force", "-s", "pgherd.restart_when_needed=true", "-p", "max_connections=60")

@@ -67,6 +67,15 @@ void warn_of_changed_passphrases(Context& context, const JsonObject& live, const
                     name, former.passphrase_file.empty() ? "none" : "the one in " + former.passphrase_file));
 }
 
+// Such a key may be another program's, or a misplaced and misspelled setting.
+void warn_of_keys_without_effect(Context& context, const JsonObject& live, const JsonObject& wanted) {
+    for (const auto& [key, value] : wanted)
+        if (const Json* before = live.if_contains(key); is_key_of_care(key) && (!before || *before != value))
+            context.terminal.complain(fmt::format(
+                R"(Warning: "{0}" is stored, but has no effect on pgherd; did you mean "pgherd.{0}"?)",
+                std::string_view(key)));
+}
+
 // Members ignore a configuration that they cannot read, so it is refused before it is written.
 Status check(Context& context, const LiveConfig& live, const JsonObject& wanted) {
     const auto refused = [](const Error& why) {
@@ -78,6 +87,7 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
     if (auto care = check_new_care(wanted, live.document); !care) return refused(care.error());
     PGHERD_CHECK(check_gateway_support(context, live, wanted));
     warn_of_changed_passphrases(context, live.document, wanted);
+    warn_of_keys_without_effect(context, live.document, wanted);
     const auto postgresql = [](const JsonObject& document) {
         const Json* found = document.if_contains("postgresql");
         return found ? *found : Json();

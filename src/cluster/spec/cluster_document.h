@@ -52,6 +52,8 @@ Result<Care> read_care(const JsonObject& config);
 // unless the configuration that it replaces has the same mistake: what was stored earlier forbids no other
 // change.
 Status check_new_care(const JsonObject& config, const JsonObject& before = {});
+// Whether the section `pgherd` of a configuration can have this key.
+bool is_key_of_care(std::string_view name);
 
 // How the configuration of a running cluster should be, given how it is: the document's keys are replaced,
 // what it has no keys for (`ttl`, `pause`, `slots`, …) stays. Users must have their passwords in the form of

@@ -404,6 +404,14 @@ Result<Care> read_care(const JsonObject& config) {
     return care;
 }
 
+bool is_key_of_care(std::string_view name) {
+    bool found = false;
+    const auto compare = [&](std::string_view key, const auto&...) { found = found || key == name; };
+    Care care;
+    form(compare, care);
+    return found;
+}
+
 Status check_new_care(const JsonObject& config, const JsonObject& before) {
     const Json* wanted = config.if_contains("pgherd");
     const Json* present = before.if_contains("pgherd");
