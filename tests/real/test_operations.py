@@ -16,12 +16,21 @@ pytestmark = pytest.mark.journey
 GERMAN = "de_DE.UTF-8"
 
 
+def has_translations(herd):
+    """Debian's builds have them, but conda-forge's do not."""
+    return any(os.path.exists(f"{root}/share/locale/de/LC_MESSAGES/postgres-{herd.sql('show server_version_num')[:2]}.mo")
+               for root in ("/usr", os.path.dirname(paths.postgres_bin())))
+
+
 @pytest.fixture(scope="module")
 def herd():
     with folder() as locales, pytest.MonkeyPatch.context() as environment:
         subprocess.run(["localedef", "--inputfile=de_DE", "--charmap=UTF-8", locales / GERMAN], check=True)
         environment.setenv("LOCPATH", str(locales))
         with cluster(members=3, pooler=True, parameters={"lc_messages": GERMAN}) as started:
+            if has_translations(started):
+                with pytest.raises(ValueError, match="FEHLER:  Division durch Null"):
+                    started.sql("select 1 / 0")
             yield started
 
 
@@ -51,14 +60,6 @@ def one_unnoticed_switchover(herd):
     writer.wait_for_a_write()
     report = writer.finish()
     assert (report["errors"], report["lost"], report["unknown"]) == ({}, 0, 0), report["last_error"]
-
-
-def test_the_servers_report_errors_in_german(herd):
-    if not any(os.path.exists(f"{root}/share/locale/de/LC_MESSAGES/postgres-{herd.sql('show server_version_num')[:2]}.mo")
-               for root in ("/usr", os.path.dirname(paths.postgres_bin()))):
-        pytest.skip("this PostgreSQL has no translations")
-    with pytest.raises(ValueError, match="FEHLER:  Division durch Null"):
-        herd.sql("select 1 / 0")
 
 
 def test_a_rolling_restart_by_command_costs_one_switchover(herd):
