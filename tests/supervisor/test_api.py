@@ -170,6 +170,18 @@ def test_a_local_identity_makes_another_user_an_admin(daemon, client):
     assert as_nobody(daemon, ("GET", "/v1/plan?format=yaml", None), ("GET", "/v1/files?action=list&path=/", None)) == [200, 200]
 
 
+def test_identities_are_loaded_from_a_file_at_the_start(make, tmp_path):
+    path = tmp_path / "identities.yaml"
+    path.write_text("identities:\n  nobody: {access: admin, local: {user-id: 65534}}\n")
+    assert make("--identities", str(path)).get("/v1/identities").result == {"nobody": {"access": "admin", "local": {"user-id": 65534}}}
+
+    path.write_text("nobody: {access: admin, local: {user-id: 65534}}\n")
+    refusing = make("--identities", str(path), start=False)
+    refusing.start(wait=False)
+    assert refusing.wait(10) == 1
+    assert 'it must have the key "identities"' in refusing.said("stderr")
+
+
 def test_notices_of_a_user_are_his_own(daemon, client):
     as_nobody(daemon, ("POST", "/v1/notices", {"action": "add", "type": "custom", "key": "example.com/his"}))
     assert client.get_notices() == []

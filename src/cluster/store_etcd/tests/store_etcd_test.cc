@@ -108,6 +108,17 @@ TEST_F(EtcdStoreTest, WithAHostsFileASilentServerIsNeverTried) {
     silent.resume();
 }
 
+TEST_F(EtcdStoreTest, SaysThatAnotherKindOfServerIsNoEtcd) {
+    const HttpHandler web = [](const HttpRequest&, std::move_only_function<void(HttpResponse)> respond) {
+        respond({.status = 404});
+    };
+    const auto server = HttpServer::listen(loop_, {.listen = {"127.0.0.1", 0}}, web).value();
+    const auto written = caller_.put(*open({.endpoints = {{"127.0.0.1", server->port()}}}), "config", "x");
+    ASSERT_FALSE(written);
+    EXPECT_TRUE(written.error().message.contains("is not an etcd server")) << written.error().message;
+    EXPECT_FALSE(written.error().maybe_done());
+}
+
 TEST_F(EtcdStoreTest, GivesUpAWriteFromBeforeAnElectionWithoutWaitingForItsDeadline) {
     int term = 2;
     std::vector<std::move_only_function<void(HttpResponse)>> dropped;
