@@ -192,13 +192,17 @@ def test_readers_move_when_their_standby_restarts_and_come_back(herd, sessions):
 
 
 def test_large_messages_pass_and_a_client_that_does_not_read_slows_only_itself(herd, sessions):
+    def resident_kilobytes():
+        with open(f"/proc/{herd.gateways()['member-1']}/status") as status:
+            return int(status.read().split("RssAnon:")[1].split()[0])
+
     stalled, client = sessions(), sessions()
+    before = resident_kilobytes()
     stalled.send(wire.query("select repeat('x', 1000) from generate_series(1, 200000)"))
     text = "y" * 50_000_000
     assert client.rows(wire.parse("", "select $1::text"), wire.execute("", text), wire.SYNC) == [(text,)]
     assert client.value(f"select length('{text}')") == str(len(text))
-    with open(f"/proc/{herd.gateways()['member-1']}/status") as status:
-        assert int(status.read().split("RssAnon:")[1].split()[0]) < 30_000  # kB
+    assert resident_kilobytes() - before < 15_000
     assert sum(kind == "D" for kind, _ in stalled.answers()) == 200000
 
 
