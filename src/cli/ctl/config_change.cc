@@ -71,9 +71,9 @@ void warn_of_changed_passphrases(Context& context, const JsonObject& live, const
 void warn_of_keys_without_effect(Context& context, const JsonObject& live, const JsonObject& wanted) {
     for (const auto& [key, value] : wanted)
         if (const Json* before = live.if_contains(key); is_key_of_care(key) && (!before || *before != value))
-            context.terminal.complain(fmt::format(
-                R"(Warning: "{0}" is stored, but has no effect on pgherd; did you mean "pgherd.{0}"?)",
-                std::string_view(key)));
+            context.terminal.complain(
+                fmt::format(R"(Warning: "{0}" has no effect on pgherd; did you mean "pgherd.{0}"?)",
+                            std::string_view(key)));
 }
 
 // Members ignore a configuration that they cannot read, so it is refused before it is written.
