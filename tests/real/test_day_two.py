@@ -1,21 +1,17 @@
 """Day 2 with a cluster of `up`: psql, logs, a member that is replaced, fewer members, and the live view."""
 import contextlib
-import fcntl
 import json
 import os
-import pty
 import re
 import signal
-import struct
 import subprocess
-import termios
-import threading
 from pathlib import Path
 
 import pytest
 
 from herdtest import paths
 from herdtest.local import LocalHerd, pgherd
+from herdtest.terminal import Terminal
 from herdtest.waiting import wait_for
 
 
@@ -119,25 +115,11 @@ def test_a_cluster_shrinks_away_from_its_leader_and_misses_nobody(herd):
 @pytest.mark.long
 def test_the_live_view_fits_80_by_24(herd):
     down(herd)
-    ours, theirs = pty.openpty()
-    fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("4H", 24, 80, 0, 0))
-    written = bytearray()
-
-    def read():
-        with contextlib.suppress(OSError):
-            while True:
-                written.extend(os.read(ours, 65536))
-    with subprocess.Popen([paths.PGHERD, "up", "--dir", herd.directory], stdout=theirs, stdin=subprocess.DEVNULL) as up:
-        os.close(theirs)
-        reader = threading.Thread(target=read)
-        reader.start()
-        try:
-            wait_for("a healthy cluster", lambda: "— healthy".encode() in written, 120)
-        finally:
-            up.send_signal(signal.SIGINT)
-    reader.join()
-    os.close(ours)
-    pictures = re.split(r"\033\[\d+F(?:\033\[[A-Z])+", written.decode())
+    with Terminal("up", "--dir", herd.directory, columns=80, lines=24) as terminal:
+        terminal.expect("— healthy", 120)
+        terminal.process.send_signal(signal.SIGINT)
+        terminal.wait_for_exit(60)
+        pictures = re.split(r"\033\[\d+F(?:\033\[[A-Z])+", terminal.seen)
     assert max(sum(max(1, -(-len(line) // 80)) for line in picture.splitlines()) for picture in pictures) < 24
     assert all(word in next(one for one in pictures if "— healthy" in one) for word in ("member-2", "connect:", "page:", "stop:"))
 

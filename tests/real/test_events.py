@@ -4,16 +4,13 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
-import os
-import pty
-import select
-import subprocess
 import time
 
 import pytest
 
 from herdtest.cluster import SHORT_LEASE, Cluster
 from herdtest.member import PASSWORDS
+from herdtest.terminal import Terminal
 
 
 @pytest.fixture(scope="module")
@@ -136,32 +133,20 @@ def test_a_restart_of_the_primary_is_announced(with_poolers):
 
 def test_a_list_on_a_screen_follows_at_once_also_when_its_member_is_gone(cluster):
     cluster.wait_healthy()
-    screen, terminal = pty.openpty()
-    with subprocess.Popen(cluster.ctl("list", "--watch", "3600"), stdout=terminal) as process:
-        try:
-            os.close(terminal)
-            shown = ""
+    with Terminal(*cluster.ctl("list", "--watch", "3600")[1:], columns=200) as terminal:
+        def wait_for_leader(name):
+            def leads(seen):
+                picture = seen.rpartition("\033[2J")[2]
+                return any(f"| {name} " in line and "Leader" in line and "running" in line for line in picture.splitlines())
+            terminal.wait_until(f"the leader {name}", leads, 30)
 
-            def wait_for_picture(what, deadline=30):
-                nonlocal shown
-                end = time.monotonic() + deadline
-                while not what(shown.rpartition("\033[2J")[2]):
-                    assert time.monotonic() < end, shown
-                    if select.select([screen], [], [], 1)[0]:
-                        shown += os.read(screen, 65536).decode()
-            def leads(name):
-                return lambda text: any(f"| {name} " in line and "Leader" in line and "running" in line for line in text.splitlines())
-
-            wait_for_picture(leads(cluster.leader().name))
-            wait_for_picture(leads(hand_over(cluster)[1]))
-            gone = cluster.members[0]
-            gone.kill_all()
-            wait_for_picture(leads(cluster.wait_leader(other_than=gone).name))
-            gone.start()
-            wait_for_picture(leads(hand_over(cluster)[1]))
-        finally:
-            process.kill()
-            os.close(screen)
+        wait_for_leader(cluster.leader().name)
+        wait_for_leader(hand_over(cluster)[1])
+        gone = cluster.members[0]
+        gone.kill_all()
+        wait_for_leader(cluster.wait_leader(other_than=gone).name)
+        gone.start()
+        wait_for_leader(hand_over(cluster)[1])
 
 
 def test_strangers_do_not_see_the_hashes_of_passwords(cluster):

@@ -2,46 +2,11 @@
 import contextlib
 import json
 import os
-import pty
-import select
-import signal
-import subprocess
 
 import pytest
 
-from herdtest import paths
 from herdtest.local import LocalHerd
-from herdtest.waiting import wait_for
-
-
-class Terminal:
-    def __init__(self, controller, process):
-        self.controller, self.process, self.shown = controller, process, b""
-
-    def wait_for(self, text):
-        def appears():
-            with contextlib.suppress(OSError):  # the program has exited
-                while select.select([self.controller], [], [], 0)[0]:
-                    self.shown += os.read(self.controller, 65536)
-            if text.encode() not in self.shown:
-                raise ValueError(self.shown[-2000:])
-            return True
-        wait_for(f"{text!r} on the terminal", appears)
-
-    def type(self, line):
-        os.write(self.controller, f"{line}\n".encode())
-
-
-@contextlib.contextmanager
-def on_a_terminal(*words, **environment):
-    controller, device = pty.openpty()
-    with subprocess.Popen([paths.PGHERD, *words], stdin=device, stdout=device, stderr=device, env=os.environ | environment) as process:
-        os.close(device)
-        try:
-            yield Terminal(controller, process)
-        finally:
-            process.kill()
-            os.close(controller)
+from herdtest.terminal import Terminal
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +16,7 @@ def herd():
 
 
 def edit_config(herd, editor, folder):
-    return on_a_terminal("ctl", "--dir", herd.directory, "edit-config", EDITOR=editor, TMPDIR=str(folder))
+    return Terminal("ctl", "--dir", herd.directory, "edit-config", environment=os.environ | {"EDITOR": editor, "TMPDIR": str(folder)})
 
 
 def stored(herd):
@@ -62,10 +27,10 @@ def stored(herd):
 def test_an_edit_is_applied_only_if_it_is_confirmed(herd, tmp_path, answer, is_applied):
     herd.configure(team="payments")
     with edit_config(herd, "sed -i s/payments/billing/", tmp_path) as terminal:
-        terminal.wait_for("Apply these changes? [y/N]")
-        assert b"billing" in terminal.shown
-        terminal.type(answer)
-        assert (terminal.process.wait(60) == 0) == is_applied
+        terminal.expect("Apply these changes? [y/N]", 60)
+        assert "billing" in terminal.seen
+        terminal.type(f"{answer}\n")
+        assert (terminal.wait_for_exit(60) == 0) == is_applied
     assert stored(herd)["team"] == ("billing" if is_applied else "payments")
     assert not list(tmp_path.iterdir())
 
@@ -74,19 +39,19 @@ def test_an_edit_is_applied_only_if_it_is_confirmed(herd, tmp_path, answer, is_a
 def test_an_edit_that_fails_changes_nothing(herd, tmp_path, editor, error):
     before = stored(herd)
     with edit_config(herd, editor, tmp_path) as terminal:
-        terminal.wait_for(error)
-        assert terminal.process.wait(60) != 0
+        terminal.expect(error, 60)
+        assert terminal.wait_for_exit(60) != 0
     assert stored(herd) == before
 
 
 def test_up_redraws_its_table_in_place_and_stops_the_cluster_at_an_interrupt(herd):
     herd.stop()
-    with on_a_terminal("up", "--dir", herd.directory) as terminal:
-        terminal.wait_for("member-1")
-        terminal.wait_for("\033[J")
+    with Terminal("up", "--dir", herd.directory) as terminal:
+        terminal.expect("member-1", 60)
+        terminal.expect("\033[J", 60)
         herd.wait_healthy()
         assert herd.sql("select 1") == "1"
-        terminal.process.send_signal(signal.SIGINT)
-        assert terminal.process.wait(60) == 0
+        terminal.type("\x03")
+        assert terminal.wait_for_exit(60) == 0
     assert not os.path.exists(f"{herd.directory}/member-1/data/postmaster.pid")
     herd.start()

@@ -1,15 +1,13 @@
 """The command line: exec, its streams, signals and exit codes, and what is told at a terminal."""
+import contextlib
 import os
-import pty
-import select
 import signal
 import subprocess
-import time
 
 import pytest
 
 from herdtest import paths, processes
-from herdtest.waiting import wait_for
+from herdtest.terminal import Terminal
 
 SLEEP = {"command": "sleep 600"}
 
@@ -78,75 +76,28 @@ def test_exec_ends_quietly_when_its_terminal_hangs_up(daemon):
     process.stdout.close()
 
 
-class Terminal:
-    """A command of the command line in a terminal of its own."""
-
-    def __init__(self, daemon, *words, columns=100, lines=40):
-        self.pid, self.fd = pty.fork()
-        if self.pid == 0:
-            os.environ.clear()
-            os.environ.update({**daemon.environment, "TERM": "xterm-test"})
-            os.execv(paths.PGHERD, [paths.PGHERD, "supervisor", *words])
-        self.resize(columns, lines)
-        self.seen = b""
-
-    def resize(self, columns, lines):
-        import fcntl
-        import struct
-        import termios
-        fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", lines, columns, 0, 0))
-
-    def type(self, text):
-        os.write(self.fd, text)
-
-    def expect(self, text, deadline=10):
-        end = time.monotonic() + deadline
-        while text not in self.seen:
-            assert time.monotonic() < end, f"waited in vain for {text!r}; seen: {self.seen!r}"
-            if select.select([self.fd], [], [], 0.1)[0]:
-                try:
-                    self.seen += os.read(self.fd, 4096)
-                except OSError:
-                    break
-        assert text in self.seen, self.seen
-
-    def close(self):
-        processes.send(self.pid, signal.SIGKILL)
-        os.close(self.fd)
-        try:
-            os.waitpid(self.pid, 0)
-        except ChildProcessError:
-            pass
-
-
 @pytest.fixture
 def terminal(daemon):
-    opened = []
-
-    def factory(*words, **options):
-        opened.append(Terminal(daemon, *words, **options))
-        return opened[-1]
-    yield factory
-    for each in opened:
-        each.close()
+    with contextlib.ExitStack() as opened:
+        yield lambda *words: opened.enter_context(Terminal("supervisor", *words, environment={**daemon.environment, "TERM": "xterm-test"}))
 
 
 def test_exec_in_a_terminal_is_a_terminal_there(daemon, terminal):
     # Not a sleep at the end: dash loses a Ctrl-C that comes while it starts a child.
     screen = terminal("exec", "sh", "-c", "tty; echo $TERM; read x; echo got $x; read y")
-    screen.expect(b"xterm-test")
-    assert b"/dev/pts/" in screen.seen
-    screen.type(b"typed\r")
-    screen.expect(b"got typed")
-    screen.type(b"\x03")  # Ctrl-C goes through the raw terminal to the remote one
-    wait_for("the end", lambda: not processes.alive(screen.pid), 10)
+    screen.expect("xterm-test")
+    assert "/dev/pts/" in screen.seen
+    screen.type("typed\r")
+    screen.expect("got typed")
+    screen.type("\x03")  # Ctrl-C goes through the raw terminal to the remote one
+    screen.wait_for_exit()
 
 
 def test_exec_in_a_terminal_follows_its_size(daemon, terminal):
     screen = terminal("exec", "sh", "-c", "echo ready; until stty size | grep '33 77'; do sleep 0.05; done; read x")
-    screen.expect(b"ready")
+    screen.expect("ready")
     screen.resize(77, 33)
-    screen.expect(b"33 77")
+    screen.expect("33 77")
 
 
 SLOW = {"command": "sh -c 'trap \"\" TERM; while :; do sleep 0.1; done'", "kill-delay": "3s"}
@@ -156,10 +107,10 @@ def test_what_takes_long_is_told_at_a_terminal(daemon, terminal):
     daemon.add(services={"slow": SLOW})
     daemon.act("start", "slow")
     screen = terminal("stop", "slow")
-    screen.expect(b'Stop service "slow" ')
-    screen.expect(b"\\")  # it turns
-    wait_for("the end", lambda: not processes.alive(screen.pid), 10)
-    screen.expect(b"\r\x1b[K")
+    screen.expect('Stop service "slow" ')
+    screen.expect("\\")  # it turns
+    screen.wait_for_exit()
+    screen.expect("\r\x1b[K")
     assert daemon.current("slow") == "inactive"
 
 
@@ -174,6 +125,6 @@ def test_nothing_but_the_change_is_told_without_waiting(daemon, terminal):
     daemon.add(services={"slow": SLOW})
     daemon.act("start", "slow")
     screen = terminal("stop", "--no-wait", "slow")
-    wait_for("the end", lambda: not processes.alive(screen.pid), 10)
-    screen.expect(b"\r\n")
+    screen.wait_for_exit()
+    screen.expect("\r\n")
     assert screen.seen.strip().isdigit()
