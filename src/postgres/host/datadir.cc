@@ -220,7 +220,7 @@ bool lives(pid_t pid) {
     return ::kill(std::abs(pid), 0) == 0;
 }
 
-// True also if it cannot be told.
+// A process whose name cannot be read is assumed to be a server.
 bool is_named_like_a_server(pid_t pid) {
     return read_file(fmt::format("/proc/{}/comm", pid)).value_or("post").contains("post");
 }

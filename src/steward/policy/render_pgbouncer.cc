@@ -28,10 +28,10 @@ std::string seconds(Duration duration) {
     return fmt::format("{:g}", std::chrono::duration<double>(duration).count());
 }
 
-std::string hosts(const std::vector<Endpoint>& servers) {
-    std::vector<std::string> names;
-    for (const Endpoint& server : servers) names.push_back(server.host);
-    return join(names, ",");
+std::string address(const std::vector<Endpoint>& servers) {
+    std::vector<std::string> hosts;
+    for (const Endpoint& server : servers) hosts.push_back(server.host);
+    return fmt::format("host={} port={}", join(hosts, ","), servers.front().port);
 }
 
 using Parameters = std::map<std::string, std::string>;
@@ -144,8 +144,7 @@ std::string render_pgbouncer_ini(const PgbouncerSpec& spec) {
     }
     for (const auto& [name, value] : spec.wish.settings) parameters[name] = value;
     const std::string servers =
-        fmt::format("host={} port={}{}", hosts(spec.servers), spec.servers.front().port,
-                    spec.version.looks_up_centrally ? " auth_user=" + spec.login : "");
+        address(spec.servers) + (spec.version.looks_up_centrally ? " auth_user=" + spec.login : "");
     std::string text = fmt::format(
         "; Written by pgherd. Settings of your own belong into the cluster's configuration: "
         "pgherd.pooler.settings.\n[databases]\n{}* = {}\n\n[pgbouncer]\n",
@@ -159,6 +158,10 @@ std::string pgbouncer_servers(std::string_view ini) {
     const std::size_t begin = std::min(ini.find("\n* = "), ini.size());
     return std::string(
         ini.substr(begin, std::min(ini.find(" auth_user=", begin), ini.find("\n\n", begin)) - begin));
+}
+
+bool pgbouncer_routes_to(std::string_view ini, const Endpoint& server) {
+    return pgbouncer_servers(ini) == "\n* = " + address({server});
 }
 
 std::string pgbouncer_setting(std::string_view ini, std::string_view name) {

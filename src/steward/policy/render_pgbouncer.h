@@ -52,6 +52,7 @@ struct PgbouncerSpec {
 std::string render_pgbouncer_ini(const PgbouncerSpec& spec);
 // The part of such a text that says where clients are led.
 std::string pgbouncer_servers(std::string_view ini);
+bool pgbouncer_routes_to(std::string_view ini, const Endpoint& server);
 // The value of a setting in such a text; "0" if it has none.
 std::string pgbouncer_setting(std::string_view ini, std::string_view name);
 // libpq's parameters for its admin console, which admits PgBouncer's own system user without a password.

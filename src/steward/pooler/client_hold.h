@@ -62,7 +62,7 @@ class ClientHold {
         bool has_primary = false;
         std::string ini;             // that routes to it
         std::string login;           // as in HeldPooler::resume
-        bool former_serves = false;  // transactions may finish on the server that it replaces
+        bool former_serves = false;  // the previous target still runs, so its transactions can finish
     };
 
     ClientHold(const Clock& clock, HeldPooler& pooler, const PrimaryWatch& primary, Announce announce)

@@ -238,8 +238,8 @@ Async<std::unique_ptr<sql::Connection>> PgBouncer::open_console(Instant deadline
     }
 }
 
-// Releases after 1.18 may exit if they cannot bind their port. A timeout means that ours runs and has the
-// port.
+// PgBouncer after 1.18 may exit if it cannot bind its port. After a timeout the port is not checked: a
+// PgBouncer that is slow to answer is running, and would be mistaken for the other program.
 Error PgBouncer::why_no_console(Error failure) const {
     if (failure.code != ErrorCode::timeout)
         if (const Status port = check_port_not_taken(listens_at()); !port)

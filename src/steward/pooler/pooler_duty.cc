@@ -114,10 +114,9 @@ class PoolerDuty : public Duty {
 
     // A standby leader keeps running when it hands over.
     bool routes_to_a_running_member(const Situation& now) const {
-        const std::string servers = pgbouncer_servers(pooler_.configuration());
         return std::ranges::any_of(now.members, [&](const auto& entry) {
             const api::ClusterMember& member = entry.second;
-            return member.runs() && pgbouncer_servers(setup(now, address_of(&member)).ini) == servers;
+            return member.runs() && pgbouncer_routes_to(pooler_.configuration(), {member.host, member.port});
         });
     }
 

@@ -48,6 +48,15 @@ TEST(RenderPgbouncer, GivesAVersionWithoutSuspendASparePoolForPasswordLookups) {
     EXPECT_EQ(pgbouncer_servers(after), pgbouncer_servers(before));
 }
 
+TEST(RenderPgbouncer, TellsWhichServerATextRoutesTo) {
+    for (const char* version : {"1.18.0", "1.26.1"}) {
+        const std::string text = render_pgbouncer_ini(spec(version));
+        EXPECT_TRUE(pgbouncer_routes_to(text, {"10.0.0.1", 5432}));
+        EXPECT_FALSE(pgbouncer_routes_to(text, {"10.0.0.1", 543}));
+        EXPECT_FALSE(pgbouncer_routes_to(text, {"10.0.0.2", 5432}));
+    }
+}
+
 TEST(RenderPgbouncer, OffersAndUsesTls) {
     EXPECT_EQ(render_pgbouncer_ini(spec()).find("tls"), std::string::npos);
     PgbouncerSpec encrypted = spec();
