@@ -51,6 +51,19 @@ def test_it_routes_to_the_standby_leader_and_tells_drivers_the_truth():
         wait_for_route(herd, leader, "f", "target_session_attrs=read-write")
 
 
+def test_a_promotion_after_a_demotion_keeps_the_leader_and_its_sessions():
+    with contextlib.closing(sites.LocalSite()) as herd:
+        herd.begin(members=3, synchronous="quorum", pooler={"mode": "session"}, gateway=False)
+        leader = herd.leader()
+        herd.configure(standby_cluster={"restore_command": "false"})
+        wait_for_route(herd, leader, "t", "target_session_attrs=standby")
+        with Connection(herd.dsn("pooler_port", [leader])) as client:
+            backend = client.value("select pg_backend_pid()")
+            herd.ctl("promote-cluster", "--force")
+            wait_for_route(herd, leader, "f", "target_session_attrs=read-write")
+            assert client.value("select pg_backend_pid()") == backend
+
+
 def test_it_stays_closed_if_the_source_has_no_login_for_it():
     with contextlib.closing(sites.LocalSite()) as herd:
         herd.begin(gateway=False)

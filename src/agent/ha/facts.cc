@@ -129,7 +129,10 @@ bool is_forced_here(const Facts& f) {
 void derive_old_news(Facts& f) {
     const Revision known = f.seen.lock_decided_at;
     const SyncRecord& sync = f.view.sync;
-    bool set_changed = sync.modified > known && sync.leader != f.self();
+    // A cleared record names no writer. If it is newer than the lock, this member cleared it.
+    const bool is_own =
+        sync.empty() ? f.lock_recorded && sync.modified > f.view.leader->created : sync.leader == f.self();
+    bool set_changed = sync.modified > known && !is_own;
     bool claimed = f.view.claim.modified > known && f.view.claim.member != f.self();
     f.won_on_old_news = f.lock_recorded && ((known != Revision() && (set_changed || claimed)) ||
                                             (!f.race.synchronous_set_allows && !is_forced_here(f)));

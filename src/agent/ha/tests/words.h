@@ -226,6 +226,7 @@ inline void set_sync(World& w, const std::vector<std::string>& words) {
     Words({{"leader", [&](auto& v) { sync.leader = MemberName(v); }},
            {"standbys", [&](auto& v) { sync.standbys = names(v); }},
            {"quorum", [&](auto& v) { sync.quorum = std::stoi(v); }},
+           {"revision", [&](auto& v) { sync.modified = Revision(std::stoll(v)); }},
            {"uncertain", [&](auto&) { w.seen.sync_uncertain = true; }},
            {"as_found", [&](auto&) { w.seen.sync_as_found = true; }},
            {"tried",  // a record with these standbys, otherwise the same
