@@ -17,9 +17,10 @@ pytestmark = pytest.mark.needs("root")
 
 
 @pytest.mark.journey
-def test_up_runs_from_a_directory_that_only_root_can_enter(tmp_path, monkeypatch):
-    tmp_path.chmod(0o700)
+def test_up_runs_from_a_directory_and_a_file_that_only_root_can_read(tmp_path, monkeypatch):
     monkeypatch.setattr(paths, "PGHERD", shutil.copy(paths.PGHERD, tmp_path))
+    for path in (tmp_path, pathlib.Path(paths.PGHERD)):
+        path.chmod(0o700)
     with contextlib.closing(LocalHerd()) as herd:
         herd.begin(gateway=True)
         assert herd.psql(herd.dsn("gateway_port"), "select 1") == "1"

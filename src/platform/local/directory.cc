@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <cstring>
 #include <fstream>
 #include <sstream>
 
 #include <boost/json/array.hpp>
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cluster/patroni/site_files.h"
+#include "lib/base/descriptor.h"
 #include "lib/base/files.h"
 #include "lib/base/random_password.h"
 #include "lib/base/secret_file.h"
@@ -116,19 +120,27 @@ MemberSpec member_spec(const Directory& directory, const LocalMember& local,
     return spec;
 }
 
-// Root may have started this program from a place that the cluster's user cannot reach, such as root's home.
-// The members then run a copy.
+// When it returns false, errno says why.
+bool copy_own_executable(const fs::path& copy) {
+    const Descriptor target(::open(copy.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0700));
+    if (!target) return false;
+    for (off_t copied = 0;;)
+        if (const ssize_t sent = ::sendfile(target.get(), own_executable(), &copied, INT_MAX); sent <= 0)
+            return sent == 0;
+}
+
+// The cluster's user may be unable to run the file that root has started, for example in root's home. The
+// members then run a copy.
 Result<fs::path> program_for_members(const fs::path& copy) {
-    constexpr const char* kSelf = "/proc/self/exe";
     std::error_code error;
-    const fs::path program = fs::read_symlink(kSelf, error);
+    const fs::path program = fs::read_symlink("/proc/self/exe", error);
     if (error) return fail(fmt::format("cannot find own executable: {}", error.message()));
     if (program == copy) return program;
     fs::remove(copy, error);
     if (::access(program.c_str(), X_OK) == 0) return program;
-    if (fs::copy_file(kSelf, copy, error)) return copy;
+    if (copy_own_executable(copy)) return copy;
     return fail(fmt::format("the cluster's user cannot run {}, nor copy it to {}: {}", program.string(),
-                            copy.string(), error.message()));
+                            copy.string(), std::strerror(errno)));
 }
 
 }  // namespace

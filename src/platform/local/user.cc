@@ -56,8 +56,14 @@ Result<User> owner_of(const std::filesystem::path& path) {
                  : User{true, info.st_uid, info.st_gid, {info.st_gid}, std::to_string(info.st_uid), {}};
 }
 
+int own_executable() {
+    static const int descriptor = ::open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+    return descriptor;
+}
+
 Status become(const User& user) {
     if (!user.change) return {};
+    own_executable();  // opens it while that is still allowed
     if (::setgroups(user.groups.size(), user.groups.data()) != 0 || ::setgid(user.gid) != 0 ||
         ::setuid(user.uid) != 0)
         return fail(fmt::format("cannot switch to user {}: {}", user.name, std::strerror(errno)));

@@ -26,6 +26,10 @@ Result<User> cluster_user();
 // The owner of the path if this process is root, otherwise this process's user.
 Result<User> owner_of(const std::filesystem::path& path);
 
+// A descriptor for reading this program's file. It stays usable after `become`, even if the user may not open
+// the file.
+int own_executable();
+
 // Makes this process the user's, for good, with the user's home, where libpq looks for certificates. Does
 // nothing if it is already.
 Status become(const User& user);
