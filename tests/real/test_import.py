@@ -315,6 +315,7 @@ def test_a_source_that_is_gone_can_be_forgotten(both):
         herd.ctl(*import_words(source, port=link.port))
         with link.cut():
             assert "pg_drop_replication_slot" in herd.ctl("cancel")
+            herd.wait_report("import", "cannot remove")  # The end of the operation can be published before the next report.
             assert "--forget" in refusal(herd, "status")
             herd.ctl("import", "--forget", "--force")
             wait_for("a healthy cluster", lambda: herd.ctl("status"))
