@@ -113,17 +113,18 @@ def seen():
         began, seen = {}, {}
         for herd, _ in clusters.values():
             herd.wait_backed_up().ctl("status")
-        for way, (herd, repository) in clusters.items():
-            herd.ctl("backup")  # the steward looks after it, so its next look is as far away as can be
-            began[way] = time.monotonic()
-            WAYS[way][0](herd, repository)
 
         def all_are_seen():
-            for way in set(WAYS) - set(seen):
+            for way in set(began) - set(seen):
                 herd = clusters[way][0]
                 if "failing" in herd.get("steward") and (status := herd.try_ctl("status")).returncode != 0:
                     seen[way] = Seen(time.monotonic() - began[way], status.stdout, herd.get("metrics"))
             return len(seen) == len(WAYS)
+        for way, (herd, repository) in clusters.items():
+            herd.ctl("backup")  # the steward looks after it, so its next look is as far away as can be
+            began[way] = time.monotonic()
+            WAYS[way][0](herd, repository)
+            all_are_seen()  # the remaining backups can take longer than the minute
         with contextlib.suppress(AssertionError):
             wait_for("all ways", all_are_seen, 150, every=0.5)
         yield seen

@@ -54,9 +54,10 @@ def test_each_way_shows():
     with contextlib.ExitStack() as ends:
         herds = {way: ends.enter_context(cluster()) for way in WAYS}
         began, seen = {}, {}
-        for way, herd in herds.items():
+        for herd in herds.values():
             herd.wait_served()
             wait_for("that all is well", lambda herd=herd: "not checked yet" not in herd.ctl("status"))
+        for way, herd in herds.items():
             began[way] = time.monotonic()
             WAYS[way][0](herd, ends)
 
