@@ -74,10 +74,10 @@ struct RequestFacts {
     bool too_late = false;
     bool clear = false;  // this leader can never do it
     std::string clear_why;
-    bool answered = false;             // the candidates were asked after the request was seen
-    bool possible = false;             // one of them could take over
-    std::string obstacle;              // why not, if a candidate that has all WAL is unfit
-    bool may_become_possible = false;  // a candidate lacks WAL or does not answer, but the request is new
+    bool answered = false;               // the candidates were asked after the request was seen
+    bool possible = false;               // one of them could take over
+    std::vector<std::string> obstacles;  // why not, for each candidate
+    bool may_become_possible = false;    // a candidate lacks WAL or does not answer, but the request is new
     std::optional<MemberName> candidate_lives;  // nobody leads: the wanted member is there, wait for it
     bool wants_me = false;                      // nobody leads: this member is wanted
     bool yields_to_more_wal = false;            // … but by a switchover, which must not lose commits
@@ -376,6 +376,8 @@ Timeline other_sites_timeline(const Observation& seen);
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.
 bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
+// Empty if it can.
+std::string_view why_cannot_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
 // Whether enough synchronous standbys have reported their positions to elect this leader's successor.
 bool voters_can_elect(const Facts& facts);
 

@@ -104,23 +104,27 @@ void choose_others(Facts& f) {
             f.race.others.push_back(name);
 }
 
-// Whether a standby is well and close enough to take over from this member. Its timeline is not looked at.
-bool is_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
-    if (ignored(answer) || !answer.in_recovery || !answer.position.lsn.valid() || !f.view.member(name))
-        return false;
-    if (!has_room(answer, kLeastRoom)) return false;
+// The same as why_cannot_take_over(), but the standby's timeline is not looked at.
+std::string_view why_not_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    if (!answer.reachable || !f.view.member(name)) return "its agent is unreachable";
+    if (answer.nofailover) return "it is tagged nofailover, or is about to stop";
+    if (answer.watchdog_failed) return "its watchdog has failed";
+    if (!answer.in_recovery || !answer.position.lsn.valid()) return "it is not running as a standby";
+    if (!has_room(answer, kLeastRoom)) return "its disk is almost full";
     // In a switchover nobody has to wait for WAL that is fetched.
     const bool may_fetch = !f.view.failover && only_bystanders_are_synchronous(f);
-    if (f.synchronous && !f.view.sync.contains(name) && !may_fetch) return false;
+    if (f.synchronous && !f.view.sync.contains(name) && !may_fetch) return "it is not synchronous";
     Lsn mine = f.seen.pg.position.valid() ? f.seen.pg.position : f.view.status.optime.value_or(Lsn{});
     std::int64_t limit = f.seen.config.maximum_lag_on_failover;
-    return limit < 0 || bytes_between(answer.position.lsn, mine) <= std::uint64_t(limit);
+    if (limit >= 0 && bytes_between(answer.position.lsn, mine) > std::uint64_t(limit))
+        return "its lag exceeds maximum_lag_on_failover";
+    return {};
 }
 
 // The standby has not followed this primary to its timeline yet, but everything that it has is in this
 // primary's history. A synchronous standby also has everything that was acknowledged.
 bool is_on_an_earlier_timeline(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
-    if (!is_close(f, name, answer) || f.seen.config.check_timeline) return false;
+    if (!why_not_close(f, name, answer).empty() || f.seen.config.check_timeline) return false;
     if (answer.position.timeline < f.view.claim.restored) return false;
     auto left = std::ranges::find(f.view.history, answer.position.timeline, &HistoryLine::timeline);
     return left != f.view.history.end() && (f.synchronous || answer.position.lsn <= left->lsn);
@@ -302,9 +306,14 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
     return peer.timeline.known() && mine.timeline.known() ? peer > mine : peer.lsn > mine.lsn;
 }
 
-bool can_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+std::string_view why_cannot_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    if (const std::string_view why = why_not_close(f, name, answer); !why.empty()) return why;
     const Timeline theirs = answer.position.timeline, mine = own_timeline(f);
-    return is_close(f, name, answer) && (!theirs.known() || !mine.known() || theirs == mine);
+    return theirs.known() && mine.known() && theirs != mine ? "it is on another timeline" : "";
+}
+
+bool can_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    return why_cannot_take_over(f, name, answer).empty();
 }
 
 bool voters_can_elect(const Facts& f) {

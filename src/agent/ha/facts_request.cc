@@ -43,8 +43,10 @@ void judge_sense(Facts& f) {
         clear("the candidate is not synchronous");
 }
 
-// What would hold up the promotion of a standby that has all WAL, or be lost by it. Empty: nothing.
-std::string_view obstacle_at(const Facts& f, const PeerAnswer& answer) {
+// What would prevent or hold up the promotion of a standby, or be lost by it. Empty: nothing.
+std::string_view obstacle_at(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
+    if (const std::string_view why = why_cannot_take_over(f, name, answer); !why.empty() || f.standby_cluster)
+        return why;
     if (answer.replay_held) return "its WAL replay is stalled";
     if (has_backlog(answer.replayed, answer.position.lsn)) return "it has too much WAL left to replay";
     if (answer.lacks_slots) return "it has no copy of a permanent logical slot yet";
@@ -75,14 +77,13 @@ void judge_candidates(Facts& f) {
         if (!wanted.candidate.empty() && name != wanted.candidate) continue;
         bool lives = answer.reachable && answer.in_recovery && !answer.nofailover &&
                      !answer.watchdog_failed && f.view.member(name);
-        const std::string_view obstacle = f.standby_cluster ? "" : obstacle_at(f, answer);
-        const bool close = can_take_over(f, name, answer);
+        const std::string_view obstacle = obstacle_at(f, name, answer);
         const bool replays = has_time && answer.replayed.valid() &&
                              bytes_between(answer.replayed, answer.position.lsn) > kShortBacklog;
-        if ((close && obstacle.empty() && !replays) || (forced && lives && answer.position.lsn.valid()))
+        if ((obstacle.empty() && !replays) || (forced && lives && answer.position.lsn.valid()))
             request.possible = true;
-        else if (close && !obstacle.empty())
-            request.obstacle = fmt::format("{} cannot take over because {}", name.text(), obstacle);
+        else if (!obstacle.empty())
+            request.obstacles.push_back(fmt::format("{} cannot take over because {}", name.text(), obstacle));
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);

@@ -1,5 +1,6 @@
 // This member has the lock, confirmed, and PostgreSQL runs: lead, or hand over.
 #include "agent/ha/rule.h"
+#include "lib/base/text.h"
 
 namespace pgherd::ha {
 
@@ -159,8 +160,9 @@ constexpr Rule kLeader[] = {
      "Patroni: process_manual_failover_from_leader", false,
      [](const Facts& f) { return request(f) && !f.request.possible; },
      [](const Facts& f, Decision& d) {
-         clear_request(
-             f, d, f.request.obstacle.empty() ? "no member is eligible to take over" : f.request.obstacle);
+         const auto& obstacles = f.request.obstacles;
+         clear_request(f, d,
+                       obstacles.empty() ? "no member is eligible to take over" : join(obstacles, "; "));
      }},
 
     {"switchover-in-a-standby-cluster",

@@ -66,6 +66,16 @@ TEST(DecisionTables, TellPeopleWholeSentences) {
     }
 }
 
+TEST(DecisionTables, SayWhyNoCandidateCanTakeOver) {
+    for (const Case& test : all_cases()) {
+        if (rule_of(test) != "no-candidate") continue;
+        World world;
+        const std::string text = run(test, world).text;
+        EXPECT_TRUE(text.contains("b cannot take over because ")) << test.title << ": " << text;
+        EXPECT_EQ(text.contains("disk"), test.title.contains("disk")) << test.title << ": " << text;
+    }
+}
+
 TEST(DecisionTables, HaveACaseForEveryRuleAndARuleForEveryCase) {
     std::set<std::string> covered;
     for (const Case& test : all_cases()) {
