@@ -1,7 +1,9 @@
 """A writer that knows what was there at each moment, and restores to such moments."""
 import contextlib
 import datetime
+import pathlib
 import random
+import shutil
 import time
 
 from .libpq import Refused
@@ -69,6 +71,8 @@ def restore_to_random_moments(herd, count):
         moment = moments.any()
         times.append(herd.restore(iso(moment)))
         moments.check(moment)
+        for former_data in pathlib.Path(herd.directory).glob("member-*/data.*/"):  # twenty of each would fill the disk
+            shutil.rmtree(former_data)
         print(f"{number + 1}: restored to {iso(moment)}; writes after {times[-1][0]:.1f} s, three members after {times[-1][1]:.1f} s",
               flush=True)
     return times
