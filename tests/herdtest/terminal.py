@@ -1,4 +1,5 @@
 """Runs pgherd on a pseudo-terminal of its own."""
+import codecs
 import contextlib
 import fcntl
 import os
@@ -15,7 +16,7 @@ from .waiting import wait_for
 class Terminal(contextlib.AbstractContextManager):
     def __init__(self, *words, environment=None, columns=100, lines=40):
         self._controller, device = pty.openpty()
-        self._seen = b""
+        self._seen, self._decoder = "", codecs.getincrementaldecoder("utf-8")()
         self.resize(columns, lines)
         self.process = subprocess.Popen(["setsid", "--ctty", paths.PGHERD, *words], stdin=device, stdout=device, stderr=device,
                                         env=environment)
@@ -23,16 +24,20 @@ class Terminal(contextlib.AbstractContextManager):
 
     @property
     def seen(self):
-        """All output so far. The program blocks if nobody reads it for long."""
+        """Returns all output so far. The program blocks once its unread output fills the terminal's buffer."""
         with contextlib.suppress(OSError):  # the program has exited
             while select.select([self._controller], [], [], 0)[0]:
-                self._seen += os.read(self._controller, 65536)
-        return self._seen.decode(errors="replace")
+                self._seen += self._decoder.decode(os.read(self._controller, 65536))
+        return self._seen
 
     def wait_until(self, what, is_shown, deadline=60):
         def shown():
-            if not is_shown(self.seen):
-                raise ValueError(self.seen[-2000:])
+            try:
+                seen = self.seen
+            except UnicodeDecodeError as error:  # wait_for would take it for "not yet"
+                raise AssertionError("the output is not valid UTF-8") from error
+            if not is_shown(seen):
+                raise ValueError(seen[-2000:])
             return True
         wait_for(f"{what} on the terminal", shown, deadline)
 

@@ -376,7 +376,7 @@ Timeline other_sites_timeline(const Observation& seen);
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether a member could take over from this one without losing what is only on the latest timeline.
 bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
-// Empty if it can.
+// The reason why can_take_over() is false, for a message. It is empty if the member can take over.
 std::string_view why_cannot_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
 // Whether enough synchronous standbys have reported their positions to elect this leader's successor.
 bool voters_can_elect(const Facts& facts);

@@ -104,7 +104,7 @@ void choose_others(Facts& f) {
             f.race.others.push_back(name);
 }
 
-// The same as why_cannot_take_over(), but the standby's timeline is not looked at.
+// Makes all checks of why_cannot_take_over() except the comparison of timelines.
 std::string_view why_not_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
     if (!answer.reachable || !f.view.member(name)) return "its agent is unreachable";
     if (answer.nofailover) return "it is tagged nofailover, or is about to stop";
