@@ -374,6 +374,8 @@ bool is_forced_here(const Facts& facts);
 Timeline other_sites_timeline(const Observation& seen);
 // Whether a standby would need long to replay what it has received.
 bool has_backlog(Lsn replayed, Lsn received);
+// Whether a member has answered and is allowed to be the leader, whatever WAL it has.
+bool is_eligible(const PeerAnswer& answer);
 // Whether a member could take over from this one without losing what is only on the latest timeline.
 bool can_take_over(const Facts& facts, const MemberName& name, const PeerAnswer& answer);
 // The reason why can_take_over() is false, for a message. It is empty if the member can take over.

@@ -25,8 +25,11 @@ bool has_room(const PeerAnswer& answer, std::uint64_t wanted) {
     return !answer.room || *answer.room >= wanted;
 }
 
-bool ignored(const PeerAnswer& answer) {
-    return !answer.reachable || answer.nofailover || answer.watchdog_failed;
+std::string_view why_ineligible(const PeerAnswer& answer) {
+    if (!answer.reachable) return "its agent is unreachable";
+    if (answer.nofailover) return "it is tagged nofailover, or is about to stop";
+    if (answer.watchdog_failed) return "its watchdog has failed";
+    return {};
 }
 
 // Members of the synchronous set have answered, and none of them may lead.
@@ -34,7 +37,7 @@ bool only_bystanders_are_synchronous(const Facts& f) {
     bool any = false;
     for (const auto& [name, answer] : f.seen.peers.answers) {
         if (!answer.reachable || !answer.in_recovery || !in_synchronous_set(f, name)) continue;
-        if (!ignored(answer)) return false;
+        if (is_eligible(answer)) return false;
         any = any || f.view.sync.contains(name);
     }
     return any;
@@ -106,9 +109,9 @@ void choose_others(Facts& f) {
 
 // Makes all checks of why_cannot_take_over() except the comparison of timelines.
 std::string_view why_not_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
-    if (!answer.reachable || !f.view.member(name)) return "its agent is unreachable";
-    if (answer.nofailover) return "it is tagged nofailover, or is about to stop";
-    if (answer.watchdog_failed) return "its watchdog has failed";
+    // The answer of a member whose record has expired does not count.
+    if (const auto why = why_ineligible(f.view.member(name) ? answer : PeerAnswer{}); !why.empty())
+        return why;
     if (!answer.in_recovery || !answer.position.lsn.valid()) return "it is not running as a standby";
     if (!has_room(answer, kLeastRoom)) return "its disk is almost full";
     // In a switchover nobody has to wait for WAL that is fetched.
@@ -172,7 +175,7 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
         if (!race.primary) race.primary = name;
         if (answer.position.timeline > f.position.timeline) race.primary_is_newer = true;
     }
-    if (ignored(answer) || !answer.in_recovery) return;
+    if (!is_eligible(answer) || !answer.in_recovery) return;
     // Every member of the synchronous set has each acknowledged commit. So nobody outside of it can have one
     // that we lack.
     if (f.synchronous && (!in_synchronous_set(f, name) || f.view.sync.leader == name)) return;
@@ -252,7 +255,7 @@ void count_votes(Facts& f) {
     int votes = sync.contains(f.self()) ? 0 : -1;
     for (const auto& [name, answer] : f.seen.peers.answers) {
         // Who takes the lock before the lease ends fetches from the voters afterwards.
-        const bool fetched_later = f.takeover.misses_leader && ignored(answer);
+        const bool fetched_later = f.takeover.misses_leader && !is_eligible(answer);
         if (f.race.recent && sync.contains(name) && answer.reachable && answer.in_recovery &&
             answer.position.lsn.valid() && (fetched_later || !is_ahead(answer.position, f.position)))
             ++votes;
@@ -304,6 +307,10 @@ void judge_self(Facts& f) {
 bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
     if (!peer.lsn.valid()) return false;
     return peer.timeline.known() && mine.timeline.known() ? peer > mine : peer.lsn > mine.lsn;
+}
+
+bool is_eligible(const PeerAnswer& answer) {
+    return why_ineligible(answer).empty();
 }
 
 std::string_view why_cannot_take_over(const Facts& f, const MemberName& name, const PeerAnswer& answer) {

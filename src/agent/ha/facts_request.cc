@@ -75,8 +75,7 @@ void judge_candidates(Facts& f) {
         round.complete && since && round.asked >= *since && f.now - round.asked <= kRoundIsFresh;
     for (const auto& [name, answer] : round.answers) {
         if (!wanted.candidate.empty() && name != wanted.candidate) continue;
-        bool lives = answer.reachable && answer.in_recovery && !answer.nofailover &&
-                     !answer.watchdog_failed && f.view.member(name);
+        bool lives = is_eligible(answer) && answer.in_recovery && f.view.member(name);
         const std::string_view obstacle = obstacle_at(f, name, answer);
         const bool replays = has_time && answer.replayed.valid() &&
                              bytes_between(answer.replayed, answer.position.lsn) > kShortBacklog;

@@ -96,7 +96,7 @@ void derive_fetch(Facts& f) {
     for (const auto& [name, answer] : f.seen.peers.answers) {
         const bool counts = !f.synchronous || f.view.sync.contains(name);
         const bool free = !f.seen.pg.streaming() || f.seen.following == name;
-        const bool never_leads = answer.nofailover || answer.watchdog_failed;
+        const bool never_leads = answer.reachable && !is_eligible(answer);
         if (!counts || !free || !never_leads || !answer.in_recovery || !is_ahead(answer.position, most))
             continue;
         race.source = name;
