@@ -311,16 +311,19 @@ def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both):
 
 def test_a_source_that_is_gone_can_be_forgotten(both):
     source, herd = both
-    with contextlib.closing(imports.Link(source)) as link:
-        herd.ctl(*import_words(source, port=link.port))
-        with link.cut():
-            assert "pg_drop_replication_slot" in herd.ctl("cancel")
-            herd.wait_report("import", "cannot remove")  # The end of the operation can be published before the next report.
-            assert "--forget" in refusal(herd, "status")
-            herd.ctl("import", "--forget", "--force")
-            wait_for("a healthy cluster", lambda: herd.ctl("status"))
-    assert "another import has these publications" in refusal(herd, *import_words(source, "--check"))
-    source.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
+    try:
+        with contextlib.closing(imports.Link(source)) as link:
+            herd.ctl(*import_words(source, port=link.port))
+            with link.cut():
+                assert "pg_drop_replication_slot" in herd.ctl("cancel")
+                herd.wait_report("import", "cannot remove")  # The end of the operation can be published before the next report.
+                assert "--forget" in refusal(herd, "status")
+                herd.ctl("import", "--forget", "--force")
+                wait_for("a healthy cluster", lambda: herd.ctl("status"))
+        assert "another import has these publications" in refusal(herd, *import_words(source, "--check"))
+    finally:
+        herd.try_ctl("import", "--forget", "--force")
+        source.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
 
 
 def test_all_databases_move_together_with_their_encodings(both):
