@@ -25,8 +25,10 @@ std::vector<Server> Routes::targets(Port port) const {
     return has_primary() ? std::vector{*leader} : std::vector<Server>();
 }
 
-Order Routes::order_for(Port port, const std::string& member) const {
-    if (port == Port::primary && leader && leader->member != member) return Order::abandon;
+Order Routes::order_for(Port port, const std::string& member, bool read_only) const {
+    // A former standby leader keeps running, and has acknowledged no commit.
+    const bool may_finish = standby_cluster && read_only && members.contains(member);
+    if (port == Port::primary && leader && leader->member != member && !may_finish) return Order::abandon;
     if (stopping.contains(member)) return Order::leave;
     const std::vector<Server> better = targets(port);
     return better.empty() || has_member(better, member) ? Order::stay : Order::rebalance;

@@ -44,7 +44,8 @@ struct Routes {
     bool has_primary() const { return leader && leader_serves && !stopping.contains(leader->member); }
     // Empty while sessions must wait.
     std::vector<Server> targets(Port port) const;
-    Order order_for(Port port, const std::string& member) const;
+    // `read_only`: the session's server is in recovery.
+    Order order_for(Port port, const std::string& member, bool read_only = false) const;
     bool operator==(const Routes&) const = default;
 };
 

@@ -19,6 +19,11 @@ struct Message {
 // What the server has reported with ParameterStatus.
 using Parameters = std::map<std::string, std::string, std::less<>>;
 
+inline bool in_hot_standby(const Parameters& parameters) {
+    const auto found = parameters.find("in_hot_standby");
+    return found != parameters.end() && found->second == "on";
+}
+
 // Reads the fields of a body in order. Past its end, all values are zero or empty and ok() is false.
 class Fields {
   public:

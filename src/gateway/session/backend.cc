@@ -80,11 +80,6 @@ void Backend::terminate() {
     link_->send(Body().message('X'));
 }
 
-bool Backend::in_recovery() const {
-    const auto found = parameters_.find("in_hot_standby");
-    return found != parameters_.end() && found->second == "on";
-}
-
 asio::awaitable<void> send_cancel(Endpoint recipient, CancelRequest request) {
     const auto waker = std::make_shared<Waker>(co_await asio::this_coro::executor);
     waker->set_deadline(after(kCancelTime));

@@ -33,9 +33,9 @@ class Backend {
     std::uint32_t process() const { return Fields(key_).int32(); }
     const std::string& key() const { return key_; }
     // What the server has said during the login.
+    const Parameters& parameters() const { return parameters_; }
     Parameters take_parameters() { return std::exchange(parameters_, {}); }
     std::string take_notices() { return std::exchange(notices_, {}); }
-    bool in_recovery() const;
 
   private:
     Backend(Server server, std::unique_ptr<Link> link) : server_(std::move(server)), link_(std::move(link)) {}

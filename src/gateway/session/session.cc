@@ -10,7 +10,7 @@ namespace {
 using api::SessionLoss;
 
 constexpr Duration kLastWords = std::chrono::seconds(10);
-constexpr Duration kUnlistedMember = std::chrono::seconds(5);
+constexpr Duration kLostHost = std::chrono::seconds(5);
 // The server ignores a cancel request that comes before it has read the query.
 constexpr Duration kCancelDelay = std::chrono::milliseconds(50);
 
@@ -42,10 +42,11 @@ void Session::reconsider() {
 void Session::update_order() {
     const Routes& routes = view().routes;
     const std::string& member = backend_->server().member;
-    Order order = routes.order_for(port_, member);
+    Order order = routes.order_for(port_, member, in_hot_standby(relay_.parameters()));
     if (view().closing && order != Order::abandon) order = Order::leave;
-    if (port_ == Port::readers && !routes.members.contains(member))
-        backend_->link().expect_acknowledgments(kUnlistedMember);
+    const bool may_be_lost =
+        port_ == Port::readers ? !routes.members.contains(member) : order == Order::rebalance;
+    if (may_be_lost) backend_->link().expect_acknowledgments(kLostHost);
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();

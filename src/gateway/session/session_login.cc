@@ -173,7 +173,8 @@ Pending<Backend> Session::connect(Server server) {
                                {applicant_.startup, credentials_, view().server_tls, client_.encrypted()});
     attempt_.reset();
     // The view may be behind, and the former primary back as a standby.
-    if (backend && backend->in_recovery() && port_ == Port::primary && !view().routes.standby_cluster) {
+    if (backend && in_hot_standby(backend->parameters()) && port_ == Port::primary &&
+        !view().routes.standby_cluster) {
         backend->terminate();
         backend = refuse(errcode::kCannotConnectNow, "the server is not the primary");
     }

@@ -143,7 +143,7 @@ std::optional<Session::End> Session::check_parked() {
     if (client_.peek().starts_with('X') || client_.closed()) return End();
     if (view().closing) return gateway_shutdown();
     // On a standby, its next write would fail in a way that no client takes for a reason to reconnect.
-    if (port_ == Port::primary && view().routes.standby_cluster && !backend_->in_recovery())
+    if (port_ == Port::primary && view().routes.standby_cluster && !in_hot_standby(relay_.parameters()))
         return Notice{.sqlstate = std::string(errcode::kAdminShutdown),
                       .message = "terminating connection because this cluster no longer accepts writes"};
     // Anything but the server's shutdown would have ended the session in any case.
@@ -202,7 +202,7 @@ Pending<std::optional<Session::End>> Session::restore(Server server, SessionStat
                                             "the new server lacks commits that the session may have seen"}
                                  : check_restoration(batch, state);
     if (!obstacle) co_return switch_to(std::move(next), batch, state);
-    const bool transient = behind && next.in_recovery();
+    const bool transient = behind && in_hot_standby(next.parameters());
     next.terminate();
     co_return refuse(transient ? errcode::kCannotConnectNow : errcode::kObjectNotInPrerequisiteState,
                      obstacle->detail);

@@ -42,6 +42,17 @@ TEST_F(RoutesTest, SessionsLeaveAPrimaryThatHandsOverAndAreAbandonedOnceAnotherL
     EXPECT_EQ(at(4s).targets(Port::primary).at(0).member, "b");
 }
 
+TEST_F(RoutesTest, SessionsMoveFromAFormerStandbyLeaderUntilItIsGoneOrTheClusterIsPromoted) {
+    constexpr bool kReadOnly = true;
+    lead("b");
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::abandon);
+    cluster.members[1].role = api::ListedRole::standby_leader;
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::rebalance);
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", !kReadOnly), Order::abandon);
+    cluster.members.erase(cluster.members.begin());
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::abandon);
+}
+
 TEST_F(RoutesTest, SessionsStayWhileNobodyHoldsTheLock) {
     cluster.lock_holder = cluster.primary = std::nullopt;
     EXPECT_EQ(at(0s).order_for(Port::primary, "a"), Order::stay);
