@@ -29,6 +29,11 @@ std::vector<std::string> candidates(const ClusterView& view) {
     return names;
 }
 
+std::string_view why_no_candidate(const Member* member) {
+    if (!member) return "is not running, or is not a member of the cluster";
+    return member->tags.nofailover ? "is tagged nofailover" : "has a failover_priority below 1";
+}
+
 // Fills in what the command line left open, by a question where more than one answer is possible.
 Status complete(Context& context, const ClusterView& view, SwitchoverOptions& options) {
     auto eligible = candidates(view);
@@ -67,9 +72,9 @@ Status complete(Context& context, const ClusterView& view, SwitchoverOptions& op
     if (!options.candidate.empty() && options.candidate == leader)
         return fail(fmt::format("\"{}\" is already the leader", leader));
     if (!options.candidate.empty() && std::ranges::find(eligible, options.candidate) == eligible.end())
-        return fail(
-            fmt::format("\"{}\" is not a member of the cluster, or is tagged nofailover; candidates: {}",
-                        options.candidate, join(eligible, ", ")));
+        return fail(fmt::format("\"{}\" {}; candidates: {}", options.candidate,
+                                why_no_candidate(view.member(MemberName(options.candidate))),
+                                join(eligible, ", ")));
     if (!options.failover && options.scheduled.empty() && !options.force) {
         PGHERD_TRY(
             options.scheduled,

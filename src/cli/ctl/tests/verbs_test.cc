@@ -224,6 +224,16 @@ TEST_F(Verbs, FailoverNeedsACandidateThatMayLead) {
     EXPECT_TRUE(remote.calls.empty());
 }
 
+TEST_F(Verbs, SaysWhyAMemberIsNoCandidate) {
+    remote.put_member("c", R"("state":"running","tags":{"nofailover":true})");
+    remote.put_member("d", R"("state":"running","tags":{"failover_priority":0})");
+    for (const char* name : {"c", "d", "e"})
+        EXPECT_EQ(run({"switchover", "--force", "--candidate", name}), 1);
+    for (const char* reason : {R"("c" is tagged nofailover; candidates: b)",
+                               R"("d" has a failover_priority below 1)", R"("e" is not running)"})
+        EXPECT_TRUE(terminal.complaints.contains(reason)) << terminal.complaints;
+}
+
 TEST_F(Verbs, FailoverWithoutALeaderAsksTheCandidate) {
     remote.records.erase("leader");
     remote.answer = [&](const Member&, const api::Request&) {
