@@ -220,9 +220,11 @@ bool lives(pid_t pid) {
     return ::kill(std::abs(pid), 0) == 0;
 }
 
-// A process whose name cannot be read is assumed to be a server.
+// A process whose name cannot be read is assumed to be a server. The kernel cuts the exporter's names to
+// "prometheus-post" and "postgres_export".
 bool is_named_like_a_server(pid_t pid) {
-    return read_file(fmt::format("/proc/{}/comm", pid)).value_or("post").contains("post");
+    const std::string name = read_file(fmt::format("/proc/{}/comm", pid)).value_or("post");
+    return name.contains("post") && !name.contains("prometheus") && !name.contains("export");
 }
 
 // Without CAP_SYS_PTRACE, as in an ordinary container, root cannot look into the processes of the data's
