@@ -73,14 +73,14 @@ void remove_draft(const fs::path& draft) {
     ::rmdir(draft.c_str());
 }
 
-// Makes the parent directories that are missing. Those that root makes are open to everybody, because the
-// cluster's user has to pass through them.
+// Makes the parent directories that are missing. Those that root makes are open to everybody, whatever the
+// umask, because the cluster's user has to pass through them.
 Status make_parents(const fs::path& dir, const User& user) {
     fs::path part;
     for (const auto& name : dir.parent_path()) {
         part /= name;
         if (fs::exists(part)) continue;
-        if (::mkdir(part.c_str(), user.change ? 0755 : 0700) != 0)
+        if (::mkdir(part.c_str(), 0700) != 0 || (user.change && ::chmod(part.c_str(), 0755) != 0))
             return std::unexpected(cannot("create", part));
     }
     return {};

@@ -120,12 +120,15 @@ Status check_path(const Plan& plan) {
                     fmt::format("{} contains a comma or a line break, which is not allowed in "
                                 "unix_socket_directories; choose another --dir",
                                 dir.string()));
-    if (auto barrier = unreachable_part(plan.user, dir))
-        return fail(ErrorCode::denied,
-                    fmt::format("PostgreSQL runs as user {}, who cannot access {}; choose another directory, "
-                                "for example --dir {}",
-                                plan.user.name.empty() ? "(you)" : plan.user.name, barrier->string(),
-                                join_command({"/var/lib/pgherd/" + dir.filename().string()})));
+    if (auto barrier = unreachable_part(plan.user, dir)) {
+        const fs::path usual = "/var/lib/pgherd" / dir.filename();
+        const std::string remedy =
+            dir == usual ? "run " + join_command({"chmod", "o+x", barrier->string()})
+                         : "choose another directory, for example --dir " + join_command({usual.string()});
+        return fail(ErrorCode::denied, fmt::format("PostgreSQL runs as user {}, who cannot access {}; {}",
+                                                   plan.user.name.empty() ? "(you)" : plan.user.name,
+                                                   barrier->string(), remedy));
+    }
     if (plan.directory.sockets().string().size() > kLongestSocketDir)
         return fail(ErrorCode::invalid, fmt::format("{} is too long for PostgreSQL's socket paths (maximum "
                                                     "{} characters); choose a shorter --dir",
