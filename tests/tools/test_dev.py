@@ -111,3 +111,9 @@ def test_the_tests_do_not_inherit_the_repository_of_a_git_hook(tmp_path):
     (checkout / "tools/testrun.py").write_text("import os; print(os.environ.get('GIT_DIR'))")
     said = subprocess.check_output([checkout / "dev", "test"], env={**os.environ, "GIT_DIR": str(tmp_path)}, text=True)
     assert said == "None\n"
+
+
+def test_the_tests_do_not_inherit_a_strict_umask(tmp_path):
+    checkout = Machine(tmp_path).checkout("checkout")
+    (checkout / "tools/testrun.py").write_text("import os; print(oct(os.umask(0)))")
+    assert subprocess.check_output([checkout / "dev", "test"], umask=0o077, text=True) == "0o22\n"
