@@ -13,6 +13,12 @@ std::uint32_t leading_timeline(const api::ClusterSnapshot& cluster) {
     return leader ? leader->timeline.value_or(0) : 0;
 }
 
+// A primary that has been promoted, or a standby leader that runs.
+bool has_working_leader(const api::ClusterSnapshot& cluster) {
+    const api::ClusterMember* leader = cluster.leader();
+    return cluster.primary || (leader && leader->role == api::ListedRole::standby_leader && leader->runs());
+}
+
 int weight(api::Change change) {
     return change == api::Change::config ? 3 : change == api::Change::other ? 2 : change != api::Change::none;
 }
@@ -41,7 +47,7 @@ void ClusterWatch::heard(const ServerEvent& event) {
 
 bool ClusterWatch::is_outdated(const api::ClusterSnapshot& other) const {
     const std::uint32_t timeline = leading_timeline(other);
-    return other.lock_holder != cluster_.lock_holder && timeline != 0 && other.primary &&
+    return other.lock_holder != cluster_.lock_holder && timeline != 0 && has_working_leader(other) &&
            timeline < leading_timeline(cluster_);
 }
 
@@ -79,7 +85,7 @@ void ClusterWatch::choose_agent() {
         agents_left_ = 0;
         return agents_.events().leave();
     }
-    if (cluster_.handing_over || !cluster_.primary) return;
+    if (cluster_.handing_over || !has_working_leader(cluster_)) return;
     if (const auto standbys = agent_urls(true); !standbys.empty()) agents_.follow(standbys);
     agents_.follow(agent_urls(false));
 }
