@@ -1,9 +1,13 @@
 """The gateway's port for the primary in a standby cluster, where it leads to the standby leader."""
 import contextlib
+import re
+import signal
+import subprocess
+import time
 
 import pytest
 
-from herdtest import sites
+from herdtest import processes, sites
 from herdtest.libpq import Connection, Refused
 from herdtest.waiting import wait_for
 
@@ -60,8 +64,42 @@ def test_sessions_finish_their_transactions_and_follow_a_switchover(herd):
 
         herd.ctl("promote-cluster", "--force")
         idle.command("create table written ()")
-        with pytest.raises(Refused, match="terminating connection"):
+        with pytest.raises(Refused, match="advisory lock"):
             pinned.value("select 1")
+
+
+def seconds_to_keepalive(client):
+    """On the gateway's connection to the server."""
+    socket = subprocess.check_output(["ss", "-Htno", f"sport = :{client.value('select inet_client_port()')}"], text=True)
+    timer = re.search(r"keepalive,(?:(\d+)min)?(?:(\d+)sec)?", socket)
+    return 60 * int(timer[1] or 0) + int(timer[2] or 0)
+
+
+def test_short_tcp_timeouts_apply_only_on_a_former_leader(herd):
+    with session(herd) as pinned:
+        pinned.value("select pg_advisory_lock(1)")
+        herd.ctl("switchover", "--force")
+        wait_for("short timeouts", lambda: seconds_to_keepalive(pinned) <= 1, 10)
+        herd.wait_healthy()
+        herd.ctl("switchover", "--force")
+        wait_for("the usual timeouts", lambda: seconds_to_keepalive(pinned) > 10, 10)
+
+
+def test_gateways_follow_the_failover_from_a_frozen_standby_leader(herd):
+    frozen = herd.leader()
+    (other,) = set(herd.ports) - {frozen}
+    time.sleep(2)  # A gateway chooses its agent after a second without news.
+    family = herd.agent_processes(frozen)
+    try:
+        for pid in family:
+            herd.freeze(pid)
+        for member in herd.ports:
+            dsn = herd.dsn("gateway_port", [member], "connect_timeout=2")
+            wait_for(f"the gateway of {member} to follow",
+                     lambda dsn=dsn: herd.psql(dsn, "select inet_server_port()") == str(herd.ports[other]["port"]), 30)
+    finally:
+        for pid in family:
+            processes.send(pid, signal.SIGCONT)
 
 
 def test_a_session_that_could_write_ends_with_a_demotion(herd):
@@ -70,3 +108,20 @@ def test_a_session_that_could_write_ends_with_a_demotion(herd):
         demote(herd)
         with pytest.raises(Refused, match="no longer accepts writes"):
             client.value("select 1")
+
+
+def test_a_session_waits_for_a_new_leader_that_is_behind():
+    with sites.local_pair(members=2, gateway={"drain": "20s"}) as (paris, lyon), wait_for("the gateway", lambda: session(lyon)) as client:
+        (other,) = set(lyon.ports) - {lyon.wait_healthy()}
+        replay = int(lyon.psql(lyon.dsn(members=[other]), "select pid from pg_stat_activity where backend_type = 'startup'"))
+        processes.send(replay, signal.SIGSTOP)
+        try:
+            paris.sql("create table seen ()")
+            wait_for("the table", lambda: client.value("select count(*) from seen") == "0")
+            lyon.ctl("switchover", "--force", "--candidate", other)
+            time.sleep(1)  # Its first attempts to move fail meanwhile.
+            assert lyon.sql("select to_regclass('seen') is null") == "t"
+        finally:
+            processes.send(replay, signal.SIGCONT)
+        wait_for("the session to move", lambda: server_of(lyon, client) == other, 10)
+        assert client.value("select count(*) from seen") == "0"

@@ -44,13 +44,18 @@ Async<Descriptor> connect_socket(Waker& waker, asio::ip::tcp::endpoint endpoint)
     co_return Descriptor(socket.release());
 }
 
+void set_timeouts(int socket, bool peer_may_be_lost) {
+    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, peer_may_be_lost ? 1 : 60);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, peer_may_be_lost ? 1 : 10);
+    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, peer_may_be_lost ? 5000 : 0);  // milliseconds
+}
+
 }  // namespace
 
 Link::Link(std::shared_ptr<Waker> waker, Descriptor socket, std::string peer) : peer_(std::move(peer)) {
     set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
     set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-    set_option(socket.get(), IPPROTO_TCP, TCP_KEEPIDLE, 60);
-    set_option(socket.get(), IPPROTO_TCP, TCP_KEEPINTVL, 10);
+    set_timeouts(socket.get(), false);
     set_option(socket.get(), IPPROTO_TCP, TCP_KEEPCNT, 6);
     StreamDescriptor descriptor(waker->executor());
     boost::system::error_code error;
@@ -240,11 +245,9 @@ bool Link::is_on_this_machine() const {
     return address_at(socket, ::getpeername) == address_at(socket, ::getsockname);
 }
 
-void Link::expect_acknowledgments(Duration limit) {
-    const int socket = socket_->descriptor.native_handle();
-    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 1);
-    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 1);
-    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit / std::chrono::milliseconds(1)));
+void Link::expect_acknowledgments(bool expect) {
+    if (std::exchange(expects_acknowledgments_, expect) != expect)
+        set_timeouts(socket_->descriptor.native_handle(), expect);
 }
 
 }  // namespace pgherd::gateway

@@ -72,7 +72,7 @@ class Link {
     bool is_on_this_machine() const;
     // For a peer whose host may be gone: also closes the link when sent data stays unacknowledged. Otherwise
     // that is not done, because it would also cut off a peer that merely does not read.
-    void expect_acknowledgments(Duration limit);
+    void expect_acknowledgments(bool expect);
 
   private:
     struct Socket;
@@ -94,6 +94,7 @@ class Link {
     std::string unsent_;
     bool closed_ = false;
     bool cannot_send_ = false;
+    bool expects_acknowledgments_ = false;
 };
 
 // Fresh bytes from OpenSSL's generator.

@@ -10,7 +10,6 @@ namespace {
 using api::SessionLoss;
 
 constexpr Duration kLastWords = std::chrono::seconds(10);
-constexpr Duration kLostHost = std::chrono::seconds(5);
 // The server ignores a cancel request that comes before it has read the query.
 constexpr Duration kCancelDelay = std::chrono::milliseconds(50);
 
@@ -44,15 +43,15 @@ void Session::update_order() {
     const std::string& member = backend_->server().member;
     Order order = routes.order_for(port_, member, in_hot_standby(relay_.parameters()));
     if (view().closing && order != Order::abandon) order = Order::leave;
-    const bool may_be_lost =
-        port_ == Port::readers ? !routes.members.contains(member) : order == Order::rebalance;
-    if (may_be_lost) backend_->link().expect_acknowledgments(kLostHost);
+    const bool listed = routes.members.contains(member);
+    backend_->link().expect_acknowledgments(port_ == Port::readers ? !listed : order == Order::rebalance);
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();
         attempts_ = {};
     }
-    if (order == Order::abandon && order_ != order) attempts_.obstacle = loss_of_server();
+    if (order == Order::abandon && order_ != order)
+        attempts_.obstacle = order_ == Order::rebalance && listed ? obstacle_to_move() : loss_of_server();
     order_ = order;
     if (order == Order::stay && !moving_) present(&Presence::awaited, true);
     relay_.hold(gated_ || (order != Order::stay && !(order == Order::rebalance && attempts_.given_up)));
@@ -134,7 +133,10 @@ Session::End Session::end_by(const Relay::Ending& ending) {
 
 Obstacle Session::loss_of_server() const {
     if (order_ == Order::abandon && attempts_.obstacle) return *attempts_.obstacle;
-    if (order_ != Order::leave) return {SessionLoss::server_lost};
+    return order_ == Order::leave ? obstacle_to_move() : Obstacle{SessionLoss::server_lost};
+}
+
+Obstacle Session::obstacle_to_move() const {
     return attempts_.obstacle.value_or(Obstacle{SessionLoss::transaction});
 }
 

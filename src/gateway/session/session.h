@@ -63,6 +63,7 @@ class Session : public std::enable_shared_from_this<Session> {
     std::optional<End> check_links();
     End end_by(const Relay::Ending& ending);
     Obstacle loss_of_server() const;
+    Obstacle obstacle_to_move() const;
     void update_order();
     asio::awaitable<void> cancel();
     void deliver_cancel();

@@ -160,6 +160,8 @@ Session::Step Session::move(SessionState state) {
                           .parked = port_ == Port::primary,
                           .listens = listens};
     Instant retry_at = boottime_now(), patience = Instant::max();
+    // A new standby leader may need a moment to replay what the session has seen on the former one.
+    const Instant caught_up = after(port_ == Port::primary ? view().wish.drain : Duration());
     std::string last_error;
     while (true) {
         present(parked);
@@ -175,9 +177,14 @@ Session::Step Session::move(SessionState state) {
             if (restored) co_return *restored;
             last_error = restored.error().message;
             retry_at = after(kMoveRetry);
-            attempts_.given_up = order_ == Order::rebalance && has_backend();
-            if (!attempts_.given_up && !is_transient(restored.error()))
-                co_return Obstacle{SessionLoss::restore_failed, last_error};
+            const Obstacle failure{SessionLoss::restore_failed, last_error};
+            const bool transient = is_transient(restored.error());
+            attempts_.given_up =
+                order_ == Order::rebalance && has_backend() && (!transient || boottime_now() >= caught_up);
+            if (attempts_.given_up)
+                attempts_.obstacle = failure;
+            else if (!transient)
+                co_return failure;
             continue;
         }
         waker_->set_deadline(boottime_now() < retry_at ? retry_at : patience);
