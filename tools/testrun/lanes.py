@@ -194,7 +194,8 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "soak": [_whole("soak", file, PGHERD_LONG="1") for file in _having([*kube, *real, FAULTS], "mark.long", "soaks.")],
         "install": [_fresh_debian()],
         "newest": [_whole("newest", file, PGHERD_PROGRAMS="newest") for file in real if file.startswith("tests/real/")],
-        "asan": [_ctest("asan", "tests", "asan", "unit")],
+        # That test leaves no file descriptor free, and UBSan needs a pipe to check a virtual call.
+        "asan": [_ctest("asan", "tests", "asan", "unit", GTEST_FILTER="-LocalPostgresTest.LeavesAloneWhatItCannotLookAt")],
         "tsan": _under_tsan(["tests/real/test_gateway.py", "tests/real/test_gateway_access.py", "tests/real/test_gateway_differential.py"]),
         "sweep": [*_sweeps("sweep", 20000, 1000, 5000, 20000, 2000),
                   _histories("orders of hooks", 10000, "platform_charm_test"),

@@ -1,8 +1,6 @@
 // For tests of what must not be concluded when the machine lacks something.
 #pragma once
 
-#include <system_error>
-
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -13,8 +11,6 @@ namespace pgherd::postgres::testing {
 class NoDescriptorsLeft {
   public:
     NoDescriptorsLeft() {
-        // UBSan needs a pipe to check the first virtual call on a class, and reports an error without one.
-        static_cast<void>(std::make_error_code(std::errc::too_many_files_open).message());
         ::getrlimit(RLIMIT_NOFILE, &before_);
         const int lowest_free = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
         ::close(lowest_free);
