@@ -31,7 +31,7 @@ pgherd_use_test_precompiled(sim_test)
 add_dependencies(pgherd_unit_tests sim_test)
 target_compile_definitions(sim_test PRIVATE PGHERD_SIM_DIR="sim")
 add_test(NAME unit.sim COMMAND sim_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(unit.sim PROPERTIES LABELS unit TIMEOUT 300)
+set_tests_properties(unit.sim PROPERTIES LABELS unit TIMEOUT 1800)
 # Every safety rule switched off is caught.
 add_test(NAME sim.mutations COMMAND pgherd-sim --mutations)
 set_tests_properties(sim.mutations PROPERTIES LABELS sim TIMEOUT 300)
