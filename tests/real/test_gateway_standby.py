@@ -68,21 +68,22 @@ def test_sessions_finish_their_transactions_and_follow_a_switchover(herd):
             pinned.value("select 1")
 
 
-def seconds_to_keepalive(client):
-    """On the gateway's connection to the server."""
-    socket = subprocess.check_output(["ss", "-Htno", f"sport = :{client.value('select inet_client_port()')}"], text=True)
-    timer = re.search(r"keepalive,(?:(\d+)min)?(?:(\d+)sec)?", socket)
-    return 60 * int(timer[1] or 0) + int(timer[2] or 0)
+def seconds_to_keepalive(port):
+    """Raises ValueError while data awaits its acknowledgment, because ss then shows the retransmission timer instead."""
+    socket = subprocess.check_output(["ss", "-Htno", f"sport = :{port}"], text=True)
+    ((minutes, seconds),) = re.findall(r"keepalive,(?:(\d+)min)?(?:(\d+)sec)?", socket)
+    return 60 * int(minutes or 0) + int(seconds or 0)
 
 
 def test_short_tcp_timeouts_apply_only_on_a_former_leader(herd):
     with session(herd) as pinned:
         pinned.value("select pg_advisory_lock(1)")
+        port = pinned.value("select inet_client_port()")  # of the gateway's connection to the server
         herd.ctl("switchover", "--force")
-        wait_for("short timeouts", lambda: seconds_to_keepalive(pinned) <= 1, 10)
+        wait_for("short timeouts", lambda: seconds_to_keepalive(port) <= 1, 10)
         herd.wait_healthy()
         herd.ctl("switchover", "--force")
-        wait_for("the usual timeouts", lambda: seconds_to_keepalive(pinned) > 10, 10)
+        wait_for("the usual timeouts", lambda: seconds_to_keepalive(port) > 10, 10)
 
 
 def test_gateways_follow_the_failover_from_a_frozen_standby_leader(herd):
