@@ -45,7 +45,7 @@ struct Routes {
     // Empty while sessions must wait.
     std::vector<Server> targets(Port port) const;
     // `read_only`: the session's server is in recovery.
-    Order order_for(Port port, const std::string& member, bool read_only = false) const;
+    Order order_for(Port port, const std::string& member, bool read_only) const;
     bool operator==(const Routes&) const = default;
 };
 

@@ -34,7 +34,6 @@ class Backend {
     const std::string& key() const { return key_; }
     // What the server has said during the login.
     const Parameters& parameters() const { return parameters_; }
-    Parameters take_parameters() { return std::exchange(parameters_, {}); }
     std::string take_notices() { return std::exchange(notices_, {}); }
 
   private:

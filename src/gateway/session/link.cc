@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kPeekSize = std::size_t{16} * 1024;
 constexpr int kBulkRecord = 4096;  // more records usually follow
+constexpr int kAcknowledgmentTimeoutMs = 5000;
 
 void set_option(int socket, int level, int option, int value) {
     ::setsockopt(socket, level, option, &value, sizeof value);
@@ -47,7 +48,7 @@ Async<Descriptor> connect_socket(Waker& waker, asio::ip::tcp::endpoint endpoint)
 void set_timeouts(int socket, bool peer_may_be_lost) {
     set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, peer_may_be_lost ? 1 : 60);
     set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, peer_may_be_lost ? 1 : 10);
-    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, peer_may_be_lost ? 5000 : 0);  // milliseconds
+    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, peer_may_be_lost ? kAcknowledgmentTimeoutMs : 0);
 }
 
 }  // namespace

@@ -183,11 +183,10 @@ Pending<Backend> Session::connect(Server server) {
 }
 
 asio::awaitable<void> Session::welcome() {
-    Parameters parameters = backend_->take_parameters();
     std::string reply =
         Body().int32(std::to_underlying(AuthRequest::ok)).message('R') + backend_->take_notices();
     relay_.attach(backend_->process());
-    relay_.report(parameters, reply);
+    relay_.report(backend_->parameters(), reply);
     if (applicant_.startup.replication == Replication::none) {
         // A failure shows as a closed link when the session is relayed.
         Batch level = Batch().query("SHOW client_min_messages");

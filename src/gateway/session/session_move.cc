@@ -161,7 +161,7 @@ Session::Step Session::move(SessionState state) {
                           .listens = listens};
     Instant retry_at = boottime_now(), patience = Instant::max();
     // A new standby leader may need a moment to replay what the session has seen on the former one.
-    const Instant caught_up = after(port_ == Port::primary ? view().wish.drain : Duration());
+    const Instant replay_deadline = after(port_ == Port::primary ? view().wish.drain : Duration());
     std::string last_error;
     while (true) {
         present(parked);
@@ -179,8 +179,8 @@ Session::Step Session::move(SessionState state) {
             retry_at = after(kMoveRetry);
             const Obstacle failure{SessionLoss::restore_failed, last_error};
             const bool transient = is_transient(restored.error());
-            attempts_.given_up =
-                order_ == Order::rebalance && has_backend() && (!transient || boottime_now() >= caught_up);
+            attempts_.given_up = order_ == Order::rebalance && has_backend() &&
+                                 (!transient || boottime_now() >= replay_deadline);
             if (attempts_.given_up)
                 attempts_.obstacle = failure;
             else if (!transient)
@@ -230,7 +230,7 @@ std::optional<Session::End> Session::switch_to(Backend next, const Batch& restor
 
     backend_ = std::move(next);
     Parameters parameters = restored.parameters();
-    parameters.merge(backend_->take_parameters());
+    parameters.insert(backend_->parameters().begin(), backend_->parameters().end());
     relay_.attach(backend_->process());
     relay_.report(parameters, news);
     relay_.from_server(restored.notifications(), news);

@@ -7,6 +7,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr bool kReadOnly = true, kWritable = false;
+
 struct RoutesTest : ::testing::Test {
     RoutesTest() {
         for (const char* name : {"a", "b", "c"}) cluster.members.push_back({.name = name, .host = name});
@@ -31,47 +33,46 @@ struct RoutesTest : ::testing::Test {
 
 TEST_F(RoutesTest, SessionsLeaveAPrimaryThatHandsOverAndAreAbandonedOnceAnotherLeads) {
     cluster.handing_over = "a";
-    EXPECT_EQ(at(0s).order_for(Port::primary, "a"), Order::leave);
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::leave);
     EXPECT_TRUE(at(0s).targets(Port::primary).empty());
     EXPECT_EQ(router.next_update(), Instant() + wish.drain);
     EXPECT_FALSE(router.has_drained("a"));
     at(wish.drain);
     EXPECT_TRUE(router.has_drained("a"));
     lead("b");
-    EXPECT_EQ(at(4s).order_for(Port::primary, "a"), Order::abandon);
+    EXPECT_EQ(at(4s).order_for(Port::primary, "a", kWritable), Order::abandon);
     EXPECT_EQ(at(4s).targets(Port::primary).at(0).member, "b");
 }
 
 TEST_F(RoutesTest, SessionsMoveFromAFormerStandbyLeaderUntilItIsGoneOrTheClusterIsPromoted) {
-    constexpr bool kReadOnly = true;
     lead("b");
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::abandon);
     cluster.members[1].role = api::ListedRole::standby_leader;
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::rebalance);
-    EXPECT_EQ(at(0s).order_for(Port::primary, "a", !kReadOnly), Order::abandon);
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::abandon);
     cluster.members.erase(cluster.members.begin());
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::abandon);
 }
 
 TEST_F(RoutesTest, SessionsStayWhileNobodyHoldsTheLock) {
     cluster.lock_holder = cluster.primary = std::nullopt;
-    EXPECT_EQ(at(0s).order_for(Port::primary, "a"), Order::stay);
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::stay);
     EXPECT_TRUE(at(0s).targets(Port::primary).empty());
 }
 
 TEST_F(RoutesTest, AStopThatNeverHappensHoldsClientsOnlyDuringAnUpgrade) {
     cluster.handing_over = "a";
     at(0s);
-    EXPECT_EQ(at(1min).order_for(Port::primary, "a"), Order::stay);
+    EXPECT_EQ(at(1min).order_for(Port::primary, "a", kWritable), Order::stay);
     cluster.upgrading = true;
-    EXPECT_EQ(at(2min).order_for(Port::primary, "a"), Order::leave);
-    EXPECT_EQ(at(1h).order_for(Port::readers, "b"), Order::leave);
+    EXPECT_EQ(at(2min).order_for(Port::primary, "a", kWritable), Order::leave);
+    EXPECT_EQ(at(1h).order_for(Port::readers, "b", kReadOnly), Order::leave);
 }
 
 TEST_F(RoutesTest, ReadersLeaveAStandbyThatLagsAndReturnAtHalfTheLimit) {
     const auto order_at_lag = [&](std::int64_t lag) {
         cluster.members[1].positions.replayed.lag = static_cast<std::uint64_t>(lag);
-        return at(0s).order_for(Port::readers, "b");
+        return at(0s).order_for(Port::readers, "b", kReadOnly);
     };
     EXPECT_EQ(order_at_lag(0), Order::stay);
     EXPECT_EQ(order_at_lag(wish.max_lag), Order::stay);
@@ -81,7 +82,7 @@ TEST_F(RoutesTest, ReadersLeaveAStandbyThatLagsAndReturnAtHalfTheLimit) {
 }
 
 TEST_F(RoutesTest, ReadersUseThePrimaryOnlyWithoutAFitStandby) {
-    EXPECT_EQ(at(0s).order_for(Port::readers, "a"), Order::rebalance);
+    EXPECT_EQ(at(0s).order_for(Port::readers, "a", kWritable), Order::rebalance);
     cluster.members[1].stopping = true;
     cluster.members[2].tags.noloadbalance = true;
     EXPECT_EQ(at(0s).targets(Port::readers).at(0).member, "a");
