@@ -109,9 +109,8 @@ void choose_others(Facts& f) {
 
 // Makes all checks of why_cannot_take_over() except the comparison of timelines.
 std::string_view why_not_close(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
-    // The answer of a member whose record has expired does not count.
-    if (const auto why = why_ineligible(f.view.member(name) ? answer : PeerAnswer{}); !why.empty())
-        return why;
+    if (!f.view.member(name)) return "its record in the store has expired";
+    if (const auto why = why_ineligible(answer); !why.empty()) return why;
     if (!answer.in_recovery || !answer.position.lsn.valid()) return "it is not running as a standby";
     if (!has_room(answer, kLeastRoom)) return "its disk is almost full";
     // In a switchover nobody has to wait for WAL that is fetched.
