@@ -1,11 +1,12 @@
 """`pgherd render --for systemd` with an etcd that wants TLS and a login: the secrets work, and only their owner reads them."""
 import pathlib
 import shutil
+import subprocess
 import tempfile
 
 import pytest
 
-from herdtest import processes
+from herdtest import paths, processes
 from herdtest.etcd import Etcd
 from herdtest.guarded_etcd import ETCD_PASSWORD, start_guarded
 from herdtest.local import pgherd
@@ -49,3 +50,13 @@ def test_the_member_logs_in_to_etcd_and_its_users_have_their_passwords(machine):
     dsn = f"host={machine.host.address} user=shop dbname=postgres"
     wait_for("the login", lambda: machine.run("psql", "-XAtw", dsn, "-c", "select 1", PGPASSWORD=SHOP_PASSWORD), 90)
     assert "Leader" in machine.run("pgherd", "ctl", "-c", "/etc/pgherd/agent.yml", "list")
+
+
+def test_the_modes_do_not_depend_on_the_umask(tmp_path):
+    def modes(umask):
+        into = tmp_path / str(umask)
+        command = [paths.PGHERD, "render", "--for", "systemd", "--etcd", "etcd", "--into", into]
+        subprocess.run([*command, *(f"--machine={name}={name}" for name in "abc")], umask=umask, check=True)
+        return {path.relative_to(into): path.stat().st_mode for path in into.rglob("*")}
+
+    assert modes(0o077) == modes(0o022)

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include "cli/machine/etcd_options.h"
 #include "cli/main/app.h"
@@ -155,6 +156,7 @@ Status print_machines(const ClusterDocument& document, const RenderOptions& opti
 }
 
 Status render_machines(const RenderOptions& options) {
+    ::umask(022);  // The directories are copied to a machine's /, where postgres has to enter them.
     PGHERD_TRY(const EtcdAccess etcd, etcd_access(options.etcd));
     PGHERD_TRY(const std::vector<MemberFile> of_etcd, machine::read_etcd_files(etcd));
     PGHERD_TRY(const ClusterDocument document, load_document(options));
