@@ -137,6 +137,25 @@ def test_a_parameter_that_was_reset_before_its_library_is_loaded_stays_unset(her
     assert client.value("select current_setting('app.unset') || current_setting('app.given')") == ""
 
 
+def test_a_parameter_moves_if_its_function_was_created_after_other_sessions_had_left(herd, sessions):
+    def patient_switchover():
+        herd.ctl("edit-config", "--force", "--set", "pgherd.gateway.drain=20s")
+        herd.switchover()
+        herd.ctl("edit-config", "--force", "--set", "pgherd.gateway.drain=1s")
+
+    idle = ", ".join(sessions().value("select pg_backend_pid()") for _ in range(2))  # one for each of the gateway's threads
+    read_back = f"select count(*) from pg_stat_activity where pid in ({idle}) and state = 'idle' and query <> 'select pg_backend_pid()'"
+    late = sessions()
+    late.run("begin")
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        switchover = threads.submit(patient_switchover)
+        wait_for("the idle sessions to be read back", lambda: herd.sql(read_back) == "2")
+        herd.sql("create function recent() returns text return set_config('recent.tenant', '8', false)", database="app")
+        late.run("select recent(); commit")
+        switchover.result()
+    assert late.value("show recent.tenant") == "8"
+
+
 def test_altered_defaults_do_not_reach_a_moved_session(herd, sessions):
     client = sessions()
     client.run("alter role app set timezone = 'Asia/Tokyo'")

@@ -1,8 +1,10 @@
 """The gateway's port for the primary in a standby cluster, where it leads to the standby leader."""
 import contextlib
+import functools
 import re
 import signal
 import subprocess
+import threading
 import time
 
 import pytest
@@ -86,6 +88,17 @@ def test_short_tcp_timeouts_apply_only_on_a_former_leader(herd):
         wait_for("the usual timeouts", lambda: seconds_to_keepalive(port) > 10, 10)
 
 
+def test_a_transaction_on_a_former_leader_outlives_a_backend_that_does_not_read(herd):
+    with session(herd) as client:
+        client.command("begin")
+        backend = int(client.value("select pg_backend_pid()"))
+        herd.ctl("switchover", "--force")
+        herd.wait_healthy()
+        processes.send(backend, signal.SIGSTOP)
+        threading.Timer(8, processes.send, (backend, signal.SIGCONT)).start()  # A reader's connection would be closed after 5 s.
+        assert client.value(f"select length('{'x' * 10_000_000}')") == "10000000"
+
+
 def test_gateways_follow_the_failover_from_a_frozen_standby_leader(herd):
     frozen = herd.leader()
     (other,) = set(herd.ports) - {frozen}
@@ -111,18 +124,33 @@ def test_a_session_that_could_write_ends_with_a_demotion(herd):
             client.value("select 1")
 
 
-def test_a_session_waits_for_a_new_leader_that_is_behind():
-    with sites.local_pair(members=2, gateway={"drain": "20s"}) as (paris, lyon), wait_for("the gateway", lambda: session(lyon)) as client:
+@contextlib.contextmanager
+def switchover_to_a_member_that_is_behind(**gateway):
+    """Yields the replica site, the new leader, a session that has seen more than that, and a function that lets it catch up."""
+    with sites.local_pair(members=2, gateway=gateway) as (paris, lyon), wait_for("the gateway", lambda: session(lyon)) as client:
         (other,) = set(lyon.ports) - {lyon.wait_healthy()}
         replay = int(lyon.psql(lyon.dsn(members=[other]), "select pid from pg_stat_activity where backend_type = 'startup'"))
+        resume = functools.partial(processes.send, replay, signal.SIGCONT)
         processes.send(replay, signal.SIGSTOP)
         try:
             paris.sql("create table seen ()")
             wait_for("the table", lambda: client.value("select count(*) from seen") == "0")
             lyon.ctl("switchover", "--force", "--candidate", other)
-            time.sleep(1)  # Its first attempts to move fail meanwhile.
+            time.sleep(1)  # The session's first attempts to move fail meanwhile.
             assert lyon.sql("select to_regclass('seen') is null") == "t"
+            yield lyon, other, client, resume
         finally:
-            processes.send(replay, signal.SIGCONT)
-        wait_for("the session to move", lambda: server_of(lyon, client) == other, 10)
+            resume()
+
+
+def test_a_session_waits_for_a_new_leader_that_is_behind():
+    with switchover_to_a_member_that_is_behind(drain="20s") as (lyon, leader, client, catch_up):
+        catch_up()
+        wait_for("the session to move", lambda: server_of(lyon, client) == leader, 10)
         assert client.value("select count(*) from seen") == "0"
+
+
+def test_a_session_that_has_waited_for_as_long_as_hold_stays_on_the_former_leader():
+    with switchover_to_a_member_that_is_behind(drain="20s", hold="1s") as (lyon, leader, client, _):
+        assert client.value("select count(*) from seen") == "0"
+        assert server_of(lyon, client) != leader

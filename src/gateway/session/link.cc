@@ -45,10 +45,11 @@ Async<Descriptor> connect_socket(Waker& waker, asio::ip::tcp::endpoint endpoint)
     co_return Descriptor(socket.release());
 }
 
-void set_timeouts(int socket, bool peer_may_be_lost) {
-    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, peer_may_be_lost ? 1 : 60);
-    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, peer_may_be_lost ? 1 : 10);
-    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, peer_may_be_lost ? kAcknowledgmentTimeoutMs : 0);
+void apply_timeouts(int socket, Link::Timeouts timeouts) {
+    using enum Link::Timeouts;
+    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, timeouts == usual ? 60 : 1);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, timeouts == usual ? 10 : 1);
+    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, timeouts == short_all ? kAcknowledgmentTimeoutMs : 0);
 }
 
 }  // namespace
@@ -56,7 +57,7 @@ void set_timeouts(int socket, bool peer_may_be_lost) {
 Link::Link(std::shared_ptr<Waker> waker, Descriptor socket, std::string peer) : peer_(std::move(peer)) {
     set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
     set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-    set_timeouts(socket.get(), false);
+    apply_timeouts(socket.get(), timeouts_);
     set_option(socket.get(), IPPROTO_TCP, TCP_KEEPCNT, 6);
     StreamDescriptor descriptor(waker->executor());
     boost::system::error_code error;
@@ -246,9 +247,9 @@ bool Link::is_on_this_machine() const {
     return address_at(socket, ::getpeername) == address_at(socket, ::getsockname);
 }
 
-void Link::expect_acknowledgments(bool expect) {
-    if (std::exchange(expects_acknowledgments_, expect) != expect)
-        set_timeouts(socket_->descriptor.native_handle(), expect);
+void Link::set_timeouts(Timeouts timeouts) {
+    if (std::exchange(timeouts_, timeouts) != timeouts)
+        apply_timeouts(socket_->descriptor.native_handle(), timeouts);
 }
 
 }  // namespace pgherd::gateway

@@ -5,6 +5,7 @@
 // and fail at its deadline.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -70,9 +71,13 @@ class Link {
 
     std::string peer_address() const;
     bool is_on_this_machine() const;
-    // For a peer whose host may be gone: also closes the link when sent data stays unacknowledged. Otherwise
-    // that is not done, because it would also cut off a peer that merely does not read.
-    void expect_acknowledgments(bool expect);
+    // How soon the link is closed if the peer's host is gone.
+    enum class Timeouts : std::uint8_t {
+        usual,
+        short_keepalive,
+        short_all,  // also for unacknowledged data, which cuts off a peer that merely does not read
+    };
+    void set_timeouts(Timeouts timeouts);
 
   private:
     struct Socket;
@@ -94,7 +99,7 @@ class Link {
     std::string unsent_;
     bool closed_ = false;
     bool cannot_send_ = false;
-    bool expects_acknowledgments_ = false;
+    Timeouts timeouts_ = Timeouts::usual;
 };
 
 // Fresh bytes from OpenSSL's generator.

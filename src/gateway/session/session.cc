@@ -44,7 +44,11 @@ void Session::update_order() {
     Order order = routes.order_for(port_, member, in_hot_standby(relay_.parameters()));
     if (view().closing && order != Order::abandon) order = Order::leave;
     const bool listed = routes.members.contains(member);
-    backend_->link().expect_acknowledgments(port_ == Port::readers ? !listed : order == Order::rebalance);
+    // A former standby leader may have lost the lock together with its host.
+    const bool deposed = port_ == Port::primary && order == Order::rebalance;
+    backend_->link().set_timeouts(port_ == Port::readers && !listed ? Link::Timeouts::short_all
+                                  : deposed                         ? Link::Timeouts::short_keepalive
+                                                                    : Link::Timeouts::usual);
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();

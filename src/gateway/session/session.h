@@ -81,6 +81,7 @@ class Session : public std::enable_shared_from_this<Session> {
     Movable<SessionState> read_back();
     Movable<std::shared_ptr<SharedCode>> stored_code();
     Movable<void> ask(Batch& batch);
+    bool settle_for_own_server(const Obstacle& failure);
     Step move(SessionState state);
     std::optional<End> check_parked();
     bool has_backend();

@@ -100,10 +100,14 @@ Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
                           encoding == relay_.parameters().end() ? "" : encoding->second}];
     if (!slot) slot = std::make_shared<SharedCode>();
     const std::shared_ptr<SharedCode> shared = slot;
-    while (shared->being_read) co_await shared->finished.wait(Instant::max());
-    if (shared->code) co_return shared;
+    // An older copy may lack a function that this session has called.
+    const Instant needed = boottime_now();
+    const auto is_current = [&] { return shared->code && shared->as_of >= needed; };
+    while (!is_current() && shared->being_read) co_await shared->finished.wait(Instant::max());
+    if (is_current()) co_return shared;
 
     shared->being_read = true;
+    const Instant begun = boottime_now();
     StoredCode code;
     Batch bodies = StoredCode::bodies_query();
     std::expected<void, Obstacle> read = co_await ask(bodies);
@@ -113,7 +117,10 @@ Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
         if (read) read = code.read_callers(*callers);
     }
     // A failure may be this session's own, such as a short statement_timeout. The next one tries again.
-    if (read) shared->code = std::move(code);
+    if (read) {
+        shared->code = std::move(code);
+        shared->as_of = begun;
+    }
     shared->being_read = false;
     shared->finished.notify();
     PGHERD_CO_CHECK(read);
@@ -152,6 +159,13 @@ std::optional<Session::End> Session::check_parked() {
     return std::nullopt;
 }
 
+// Gives up a move that is not necessary. Returns false if the session cannot stay.
+bool Session::settle_for_own_server(const Obstacle& failure) {
+    attempts_.given_up = order_ == Order::rebalance && has_backend();
+    if (attempts_.given_up) attempts_.obstacle = failure;
+    return attempts_.given_up;
+}
+
 Session::Step Session::move(SessionState state) {
     const bool listens = !state.channels.empty();
     const Presence parked{.client = true,
@@ -171,7 +185,11 @@ Session::Step Session::move(SessionState state) {
             present({.client = true, .member = parked.member, .awaited = true, .listens = listens}))
             co_return std::nullopt;
         if (!client_.peek().empty()) patience = std::min(patience, after(view().wish.hold));
-        if (boottime_now() >= patience) co_return Obstacle{SessionLoss::no_server, last_error};
+        if (boottime_now() >= patience) {
+            const Obstacle failure{SessionLoss::no_server, last_error};
+            if (attempts_.given_up || !settle_for_own_server(failure)) co_return failure;
+            continue;
+        }
         if (const auto target = boottime_now() >= retry_at ? choose_target() : std::nullopt) {
             const Outcome<std::optional<End>> restored = co_await restore(*target, state);
             if (restored) co_return *restored;
@@ -179,12 +197,8 @@ Session::Step Session::move(SessionState state) {
             retry_at = after(kMoveRetry);
             const Obstacle failure{SessionLoss::restore_failed, last_error};
             const bool transient = is_transient(restored.error());
-            attempts_.given_up = order_ == Order::rebalance && has_backend() &&
-                                 (!transient || boottime_now() >= replay_deadline);
-            if (attempts_.given_up)
-                attempts_.obstacle = failure;
-            else if (!transient)
-                co_return failure;
+            if (transient && boottime_now() < replay_deadline) continue;
+            if (!settle_for_own_server(failure) && !transient) co_return failure;
             continue;
         }
         waker_->set_deadline(boottime_now() < retry_at ? retry_at : patience);

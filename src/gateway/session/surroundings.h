@@ -15,9 +15,10 @@
 
 namespace pgherd::gateway {
 
-// The first session that needs it reads it, and the others wait.
+// One session at a time reads it, for itself and for all that were waiting when it began.
 struct SharedCode {
     std::optional<StoredCode> code;
+    Instant as_of;  // when the reading of `code` began
     bool being_read = false;
     Notifier finished;
 };
