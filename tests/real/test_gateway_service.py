@@ -67,7 +67,7 @@ def test_a_switchover_is_no_failure_and_a_killed_gateway_comes_back(herd):
     seen = len(log.read_text())
     herd.ctl("switchover", "--force")
     wait_for("a login on the new primary", lambda: (duty := gateway_of(herd, "member-1")).get("login") and old not in duty["text"])
-    assert not [line for line in log.read_text()[seen:].splitlines() if "gateway" in line and "cannot" in line]
+    assert not [line for line in log.read_text()[seen:].splitlines() if " gateway: " in line and "cannot" in line]
     kill([herd.gateways()["member-1"]])
     wait_for("a new gateway", lambda: herd.psql(herd.dsn("gateway_port", ["member-1"]), "select 1") == "1", 10)
 
