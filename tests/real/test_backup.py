@@ -19,6 +19,7 @@ import pytest
 
 from herdtest import processes
 from herdtest.backed_up import cluster
+from herdtest.cluster import LONG_LEASE, SHORT_LEASE
 from herdtest.local import LocalHerd
 from herdtest.moments import restore_to_random_moments
 from herdtest.waiting import wait_for
@@ -29,6 +30,7 @@ def herd():
     herd = LocalHerd()
     try:
         herd.start()
+        herd.configure(**LONG_LEASE)
         herd.wait_healthy()
         yield herd
     finally:
@@ -272,6 +274,7 @@ def test_the_newest_backup_is_proved_by_schedule(herd):
 
 
 def test_a_restore_stands_when_its_leader_is_lost_before_anybody_has_followed(herd):
+    herd.configure(**SHORT_LEASE)
     leader = herd.wait_healthy()
     value(herd, "select pg_create_restore_point('before_the_loss')")
     value(herd, "create table mistake (n int); select 1")
