@@ -143,7 +143,7 @@ def disturbed(herd, seed, expected, connected, switched, differences):
                         return None
         except wire.ServerError as error:
             assert error.sqlstate == "57P01", f"seed {seed}: {error}"
-            return re.search(r"The session ([^:.]*)", str(error))[1]
+            return str(error).partition("The session ")[2] or str(error)
     return None
 
 
@@ -167,7 +167,8 @@ def one_switchover(reference, herd, seeds, differences):
 @pytest.mark.programs(postgres=soaks.versions("newest"))
 def test_each_answer_is_the_same_or_the_session_ends():
     document = {"parameters": {"max_connections": AT_ONCE + 50}}
-    with cluster(gateway=False, **document) as reference, cluster(members=2, **document) as herd:
+    # The primary stops after `drain`, also if a busy machine has not read all sessions back by then. Speed is not the subject here.
+    with cluster(gateway=False, **document) as reference, cluster(members=2, gateway={"drain": "30s"}, **document) as herd:
         for each in (reference, herd):
             each.sql("create role web", "grant web to app")
             each.sql("create function scoped() returns int language sql set scoped.flag = 1 as 'select 1'", database="app")
@@ -175,11 +176,11 @@ def test_each_answer_is_the_same_or_the_session_ends():
         total, differences = soaks.length(200, 10_000), []
         outcomes = [outcome for first in range(0, total, AT_ONCE)
                     for outcome in one_switchover(reference, herd, range(first, first + AT_ONCE), differences)]
-    ended = collections.Counter(filter(None, outcomes))
+    ended = collections.Counter(re.match("[^:.]*", why)[0] for why in outcomes if why)
     print(f"{total} sessions, {ended.total()} ended: {dict(ended)}")
     assert not differences
     innocent = [(seed, why) for seed, why in enumerate(outcomes) if why and not may_be_ended(seed)]
-    assert not innocent
+    assert not innocent, "\n".join(map(str, innocent))
 
 
 def may_be_ended(seed):
