@@ -150,7 +150,7 @@ def test_a_parameter_moves_if_its_function_was_created_after_other_sessions_had_
     with concurrent.futures.ThreadPoolExecutor() as threads:
         switchover = threads.submit(patient_switchover)
         wait_for("the idle sessions to be read back", lambda: herd.sql(read_back) == "2")
-        herd.sql("create function recent() returns text return set_config('recent.tenant', '8', false)", database="app")
+        herd.sql("set role app; create function recent() returns text return set_config('recent.tenant', '8', false)", database="app")
         late.run("select recent(); commit")
         switchover.result()
     assert late.value("show recent.tenant") == "8"
