@@ -139,9 +139,9 @@ def test_a_parameter_that_was_reset_before_its_library_is_loaded_stays_unset(her
 
 def test_a_parameter_moves_if_its_function_was_created_after_other_sessions_had_left(herd, sessions):
     def patient_switchover():
-        herd.ctl("edit-config", "--force", "--set", "pgherd.gateway.drain=20s")
+        herd.configure(pgherd__gateway__drain="20s")
         herd.switchover()
-        herd.ctl("edit-config", "--force", "--set", "pgherd.gateway.drain=1s")
+        herd.configure(pgherd__gateway__drain="1s")
 
     idle = ", ".join(sessions().value("select pg_backend_pid()") for _ in range(2))  # one for each of the gateway's threads
     read_back = f"select count(*) from pg_stat_activity where pid in ({idle}) and state = 'idle' and query <> 'select pg_backend_pid()'"

@@ -143,7 +143,7 @@ def disturbed(herd, seed, expected, connected, switched, differences):
                         return None
         except wire.ServerError as error:
             assert error.sqlstate == "57P01", f"seed {seed}: {error}"
-            return str(error).partition("The session ")[2] or str(error)
+            return re.search(r"The session (.*)", str(error))[1]
     return None
 
 

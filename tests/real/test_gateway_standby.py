@@ -126,7 +126,7 @@ def test_a_session_that_could_write_ends_with_a_demotion(herd):
 
 @contextlib.contextmanager
 def switchover_to_a_member_that_is_behind(**gateway):
-    """Yields the replica site, the new leader, a session that has seen more than that, and a function that lets it catch up."""
+    """Yields the replica site, its new leader, a session that is ahead of that leader, and a function that resumes the leader's replay."""
     with sites.local_pair(members=2, gateway=gateway) as (paris, lyon), wait_for("the gateway", lambda: session(lyon)) as client:
         (other,) = set(lyon.ports) - {lyon.wait_healthy()}
         replay = int(lyon.psql(lyon.dsn(members=[other]), "select pid from pg_stat_activity where backend_type = 'startup'"))
