@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -111,7 +112,8 @@ void StoreLosses::answer_calls(Faults& faults) {
     });
     const Member* best = nullptr;
     const auto data = [](const Member& of) {
-        return std::pair(of.server().disk().wal.timeline(), of.server().disk().wal.size());
+        const Server& server = of.server();  // a standby does not take over beside a primary
+        return std::tuple(server.disk().wal.timeline(), server.disk().wal.size(), server.primary());
     };
     for (const auto& member : cluster_.members)
         if (member->calls_for_operator() && member->server().can_become_consistent() &&

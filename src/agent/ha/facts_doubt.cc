@@ -73,8 +73,10 @@ void judge_witnesses(Facts& f) {
         !doubt.witnesses.empty() && facts.missing.empty() && is_recalled(f, f.position.timeline);
     // A promotion that an earlier agent has begun may end late, but not after the lease.
     facts.leases_ended = f.now >= doubt.since + f.seen.config.ttl;
+    // A failover gives up the members that are unreachable, not a primary whose answer is still on its way.
+    const bool all_asked = f.seen.peers.complete && f.now - f.seen.peers.asked <= kRoundIsFresh;
     const bool may_go_on =
-        (all_spoke && (f.primary || facts.leases_ended)) || (f.forced && facts.leases_ended);
+        (all_spoke && (f.primary || facts.leases_ended)) || (f.forced && all_asked && facts.leases_ended);
     facts.replaced = f.primary && !f.paused && !doubt.last_leader.empty() && !still_leads;
     facts.settled = !facts.primary && (may_go_on || (still_leads && voters_have_stayed(f)));
     const PeerAnswer* leader = recent_answer(f, doubt.last_leader);
