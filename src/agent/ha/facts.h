@@ -20,7 +20,6 @@ inline constexpr Duration kAskAgain = std::chrono::seconds(1);  // the other mem
 inline constexpr Duration kAskUpstreamAgain = std::chrono::milliseconds(200);
 inline constexpr Duration kFlush = std::chrono::milliseconds(50);    // of a standby that joins the set
 inline constexpr Duration kCompareAgain = std::chrono::seconds(10);  // when a standby does not stream
-inline constexpr Duration kRoundIsFresh = std::chrono::seconds(5);   // how long a complete round counts
 inline constexpr Duration kUnanswered = std::chrono::seconds(10);    // or ttl, if that is longer
 inline constexpr Duration kUnfitStop = std::chrono::seconds(2);      // for the end of a killed primary
 inline constexpr Duration kCatchUp = std::chrono::seconds(10);  // for a candidate to report the primary's WAL
@@ -374,6 +373,8 @@ bool is_forced_here(const Facts& facts);
 Timeline other_sites_timeline(const Observation& seen);
 // Whether a standby would need long to replay what it has received.
 bool has_backlog(Lsn replayed, Lsn received);
+// Whether the last round of questions still counts, and did not begin before `since`. It may be incomplete.
+bool round_is_fresh(const Facts& facts, Instant since = {});
 // Whether a member has answered and is allowed to be the leader, whatever WAL it has.
 bool is_eligible(const PeerAnswer& answer);
 // Whether a member could take over from this one without losing what is only on the latest timeline.

@@ -12,9 +12,8 @@ constexpr Duration kUpstreamIsFresh = std::chrono::seconds(10);
 
 const PeerAnswer* recent_answer(const Facts& f, const MemberName& name) {
     const auto found = f.seen.peers.answers.find(name);
-    const bool recent = f.now - f.seen.peers.asked <= kRoundIsFresh;
-    return recent && found != f.seen.peers.answers.end() && found->second.reachable ? &found->second
-                                                                                    : nullptr;
+    const bool answered = found != f.seen.peers.answers.end() && found->second.reachable;
+    return answered && round_is_fresh(f) ? &found->second : nullptr;
 }
 
 // The record of a member may be from before the loss, unless it has the number of this one.
@@ -74,7 +73,7 @@ void judge_witnesses(Facts& f) {
     // A promotion that an earlier agent has begun may end late, but not after the lease.
     facts.leases_ended = f.now >= doubt.since + f.seen.config.ttl;
     // A failover gives up the members that are unreachable, not a primary whose answer is still on its way.
-    const bool all_asked = f.seen.peers.complete && f.now - f.seen.peers.asked <= kRoundIsFresh;
+    const bool all_asked = f.seen.peers.complete && round_is_fresh(f);
     const bool may_go_on =
         (all_spoke && (f.primary || facts.leases_ended)) || (f.forced && all_asked && facts.leases_ended);
     facts.replaced = f.primary && !f.paused && !doubt.last_leader.empty() && !still_leads;

@@ -16,6 +16,8 @@ Timeline own_timeline(const Facts& f) {
 
 namespace {
 
+constexpr Duration kRoundIsFresh = std::chrono::seconds(5);
+
 bool in_synchronous_set(const Facts& f, const MemberName& name) {
     return f.view.sync.leader == name || f.view.sync.contains(name);
 }
@@ -137,7 +139,7 @@ void judge_round(Facts& f) {
     RaceFacts& race = f.race;
     bool asked = round.asked != Instant{};
     race.in_progress = asked && !round.complete;
-    bool recent = asked && round.complete && f.now - round.asked <= kRoundIsFresh;
+    bool recent = round.complete && round_is_fresh(f);
     const auto& since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
     race.recent = recent && since && round.asked >= *since;
     race.asked_lately = recent && (race.recent || f.lock_recorded);
@@ -306,6 +308,11 @@ void judge_self(Facts& f) {
 bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
     if (!peer.lsn.valid()) return false;
     return peer.timeline.known() && mine.timeline.known() ? peer > mine : peer.lsn > mine.lsn;
+}
+
+bool round_is_fresh(const Facts& f, Instant since) {
+    const Instant asked = f.seen.peers.asked;
+    return asked != Instant{} && asked >= since && f.now - asked <= kRoundIsFresh;
 }
 
 bool is_eligible(const PeerAnswer& answer) {

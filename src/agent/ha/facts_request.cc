@@ -71,8 +71,7 @@ void judge_candidates(Facts& f) {
     // What was known before the checkpoint, or the wait for the poolers, may have changed meanwhile.
     const auto since = std::max({f.memory.request_since, f.memory.checkpoint_made, f.memory.poolers_done});
     const bool has_time = since && f.now < *since + kCatchUp && !f.memory.poolers_asked && !f.standby_cluster;
-    request.answered =
-        round.complete && since && round.asked >= *since && f.now - round.asked <= kRoundIsFresh;
+    request.answered = round.complete && since && round_is_fresh(f, *since);
     for (const auto& [name, answer] : round.answers) {
         if (!wanted.candidate.empty() && name != wanted.candidate) continue;
         bool lives = is_eligible(answer) && answer.in_recovery && f.view.member(name);

@@ -70,7 +70,7 @@ void judge_crash(Facts& f) {
     const PeerRound& round = f.seen.peers;
     const Instant since = *f.memory.recovering_since;
     const bool asked = round.asked >= since;
-    if (asked && f.now - round.asked <= kRoundIsFresh) facts.sooner = sooner_standby(f);
+    if (round_is_fresh(f, since)) facts.sooner = sooner_standby(f);
     facts.ask_due = !facts.sooner && !f.race.in_progress && (!asked || f.race.ask_again);
     if (!(asked && round.complete) && f.now < since + kStandbysAnswer)
         facts.start_waits_until = since + kStandbysAnswer;

@@ -56,11 +56,6 @@ void compare_with_store(Facts& f) {
     f.wal.behind_store = f.wal.position.lsn.valid() && is_ahead(known->position, f.wal.position);
 }
 
-bool was_asked_since(const Facts& f, Instant since) {
-    const Instant asked = f.seen.peers.asked;
-    return asked != Instant{} && asked >= since && f.now - asked <= kRoundIsFresh;
-}
-
 PeerAnswer answer_of(const Facts& f, const MemberName& name) {
     const auto found = f.seen.peers.answers.find(name);
     return found == f.seen.peers.answers.end() ? PeerAnswer{} : found->second;
@@ -74,7 +69,7 @@ bool voters_vouch(const Facts& f, Instant since) {
         const PeerAnswer answer = answer_of(f, name);
         // A member that takes the lock before the lease ends fetches from the voters afterwards.
         const bool has_no_more = f.takeover.misses_leader || !is_ahead(answer.position, f.wal.position);
-        return was_asked_since(f, since) && answer.position.lsn.valid() && !answer.wal_unverified &&
+        return round_is_fresh(f, since) && answer.position.lsn.valid() && !answer.wal_unverified &&
                has_no_more;
     };
     return std::ranges::count_if(sync.standbys, vouches) > sync.quorum;
@@ -123,7 +118,7 @@ void compare_with_members(Facts& f, Instant since) {
     WalMemory& m = f.memory.wal;
     for (const auto& [name, member] : f.view.members)
         if (name != f.self()) wal.everybody.push_back(name);
-    const bool fresh = was_asked_since(f, since);
+    const bool fresh = round_is_fresh(f, since);
     wal.compared = std::ranges::all_of(wal.everybody, [&](const MemberName& name) {
         return fresh && f.seen.peers.complete && f.seen.peers.answers.contains(name);
     });
