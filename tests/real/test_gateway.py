@@ -1,6 +1,7 @@
 """Sessions through the gateway: what moves with them, what ends them, and the parts of the protocol that proxies get wrong."""
 import concurrent.futures
 import contextlib
+import pathlib
 import signal
 import socket
 import struct
@@ -42,6 +43,12 @@ def ending(client, sql="select 1"):
         client.run(sql)
     assert error.value.fatal, error.value
     return str(error.value)
+
+
+def patient_switchover(herd):
+    herd.configure(pgherd__gateway__drain="20s")
+    herd.switchover()
+    herd.configure(pgherd__gateway__drain="1s")
 
 
 def wait_until_running(herd, text):
@@ -138,22 +145,47 @@ def test_a_parameter_that_was_reset_before_its_library_is_loaded_stays_unset(her
 
 
 def test_a_parameter_moves_if_its_function_was_created_after_other_sessions_had_left(herd, sessions):
-    def patient_switchover():
-        herd.configure(pgherd__gateway__drain="20s")
-        herd.switchover()
-        herd.configure(pgherd__gateway__drain="1s")
-
     idle = ", ".join(sessions().value("select pg_backend_pid()") for _ in range(2))  # one for each of the gateway's threads
     read_back = f"select count(*) from pg_stat_activity where pid in ({idle}) and state = 'idle' and query <> 'select pg_backend_pid()'"
     late = sessions()
     late.run("begin")
     with concurrent.futures.ThreadPoolExecutor() as threads:
-        switchover = threads.submit(patient_switchover)
+        switchover = threads.submit(patient_switchover, herd)
         wait_for("the idle sessions to be read back", lambda: herd.sql(read_back) == "2")
         herd.sql("set role app; create function recent() returns text return set_config('recent.tenant', '8', false)", database="app")
         late.run("select recent(); commit")
         switchover.result()
     assert late.value("show recent.tenant") == "8"
+
+
+def test_a_session_moves_if_reading_the_stored_code_outlasts_its_statement_timeout(herd, sessions):
+    client = sessions()
+    client.run("create view slow as select set_config('slow.tenant', '9', false); set statement_timeout = '2s'")
+    overdue = "select 1 from pg_stat_activity where wait_event_type = 'Lock' and query_start < now() - interval '2.5s'"
+    with concurrent.futures.ThreadPoolExecutor() as threads, herd.session(herd.leader(), "port") as direct:
+        direct.run("begin; drop view slow")
+        switchover = threads.submit(patient_switchover, herd)
+        wait_for("the gateway's query to wait for the view", lambda: switchover.done() or herd.sql(overdue))
+        direct.run("rollback")
+        switchover.result()
+    assert client.value("show statement_timeout") == "2s"
+
+
+def test_a_session_that_cannot_move_reads_the_stored_code_only_once(herd, sessions):
+    herd.sql("create role logged login password 'logged'", "grant connect on database app to logged",
+             "alter role logged set log_statement = 'all'")
+    log = pathlib.Path(herd.directory, herd.leader(), f"postgresql-{herd.leader()}.log")
+    client = sessions(user="logged", password="logged")
+    client.run("select pg_advisory_lock(4)")
+
+    def work(ended):
+        with contextlib.suppress(wire.ServerError, OSError):
+            while not ended.wait(0.02):
+                client.run("select 1")
+
+    with meanwhile(work):
+        patient_switchover(herd)
+    assert log.read_text().count("pg_catalog.pg_get_ruledef(oid)") == 1
 
 
 def test_altered_defaults_do_not_reach_a_moved_session(herd, sessions):

@@ -37,7 +37,7 @@ std::string through_function(const std::string& name) {
 }  // namespace
 
 Batch StoredCode::bodies_query() {
-    return Batch().query(kBodiesQuery);
+    return Batch().lift_timeout().query(kBodiesQuery);
 }
 
 std::expected<void, Obstacle> StoredCode::read_bodies(const Batch& answered) {
@@ -60,7 +60,7 @@ std::expected<void, Obstacle> StoredCode::read_bodies(const Batch& answered) {
 
 std::optional<Batch> StoredCode::callers_query() const {
     if (suspects_.empty() || for_all_) return std::nullopt;
-    return Batch().query(kCallersQuery, {array_literal(suspects_)});
+    return Batch().lift_timeout().query(kCallersQuery, {array_literal(suspects_)});
 }
 
 std::expected<void, Obstacle> StoredCode::read_callers(const Batch& answered) {

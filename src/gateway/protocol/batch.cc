@@ -61,6 +61,13 @@ Batch& Batch::end_step() {
     return *this;
 }
 
+Batch& Batch::lift_timeout() {
+    // Unlike SET LOCAL, this draws no warning in an implicit transaction. It returns no row.
+    return parse(kOwnStatement, "SELECT WHERE pg_catalog.set_config('statement_timeout', '0', true) IS NULL")
+        .execute(kOwnStatement)
+        .close(kOwnStatement);
+}
+
 Batch& Batch::query(std::string_view sql, const std::vector<std::string>& parameters) {
     return parse(kOwnStatement, sql)
         .execute(kOwnStatement, parameters)

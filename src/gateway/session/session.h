@@ -38,6 +38,7 @@ class Session : public std::enable_shared_from_this<Session> {
     struct Attempts {
         std::optional<Obstacle> obstacle;  // that the latest one has met …
         std::uint64_t obstacle_round = 0;  // … after this many rounds
+        std::shared_ptr<SharedCode> code;  // that it has used
         bool given_up = false;
         int graces = 0;
         std::optional<std::uint64_t> grace_round;
@@ -79,6 +80,7 @@ class Session : public std::enable_shared_from_this<Session> {
     Step try_to_move();
     void give_up(Obstacle obstacle);
     Movable<SessionState> read_back();
+    Movable<SessionState> read_back(std::shared_ptr<SharedCode> shared);
     Movable<std::shared_ptr<SharedCode>> stored_code();
     Movable<void> ask(Batch& batch);
     bool settle_for_own_server(const Obstacle& failure);

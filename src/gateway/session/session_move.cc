@@ -116,7 +116,7 @@ Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
         read = co_await ask(*callers);
         if (read) read = code.read_callers(*callers);
     }
-    // A failure may be this session's own, such as a short statement_timeout. The next one tries again.
+    // A failure may be this session's own, such as a short lock_timeout. The next one tries again.
     if (read) {
         shared->code = std::move(code);
         shared->as_of = begun;
@@ -129,7 +129,13 @@ Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
 
 Session::Movable<SessionState> Session::read_back() {
     waker_->set_deadline(after(kReadBackTime));
-    PGHERD_CO_TRY(const auto shared, co_await stored_code());
+    // Reading the stored code is slow, so a retry first checks with the old copy that the obstacle is gone.
+    if (attempts_.code) PGHERD_CO_CHECK(co_await read_back(attempts_.code));
+    PGHERD_CO_TRY(attempts_.code, co_await stored_code());
+    co_return co_await read_back(attempts_.code);
+}
+
+Session::Movable<SessionState> Session::read_back(std::shared_ptr<SharedCode> shared) {
     if (auto obstacle = shared->code->obstacle_for(relay_.clues())) co_return std::unexpected(*obstacle);
     Batch query = state_query(shared->code->names_for(relay_.clues()));
     PGHERD_CO_CHECK(co_await ask(query));
