@@ -20,7 +20,8 @@ void Agent::forget_revisions() {
     lease_.forget_revisions();
     questions_.forget_answers();
     publisher_.forget_failsafe_list();
-    memory_.left = memory_.leadership = memory_.rewind_for = memory_.restarted_for = memory_.request_for = {};
+    memory_.left = memory_.leadership = memory_.rewind_for = memory_.request_for = {};
+    memory_.restarted_for = memory_.pointed_for = {};
     memory_.lock_unchecked = true;
     found_sync_ = uncertain_sync_ = config_revision_ = std::nullopt;
     sync_attempts_.clear();

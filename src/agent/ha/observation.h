@@ -340,11 +340,12 @@ struct SiteMemory {
 struct Memory {
     // `refused`: it is needed, but would discard commits that may have been acknowledged.
     enum class Rewind { unknown, check, needed, refused, not_needed, done, failed };
-    Rewind rewind = Rewind::unknown;          // does this data directory share the leader's history?
-    Revision rewind_for;                      // the revision of the leader record that `rewind` is about
-    Revision restarted_for;                   // the leader record for which a standby was restarted
-    bool bootstrapping = false;               // this member makes a new cluster
-    bool was_primary = false;                 // PostgreSQL was a primary here when it was last seen
+    Rewind rewind = Rewind::unknown;  // does this data directory share the leader's history?
+    Revision rewind_for;              // the revision of the leader record that `rewind` is about
+    Revision restarted_for;           // the leader record for which a standby was restarted
+    Revision pointed_for;             // … and for which one that is starting was pointed to the leader
+    bool bootstrapping = false;       // this member makes a new cluster
+    bool was_primary = false;         // PostgreSQL was a primary here when it was last seen
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back
     std::optional<Instant> crashed_at;        // see Member::crashed_lately
     // PostgreSQL is the primary here, but answers nothing or writes no WAL.

@@ -125,10 +125,10 @@ constexpr Rule kTransition[] = {
      [](const Facts& f) {
          return f.starting && f.seen.pg.standby_configured && f.memory.failed_starts > 0 && !f.paused &&
                 f.rejoin.leader_checkpointed && !f.rejoin.upstream.empty() &&
-                f.memory.restarted_for != f.view.leader->modified;
+                f.memory.pointed_for != f.view.leader->modified;
      },
      [](const Facts& f, Decision& d) {
-         d.memory.restarted_for = f.view.leader->modified;
+         d.memory.pointed_for = f.view.leader->modified;
          act(d, Follow{f.rejoin.upstream});
      }},
 

@@ -164,6 +164,7 @@ inline std::string show(const std::vector<Action>& actions) {
 inline std::map<std::string, std::string> show_fields(const Memory& m) {
     return {{"rewind", show(m.rewind)},
             {"rewind_for", show(m.rewind_for)},
+            {"pointed_for", show(m.pointed_for)},
             {"restarted_for", show(m.restarted_for)},
             {"bootstrapping", show(m.bootstrapping)},
             {"was_primary", show(m.was_primary)},

@@ -460,6 +460,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
                 m.rewind = pick(v, rewinds());
                 m.rewind_for = Revision(7);
             }},
+           {"pointed_for", [&](auto& v) { m.pointed_for = Revision(std::stoi(v)); }},
            {"restarted_for", [&](auto& v) { m.restarted_for = Revision(std::stoi(v)); }},
            {"rewind_for", [&](auto& v) { m.rewind_for = Revision(std::stoi(v)); }},
            {"recovering", [&](auto& v) { m.recovering_since = instant(v); }},
