@@ -7,6 +7,7 @@
 
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
+#include "agent/ha/slots.h"
 #include "cluster/model/apply_delay.h"
 
 namespace pgherd::ha {
@@ -139,12 +140,21 @@ void compare_with_members(Facts& f, Instant since) {
     m.ahead_at = most;
 }
 
+// The store remembers a member by its slot, even if its record ended before this agent started.
+bool retains_slot_of_absent_member(const Facts& f) {
+    std::set<std::string> slots(f.view.status.retain_slots.begin(), f.view.status.retain_slots.end());
+    slots.erase(slot_name(f.self()));
+    for (const auto& [name, member] : f.view.members) slots.erase(slot_name(name));
+    return !slots.empty();
+}
+
 void judge_stopped_instance(Facts& f) {
     WalFacts& wal = f.wal;
     wal.rewritten = f.seen.stored_wal->rewritten || f.memory.wal.adoption == WalMemory::Adoption::replaced;
     wal.incomplete = wal.rewritten || is_incomplete(f.seen);
     if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
     if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
+    if (retains_slot_of_absent_member(f)) wal.all_told = false;
     if (!f.rejoin.upstream_known) return;
     wal.ends_before_fork =
         !f.clean && std::ranges::any_of(f.seen.upstream->switchpoints, [&](const auto& left) {

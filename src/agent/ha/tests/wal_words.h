@@ -44,6 +44,7 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
                 memory.ahead_at = wal(v);
             }},
            {"c_seen", [&](auto& v) { w.seen.last_in_store[MemberName("c")] = instant(v); }},
+           {"retains", [&](auto& v) { w.view.status.retain_slots.emplace_back(v); }},
            {"acknowledged", [&](auto& v) { w.view.status.acknowledged = {SystemId(1), wal(v)}; }},
            {"before_upgrade", [&](auto&) { w.view.status.acknowledged->system_id = SystemId(9); }},
            {"unverified_promotion", [&](auto&) { w.view.claim.unverified.add({{1}, {1}}); }},
