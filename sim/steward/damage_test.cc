@@ -145,6 +145,7 @@ class DamageHistory {
         care::Target target;
         std::uint32_t commit;  // the last one that the restored cluster must have
         std::uint32_t needs;   // the last segment that a recovery must read to be sure of that
+        Timeline along = {};   // whose history the recovery follows; by default that of `needs`
     };
 
     // The latest step of which the repositories that can be read have any sign, or a seal.
@@ -179,7 +180,7 @@ class DamageHistory {
     }
 
     bool has_sound_route(const Wish& wish, std::span<const RepositoryModel> models) const {
-        const Timeline tip = file_at(wish.needs).timeline;
+        const Timeline tip = wish.along.known() ? wish.along : file_at(wish.needs).timeline;
         const bool has_history = std::ranges::any_of(models, [&](const RepositoryModel& model) {
             return model.mode != Mode::unreachable && model.histories.contains(tip) &&
                    model.histories.at(tip) == histories_.at(tip);
@@ -260,8 +261,12 @@ class DamageHistory {
     // Once all damage is known, the repository alone has what its window promises.
     void check_window(const RepositoryModel& model) {
         const auto window = care::window_of(model.list());
-        for (std::uint32_t step = 1; window && time_at(step, 100s) <= window->ends; ++step)
-            if (time_at(step, 100s) >= window->begins && !has_sound_route({{}, step, step}, {&model, 1}))
+        if (!window) return;
+        // Its history file also leads through the earlier timelines, whose own may be lost.
+        const Timeline newest = model.segments.rbegin()->first.timeline;
+        for (std::uint32_t step = 1; time_at(step, 100s) <= window->ends; ++step)
+            if (time_at(step, 100s) >= window->begins &&
+                !has_sound_route({{}, step, step, newest}, {&model, 1}))
                 violation(fmt::format("commit {} is in the window, but cannot be restored", step));
     }
 
