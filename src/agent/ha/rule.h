@@ -149,9 +149,11 @@ inline bool failed_bootstrap(const Facts& f) {
 }
 
 inline constexpr std::string_view kStartWithoutALeader = "start-without-a-leader";
+inline constexpr std::string_view kStartToBeAsked = "start-to-be-asked";
 
 inline bool starts_without_a_leader(const Facts& f) {
-    return f.busy && f.starting && f.seen.running->rule == kStartWithoutALeader;
+    return f.busy && f.starting &&
+           (f.seen.running->rule == kStartWithoutALeader || f.seen.running->rule == kStartToBeAsked);
 }
 
 inline void nothing(const Facts&, Decision&) {}

@@ -345,6 +345,7 @@ inline void set_running(World& w, std::vector<std::string> words) {
     words.erase(words.begin());
     Words({{"primary", [&](auto&) { running.as_primary = true; }},
            {"without_a_leader", [&](auto&) { running.rule = "start-without-a-leader"; }},
+           {"to_be_asked", [&](auto&) { running.rule = "start-to-be-asked"; }},
            {"since", [&](auto& v) { running.since = instant(v); }}})
         .apply(words);
     w.seen.running = running;
