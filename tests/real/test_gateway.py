@@ -171,6 +171,14 @@ def test_a_session_moves_if_reading_the_stored_code_outlasts_its_statement_timeo
     assert client.value("show statement_timeout") == "2s"
 
 
+def test_the_server_cancels_a_read_of_the_stored_code_before_the_gateway_gives_up_the_connection(herd, sessions):
+    client = sessions()
+    client.run("create view blocked as select set_config('blocked.tenant', '9', false)")
+    sessions(herd.leader(), "port").run("begin; drop view blocked")
+    patient_switchover(herd)
+    assert "canceling statement due to statement timeout" in ending(client)
+
+
 def test_a_session_that_cannot_move_reads_the_stored_code_only_once(herd, sessions):
     herd.sql("create role logged login password 'logged'", "grant connect on database app to logged",
              "alter role logged set log_statement = 'all'")

@@ -30,6 +30,9 @@ constexpr std::string_view kCallersQuery = R"(WITH RECURSIVE suspects AS (
 SELECT proname, EXISTS (
  SELECT FROM pg_catalog.pg_depend WHERE refclassid = 1255 AND refobjid = suspects.oid AND classid <> 1255) FROM suspects)";
 
+// Below the time for reading a session back, after which its connection has to be given up.
+constexpr const char* kTimeout = "8s";
+
 std::string through_function(const std::string& name) {
     return fmt::format("see function \"{}\"", name);
 }
@@ -37,7 +40,7 @@ std::string through_function(const std::string& name) {
 }  // namespace
 
 Batch StoredCode::bodies_query() {
-    return Batch().lift_timeout().query(kBodiesQuery);
+    return Batch().with_timeout(kTimeout).query(kBodiesQuery);
 }
 
 std::expected<void, Obstacle> StoredCode::read_bodies(const Batch& answered) {
@@ -60,7 +63,7 @@ std::expected<void, Obstacle> StoredCode::read_bodies(const Batch& answered) {
 
 std::optional<Batch> StoredCode::callers_query() const {
     if (suspects_.empty() || for_all_) return std::nullopt;
-    return Batch().lift_timeout().query(kCallersQuery, {array_literal(suspects_)});
+    return Batch().with_timeout(kTimeout).query(kCallersQuery, {array_literal(suspects_)});
 }
 
 std::expected<void, Obstacle> StoredCode::read_callers(const Batch& answered) {

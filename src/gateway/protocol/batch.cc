@@ -61,10 +61,10 @@ Batch& Batch::end_step() {
     return *this;
 }
 
-Batch& Batch::lift_timeout() {
+Batch& Batch::with_timeout(const std::string& timeout) {
     // Unlike SET LOCAL, this draws no warning in an implicit transaction. It returns no row.
-    return parse(kOwnStatement, "SELECT WHERE pg_catalog.set_config('statement_timeout', '0', true) IS NULL")
-        .execute(kOwnStatement)
+    return parse(kOwnStatement, "SELECT WHERE pg_catalog.set_config('statement_timeout', $1, true) IS NULL")
+        .execute(kOwnStatement, {timeout})
         .close(kOwnStatement);
 }
 

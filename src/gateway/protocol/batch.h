@@ -29,8 +29,8 @@ class Batch {
     Batch& describe(std::string_view name);
     Batch& close(std::string_view name);
     Batch& end_step();
-    // The rest of this step runs without the session's statement_timeout.
-    Batch& lift_timeout();
+    // The rest of this step runs with this statement_timeout instead of the session's.
+    Batch& with_timeout(const std::string& timeout);
     // One step that runs a statement, and one that removes it. The client's unnamed statement survives.
     Batch& query(std::string_view sql, const std::vector<std::string>& parameters = {});
 
