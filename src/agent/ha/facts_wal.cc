@@ -140,11 +140,12 @@ void compare_with_members(Facts& f, Instant since) {
     m.ahead_at = most;
 }
 
-// The store remembers a member by its slot, even if its record ended before this agent started.
-bool retains_slot_of_absent_member(const Facts& f) {
+// If the record of a member ended before this agent started, only its retained slot tells of it.
+bool retains_slot_of_unknown_member(const Facts& f) {
     std::set<std::string> slots(f.view.status.retain_slots.begin(), f.view.status.retain_slots.end());
     slots.erase(slot_name(f.self()));
     for (const auto& [name, member] : f.view.members) slots.erase(slot_name(name));
+    for (const auto& [name, last] : f.seen.last_in_store) slots.erase(slot_name(name));
     return !slots.empty();
 }
 
@@ -154,7 +155,7 @@ void judge_stopped_instance(Facts& f) {
     wal.incomplete = wal.rewritten || is_incomplete(f.seen);
     if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
     if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
-    if (retains_slot_of_absent_member(f)) wal.all_told = false;
+    if (retains_slot_of_unknown_member(f)) wal.all_told = false;
     if (!f.rejoin.upstream_known) return;
     wal.ends_before_fork =
         !f.clean && std::ranges::any_of(f.seen.upstream->switchpoints, [&](const auto& left) {
