@@ -145,7 +145,7 @@ class DamageHistory {
         care::Target target;
         std::uint32_t commit;  // the last one that the restored cluster must have
         std::uint32_t needs;   // the last segment that a recovery must read to be sure of that
-        Timeline along = {};   // whose history the recovery follows; by default that of `needs`
+        Timeline along = {};   // the recovery's target timeline; by default, that of the segment `needs`
     };
 
     // The latest step of which the repositories that can be read have any sign, or a seal.
@@ -262,7 +262,7 @@ class DamageHistory {
     void check_window(const RepositoryModel& model) {
         const auto window = care::window_of(model.list());
         if (!window) return;
-        // Its history file also leads through the earlier timelines, whose own may be lost.
+        // A restore reads only the newest timeline's history file, so those of earlier ones may be lost.
         const Timeline newest = model.segments.rbegin()->first.timeline;
         for (std::uint32_t step = 1; time_at(step, 100s) <= window->ends; ++step)
             if (time_at(step, 100s) >= window->begins &&

@@ -140,7 +140,7 @@ void compare_with_members(Facts& f, Instant since) {
     m.ahead_at = most;
 }
 
-// If the record of a member ended before this agent started, only its retained slot tells of it.
+// If the record of a member ended before this agent started, the agent knows it only by its slot.
 bool retains_slot_of_unknown_member(const Facts& f) {
     std::set<std::string> slots(f.view.status.retain_slots.begin(), f.view.status.retain_slots.end());
     slots.erase(slot_name(f.self()));

@@ -343,7 +343,7 @@ struct Memory {
     Rewind rewind = Rewind::unknown;  // does this data directory share the leader's history?
     Revision rewind_for;              // the revision of the leader record that `rewind` is about
     Revision restarted_for;           // the leader record for which a standby was restarted
-    Revision pointed_for;             // … and for which one that is starting was pointed to the leader
+    Revision pointed_for;             // the leader record for which a starting standby was reconfigured
     bool bootstrapping = false;       // this member makes a new cluster
     bool was_primary = false;         // PostgreSQL was a primary here when it was last seen
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back

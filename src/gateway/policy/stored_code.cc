@@ -30,7 +30,7 @@ constexpr std::string_view kCallersQuery = R"(WITH RECURSIVE suspects AS (
 SELECT proname, EXISTS (
  SELECT FROM pg_catalog.pg_depend WHERE refclassid = 1255 AND refobjid = suspects.oid AND classid <> 1255) FROM suspects)";
 
-// Below the time for reading a session back, after which its connection has to be given up.
+// This must be shorter than kReadBackTime in session_move.cc, after which the gateway closes the connection.
 constexpr const char* kTimeout = "8s";
 
 std::string through_function(const std::string& name) {

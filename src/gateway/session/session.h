@@ -38,7 +38,7 @@ class Session : public std::enable_shared_from_this<Session> {
     struct Attempts {
         std::optional<Obstacle> obstacle;  // that the latest one has met …
         std::uint64_t obstacle_round = 0;  // … after this many rounds
-        std::shared_ptr<SharedCode> code;  // that it has used
+        std::shared_ptr<SharedCode> code;  // the stored code that was last used
         bool given_up = false;
         int graces = 0;
         std::optional<std::uint64_t> grace_round;
