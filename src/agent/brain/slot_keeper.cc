@@ -31,6 +31,7 @@ bool has_logical_slots(const DynamicConfig& config) {
 
 void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
     if (!mirror_.view()) return;
+    if (!has_noted_slots_) state_.retained_slots = mirror_.view()->status.retain_slots;
     plan_copies();
     if (!instance_.state().running() || !instance_.state().in_recovery) return;
     handing_on_since_.reset();
@@ -77,7 +78,10 @@ void SlotKeeper::keep_physical_slots(const std::map<MemberName, Lsn>& reached) {
                         .positions = leaders_positions(),
                         .last_seen = {},
                         .now = now,
-                        .reached = reached};
+                        .reached = reached,
+                        .agent_is_new = !std::exchange(has_noted_slots_, true)};
+    for (const SlotState& slot : instance_.state().slots)
+        if (slot.active) input.in_use.insert(slot.name);
     ha::note_slots(slots_last_seen_, input);
     input.last_seen = slots_last_seen_;
     state_.retained_slots = ha::retained_slots(input);

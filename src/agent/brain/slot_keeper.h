@@ -58,6 +58,7 @@ class SlotKeeper {
     Instant slots_synced_;
     bool syncing_slots_ = false;
     std::map<std::string, Instant> slots_last_seen_;  // of members
+    bool has_noted_slots_ = false;
 
     std::map<std::string, Lsn> logical_slots_;  // the same for the logical ones
     Instant logical_slots_kept_;

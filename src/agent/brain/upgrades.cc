@@ -25,7 +25,7 @@ const UpgradeRecord* upgrade_in(const AgentState& state) {
     return upgrade ? &*upgrade : nullptr;
 }
 
-// An agent that has just started retains none yet, and with a member_slots_ttl of 0 it never does.
+// With a member_slots_ttl of 0, the agent retains none.
 std::vector<std::string> member_slots(const ClusterView& view, std::vector<std::string> retained) {
     retained.insert(retained.end(), view.status.retain_slots.begin(), view.status.retain_slots.end());
     for (const auto& [name, member] : view.members) retained.push_back(ha::slot_name(name));

@@ -98,11 +98,14 @@ std::vector<std::string> retained_slots(const SlotInput& input) {
 }
 
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input) {
+    // A member's PostgreSQL may go on streaming without its agent.
+    for (auto& [slot, since] : last_seen)
+        if (input.in_use.contains(slot)) since = input.now;
     // Who was forgotten stays so when member_slots_ttl is raised.
     std::erase_if(last_seen, [&](const auto& entry) {
         return input.now - entry.second >= input.config->member_slots_ttl;
     });
-    if (!input.leads)
+    if (!input.leads || input.agent_is_new)
         for (const std::string& slot : input.cluster->status.retain_slots) last_seen[slot] = input.now;
     for (const std::string& name : input.config->removed_members)
         last_seen.erase(slot_name(MemberName(name)));

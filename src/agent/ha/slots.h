@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ struct SlotInput {
     Instant now;
     // What the members have told a leader that has lost the store. Their records stand still meanwhile.
     std::map<MemberName, Lsn> reached = {};
+    std::set<std::string> in_use = {};  // the local slots that are active
+    bool agent_is_new = false;          // this is the first call since the agent started
 };
 
 // The slots that this member keeps, with their positions. Position 0 leaves an existing slot as it is. A
@@ -39,7 +42,8 @@ struct SlotInput {
 std::map<std::string, Lsn> wanted_slots(const SlotInput& input);
 // The slots of members that the leader publishes as `retain_slots`, for whoever leads next.
 std::vector<std::string> retained_slots(const SlotInput& input);
-// Brings `last_seen` up to date. Who does not lead goes by what the leader retains.
+// Brings `last_seen` up to date. Standbys, and an agent that has just started, adopt the stored
+// `retain_slots`.
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input);
 
 // The physical slots of the standbys for which the primary holds back the consumers of logical slots: those

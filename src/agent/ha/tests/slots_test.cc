@@ -84,6 +84,34 @@ TEST_F(WantedSlots, WhatTheLeaderRetainsIsKeptByOthersToo) {
     EXPECT_EQ(retained_slots(input), (std::vector<std::string>{"a", "b", "c"}));
 }
 
+TEST_F(WantedSlots, ALeaderWhoseAgentRestartsKeepsWhatItHasRetained) {
+    cluster_.status.retain_slots = {"b", "left"};
+    SlotInput input{.self = MemberName("a"),
+                    .leads = true,
+                    .cluster = &cluster_,
+                    .config = &config_,
+                    .now = Instant(std::chrono::hours(1)),
+                    .agent_is_new = true};
+    note_slots(last_seen_, input);
+    EXPECT_TRUE(last_seen_.contains("left"));
+    input.agent_is_new = false;
+    input.now += config_.member_slots_ttl;
+    note_slots(last_seen_, input);
+    EXPECT_FALSE(last_seen_.contains("left"));
+}
+
+TEST_F(WantedSlots, AMemberWithoutARecordIsRetainedWhileItStreams) {
+    const Instant now(std::chrono::hours(1));
+    last_seen_["left"] = now - config_.member_slots_ttl;
+    note_slots(last_seen_, {.self = MemberName("a"),
+                            .leads = true,
+                            .cluster = &cluster_,
+                            .config = &config_,
+                            .now = now,
+                            .in_use = {"left", "of_a_backup"}});
+    EXPECT_EQ(on("a", true), (Slots{{"b", Lsn{}}, {"c", Lsn{}}, {"left", Lsn{}}}));
+}
+
 TEST_F(WantedSlots, AMemberThatWasForgottenGetsNoneWhenTheTimeIsRaised) {
     const Instant now(std::chrono::hours(1));
     last_seen_["left"] = now - std::chrono::seconds(1);
