@@ -35,8 +35,6 @@ void Agent::observe_trust() {
         // The answers so far may lack a member that has started since, and it may have the most WAL.
         questions_.forget_answers();
         seen.peers = {};
-        // The election begins only now, and so does the wait for a better candidate.
-        memory_.unlocked_since.reset();
     }
     if (seen.doubt) seen.doubt->right_until = former_right_;
     seen.peer_knows_more = trust_.checks_a_rumour();

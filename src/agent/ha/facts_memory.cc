@@ -137,13 +137,23 @@ void note_role(Facts& f) {
         m.recovering_since = f.now;
 }
 
+void note_vacancy(Facts& f) {
+    Memory& m = f.memory;
+    const bool was_suspended = m.elections_suspended;
+    // An outage counts only until a better candidate has had its time. Otherwise a flapping store would
+    // prolong every wait.
+    const bool outage_counts = was_suspended || f.now < m.unlocked_since.value_or(f.now) + kBetterPlaced;
+    m.elections_suspended = f.paused || f.seen.doubt || (!f.seen.store_ok && outage_counts);
+    if (!f.unlocked)
+        m.unlocked_since.reset();
+    else if (!m.unlocked_since || (was_suspended && !m.elections_suspended))
+        m.unlocked_since = f.now;
+    if (!f.busy) m.operation_lacked_leader = f.unlocked || f.seen.doubt || !f.seen.store_ok;
+}
+
 void note_lock(Facts& f) {
     Memory& m = f.memory;
     if (f.view.initialize) m.seen_initialized = true;
-    if (!f.unlocked)
-        m.unlocked_since.reset();
-    else if (!m.unlocked_since)
-        m.unlocked_since = f.now;
     // With a new leader the histories must be compared again. A failed rewind stays failed, unless PostgreSQL
     // runs: then the rewind has not touched the data, and may succeed with another leader.
     const bool leads_standbys = f.standby_cluster && f.lock_recorded;
@@ -203,6 +213,7 @@ void note_room(Facts& f) {
 }  // namespace
 
 void derive_memory(Facts& f) {
+    note_vacancy(f);
     note_lock(f);
     note_finished(f);
     note_handover(f);

@@ -362,7 +362,12 @@ struct Memory {
     int failed_bootstraps = 0;
     int failed_rewinds = 0;              // for this leader
     std::optional<Instant> retry_after;  // nothing that has failed is tried again before that
+    // Since when the lock has been free, or since when elections have been possible again if that is later.
     std::optional<Instant> unlocked_since;
+    bool elections_suspended = false;  // by a pause, or by a store that is unreachable or has lost records
+    // When the operation in progress began, the lock was free, or the store was unreachable or had lost
+    // records.
+    bool operation_lacked_leader = false;
     Revision leadership;                  // the revision of the leader record when it was last seen …
     Instant leader_since;                 // … and since when it is that one
     std::optional<Instant> missed_since;  // this member could replace the leader, and does not hear it …

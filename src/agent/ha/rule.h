@@ -148,12 +148,9 @@ inline bool failed_bootstrap(const Facts& f) {
     return f.seen.finished && f.seen.finished->operation == Operation::bootstrap && !f.seen.finished->ok;
 }
 
-inline constexpr std::string_view kStartWithoutALeader = "start-without-a-leader";
-inline constexpr std::string_view kStartToBeAsked = "start-to-be-asked";
-
 inline bool starts_without_a_leader(const Facts& f) {
-    return f.busy && f.starting &&
-           (f.seen.running->rule == kStartWithoutALeader || f.seen.running->rule == kStartToBeAsked);
+    return f.busy && f.starting && f.seen.running->operation == Operation::start &&
+           !f.seen.running->as_primary && f.memory.operation_lacked_leader;
 }
 
 inline void nothing(const Facts&, Decision&) {}

@@ -90,7 +90,7 @@ constexpr Rule kDoubt[] = {
      "When the store has lost its records", false, [](const Facts& f) { return f.doubt.nobody_has_data; },
      [](const Facts&, Decision& d) { act(d, ForgetCluster{}); }},
 
-    {kStartToBeAsked,
+    {"start-to-be-asked",
      "The store has lost records, and PostgreSQL is down. Unless the cluster is paused, it starts as a "
      "standby, so that the others can query this member.",
      "When the store has lost its records", false, [](const Facts& f) { return takes_part(f) && f.down; },

@@ -56,8 +56,8 @@ constexpr Rule kInFlight[] = {
      "so that it can be configured to follow the new leader.",
      "Trying again", false,
      [](const Facts& f) {
-         return starts_without_a_leader(f) && f.rejoin.leader_checkpointed && f.another_leads &&
-                f.now >= f.seen.running->since + kStartWithoutSource;
+         return starts_without_a_leader(f) && f.seen.store_ok && f.rejoin.leader_checkpointed &&
+                f.another_leads && f.now >= f.seen.running->since + kStartWithoutSource;
      },
      [](const Facts&, Decision& d) { act(d, Interrupt{}); }},
 

@@ -66,7 +66,7 @@ constexpr Rule kDown[] = {
      "Trying again", false, [](const Facts& f) { return f.down && f.backed_off; },
      [](const Facts& f, Decision& d) { wake_at(d, *f.memory.retry_after); }},
 
-    {kStartWithoutALeader,
+    {"start-without-a-leader",
      "PostgreSQL is down, and there is no leader. It starts as a standby, so that this member can become the "
      "leader.",
      "Patroni: recover", false, [](const Facts& f) { return f.down; },

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <map>
 #include <set>
 
 #include <gtest/gtest.h>
@@ -74,6 +75,37 @@ TEST(DecisionTables, SayWhyNoCandidateCanTakeOver) {
         EXPECT_TRUE(text.contains("b cannot take over because ")) << test.title << ": " << text;
         EXPECT_EQ(text.contains("disk"), test.title.contains("disk")) << test.title << ": " << text;
     }
+}
+
+TEST(DecisionTables, RememberWhichStartsHadNoLeader) {
+    const std::map<std::string, bool> expected = {
+        {"start-without-a-leader", true},     {"start-to-be-asked", true},
+        {"store-silent-former-leader", true}, {"store-silent-crashed-standby", true},
+        {"start-as-a-standby", false},        {"keep-commits-that-the-leader-lacks", false}};
+    for (const Case& test : all_cases()) {
+        const auto rule = expected.find(rule_of(test));
+        if (rule == expected.end()) continue;
+        World world;
+        EXPECT_EQ(run(test, world).memory.operation_lacked_leader, rule->second) << test.title;
+    }
+}
+
+TEST(DecisionTables, RestartTheWaitForABetterCandidateIfAnElectionWasImpossible) {
+    const auto restarts_after = [](const std::string& memory, const std::string& obstacle) {
+        World before;
+        testing::apply(before, "pg standby");
+        testing::apply(before, memory);
+        testing::apply(before, obstacle);
+        World after;
+        testing::apply(after, "pg standby");
+        const Observation seen = after.observation();
+        return decide(seen, decide(before.observation(), before.memory).memory).memory.unlocked_since ==
+               seen.now;
+    };
+    EXPECT_TRUE(restarts_after("memory unlocked=50", "config pause"));
+    EXPECT_TRUE(restarts_after("memory unlocked=50", "doubt"));
+    EXPECT_TRUE(restarts_after("memory unlocked=99", "store silent"));
+    EXPECT_FALSE(restarts_after("memory unlocked=50", "store silent"));
 }
 
 TEST(DecisionTables, HaveACaseForEveryRuleAndARuleForEveryCase) {

@@ -344,8 +344,7 @@ inline void set_running(World& w, std::vector<std::string> words) {
     RunningOperation running{pick(words.at(0), operations()), at(99), "test"};
     words.erase(words.begin());
     Words({{"primary", [&](auto&) { running.as_primary = true; }},
-           {"without_a_leader", [&](auto&) { running.rule = "start-without-a-leader"; }},
-           {"to_be_asked", [&](auto&) { running.rule = "start-to-be-asked"; }},
+           {"without_a_leader", [&](auto&) { w.memory.operation_lacked_leader = true; }},
            {"since", [&](auto& v) { running.since = instant(v); }}})
         .apply(words);
     w.seen.running = running;
@@ -492,6 +491,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
                 m.finished_seen = at(99);
             }},
            {"unlocked", [&](auto& v) { m.unlocked_since = instant(v); }},
+           {"elections_suspended", [&](auto&) { m.elections_suspended = true; }},
            {"promote_failed", [&](auto& v) { m.pre_promote_failed = instant(v); }},
            {"handing_over", [&](auto& v) { m.handing_over_to = MemberName(v); }},
            {"released", [&](auto& v) { m.handover_released = instant(v); }},
