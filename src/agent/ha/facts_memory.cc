@@ -140,10 +140,13 @@ void note_role(Facts& f) {
 void note_vacancy(Facts& f) {
     Memory& m = f.memory;
     const bool was_suspended = m.elections_suspended;
-    // An outage counts only until a better candidate has had its time. Otherwise a flapping store would
-    // prolong every wait.
-    const bool outage_counts = was_suspended || f.now < m.unlocked_since.value_or(f.now) + kBetterPlaced;
-    m.elections_suspended = f.paused || f.seen.doubt || (!f.seen.store_ok && outage_counts);
+    // Only one outage per election counts, and only if it begins before a better candidate has had its time.
+    // Otherwise a flapping store would prolong every wait.
+    const bool early = !m.outage_counted && f.now < m.unlocked_since.value_or(f.now) + kBetterPlaced;
+    const bool outage_counts = !f.seen.store_ok && (was_suspended || early);
+    const bool held_up = f.paused || f.seen.doubt;
+    m.outage_counted = f.unlocked && !held_up && (m.outage_counted || outage_counts);
+    m.elections_suspended = held_up || outage_counts;
     if (!f.unlocked)
         m.unlocked_since.reset();
     else if (!m.unlocked_since || (was_suspended && !m.elections_suspended))

@@ -365,6 +365,7 @@ struct Memory {
     // Since when the lock has been free, or since when elections have been possible again if that is later.
     std::optional<Instant> unlocked_since;
     bool elections_suspended = false;  // by a pause, or by a store that is unreachable or has lost records
+    bool outage_counted = false;       // an outage of the store has already restarted this election
     // When the operation in progress began, the lock was free, or the store was unreachable or had lost
     // records.
     bool operation_lacked_leader = false;

@@ -108,6 +108,30 @@ TEST(DecisionTables, RestartTheWaitForABetterCandidateIfAnElectionWasImpossible)
     EXPECT_FALSE(restarts_after("memory unlocked=50", "store silent"));
 }
 
+TEST(DecisionTables, LetAFlappingStoreRestartTheWaitOncePerElection) {
+    Memory memory;
+    // Returns the start of the wait after a round at this second.
+    const auto round = [&](int second, const std::string& line) {
+        World world;
+        testing::apply(world, "pg standby");
+        if (!line.empty()) testing::apply(world, line);
+        Observation seen = world.observation();
+        seen.now = testing::at(second);
+        memory = decide(seen, memory).memory;
+        return memory.unlocked_since;
+    };
+    const std::map<int, std::string> vacancies = {
+        {100, "store leader=b"}, {200, "store leader=b"}, {300, "config pause"}, {400, "doubt"}};
+    for (const auto& [vacancy, before] : vacancies) {
+        round(vacancy - 1, before);
+        round(vacancy, "");
+        for (int second = vacancy + 1; second < vacancy + 10; second += 2) {
+            round(second, "store silent");
+            EXPECT_EQ(round(second + 1, ""), testing::at(vacancy + 2)) << second;
+        }
+    }
+}
+
 TEST(DecisionTables, HaveACaseForEveryRuleAndARuleForEveryCase) {
     std::set<std::string> covered;
     for (const Case& test : all_cases()) {
