@@ -10,34 +10,6 @@
 namespace pgherd::sim {
 namespace {
 
-using Texts = std::map<std::string, std::string>;
-
-// Tells its watcher what the test says, and does nothing else.
-class ToldStore final : public Store {
-  public:
-    Seen seen;
-    std::vector<std::string> written;
-
-    void show(std::int64_t revision, std::int64_t modified, const Texts& records) {
-        auto snapshot = std::make_shared<Snapshot>();
-        snapshot->revision = Revision(revision);
-        for (const auto& [key, value] : records)
-            snapshot->records[key] = {.value = value, .modified = Revision(modified)};
-        seen(SnapshotPtr(std::move(snapshot)));
-    }
-
-    std::unique_ptr<Watch> watch(Seen callback) override {
-        seen = std::move(callback);
-        return std::make_unique<Watch>();
-    }
-    void load(Instant, Done<SnapshotPtr>) override {}
-    void swap(Swap swap, Instant, Done<Revision>) override { written.push_back(swap.key); }
-    void grant(Duration, Instant, Done<LeaseId>) override {}
-    void keep(LeaseId, Instant, Done<Duration>) override {}
-    void revoke(LeaseId, Instant, Done<void>) override {}
-    std::string describe() const override { return "a store"; }
-};
-
 struct Mirrored : testing::Test {
     Mirrored() {
         config.scope = "shop";

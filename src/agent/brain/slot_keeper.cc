@@ -30,8 +30,9 @@ bool has_logical_slots(const DynamicConfig& config) {
 }  // namespace
 
 void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
-    if (!mirror_.view()) return;
-    if (!has_noted_slots_) state_.retained_slots = mirror_.view()->status.retain_slots;
+    const auto view = mirror_.view();
+    if (!view) return;
+    const ha::SlotInput input = note_members(*view, reached);
     plan_copies();
     if (!instance_.state().running() || !instance_.state().in_recovery) return;
     handing_on_since_.reset();
@@ -46,7 +47,7 @@ void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
     const bool promotes = running && running->operation == ha::Operation::promote;
     if (state_.paused() && !promotes) return;
     if (!running || promotes || running->operation == ha::Operation::checkpoint) keep_logical_slots();
-    if (!running) keep_physical_slots(reached);
+    if (!running) keep_physical_slots(input);
     // Until standbys know of a new slot, nobody can tell that a failover would lose it.
     if (instance_.state().primary()) publish_logical_slots(true);
 }
@@ -65,30 +66,35 @@ std::map<std::string, Lsn> SlotKeeper::leaders_positions() const {
     return positions;
 }
 
-void SlotKeeper::keep_physical_slots(const std::map<MemberName, Lsn>& reached) {
-    if (syncing_slots_) return;
-    auto view = mirror_.view();
-    Instant now = clock_.now();
-    const bool leads_standbys = state_.standby_cluster() && view->led_by(state_.config.name);
+ha::SlotInput SlotKeeper::note_members(const ClusterView& view, const std::map<MemberName, Lsn>& reached) {
+    const PostgresState& pg = instance_.state();
+    // Until its promotion, the holder of the lock adopts the stored list like any standby.
+    const bool awaits_promotion = pg.standby() && !state_.standby_cluster();
     ha::SlotInput input{.self = state_.config.name,
-                        .leads = instance_.state().primary() || leads_standbys,
+                        .leads = pg.primary() || (view.led_by(state_.config.name) && !awaits_promotion),
                         .may_lead = state_.config.tags.may_lead(),
-                        .cluster = view.get(),
+                        .cluster = &view,
                         .config = &state_.seen.config,
                         .positions = leaders_positions(),
                         .last_seen = {},
-                        .now = now,
+                        .now = clock_.now(),
                         .reached = reached,
+                        .may_drop = pg.running() && !state_.paused(),
                         .agent_is_new = !std::exchange(has_noted_slots_, true)};
-    for (const SlotState& slot : instance_.state().slots)
+    for (const SlotState& slot : pg.slots)
         if (slot.active) input.in_use.insert(slot.name);
     ha::note_slots(slots_last_seen_, input);
     input.last_seen = slots_last_seen_;
     state_.retained_slots = ha::retained_slots(input);
+    return input;
+}
+
+void SlotKeeper::keep_physical_slots(const ha::SlotInput& input) {
+    if (syncing_slots_) return;
     auto wanted = ha::wanted_slots(input);
     if (wanted == slots_ && !is_due(slots_synced_)) return;
     syncing_slots_ = true;
-    slots_synced_ = now;
+    slots_synced_ = input.now;
     slots_ = wanted;
     instance_.port().sync_slots(std::move(wanted), scope_.bind([this](Status result) {
         syncing_slots_ = false;

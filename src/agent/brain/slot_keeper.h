@@ -37,7 +37,8 @@ class SlotKeeper {
   private:
     std::map<std::string, Lsn> leaders_positions() const;
     bool is_due(Instant kept) const;
-    void keep_physical_slots(const std::map<MemberName, Lsn>& reached);
+    ha::SlotInput note_members(const ClusterView& view, const std::map<MemberName, Lsn>& reached);
+    void keep_physical_slots(const ha::SlotInput& input);
     void keep_logical_slots();
     void await_standbys();
     void plan_copies();

@@ -98,9 +98,9 @@ std::vector<std::string> retained_slots(const SlotInput& input) {
 }
 
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input) {
-    // A member's PostgreSQL may go on streaming without its agent.
+    // A member's PostgreSQL may go on streaming without its agent. No slot ages while none can be dropped.
     for (auto& [slot, since] : last_seen)
-        if (input.in_use.contains(slot)) since = input.now;
+        if (input.in_use.contains(slot) || !input.may_drop) since = input.now;
     // Who was forgotten stays so when member_slots_ttl is raised.
     std::erase_if(last_seen, [&](const auto& entry) {
         return input.now - entry.second >= input.config->member_slots_ttl;

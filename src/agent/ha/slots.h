@@ -32,6 +32,7 @@ struct SlotInput {
     // What the members have told a leader that has lost the store. Their records stand still meanwhile.
     std::map<MemberName, Lsn> reached = {};
     std::set<std::string> in_use = {};  // the local slots that are active
+    bool may_drop = true;               // PostgreSQL is running, and the cluster is not paused
     bool agent_is_new = false;          // this is the first call since the agent started
 };
 
