@@ -25,7 +25,7 @@ struct KeptSlots : testing::Test {
         std::exchange(postgres.observed, {})(pg);
     }
 
-    // The list after a round in which the store has these members, and this list.
+    // Runs a round in which the store has `members` and the list `stored`. Returns the list to be published.
     Names retained_with(const Names& members, const std::string& stored = "[]") {
         Texts records{{"leader", "a"}, {"status", R"({"retain_slots":)" + stored + "}"}};
         for (const std::string& name : members) records["members/" + name] = "{}";
@@ -69,7 +69,7 @@ TEST_F(KeptSlots, TheTimeOfAnAbsentMemberStartsAgainWithThePrimary) {
     EXPECT_EQ(retained_with({"a"}), (Names{"a", "b"}));
 }
 
-TEST_F(KeptSlots, AnUnansweredObservationDoesNotProlongIt) {
+TEST_F(KeptSlots, AnUnansweredObservationDoesNotRestartTheTimeOfAnAbsentMember) {
     retained_with({"a", "b"});
     clock.run_for(ttl / 2);
     observe({.postmaster = Postmaster::running});

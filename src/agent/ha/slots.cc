@@ -98,7 +98,8 @@ std::vector<std::string> retained_slots(const SlotInput& input) {
 }
 
 void note_slots(std::map<std::string, Instant>& last_seen, const SlotInput& input) {
-    // A member's PostgreSQL may go on streaming without its agent. No slot ages while none can be dropped.
+    // member_slots_ttl starts again while a slot is in use, because PostgreSQL may stream without its agent.
+    // It also starts again while slots cannot be dropped, so that the list names every slot that remains.
     for (auto& [slot, since] : last_seen)
         if (input.in_use.contains(slot) || !input.may_drop) since = input.now;
     // Who was forgotten stays so when member_slots_ttl is raised.
