@@ -114,6 +114,23 @@ def test_a_session_that_is_always_about_to_release_its_state_moves_when_it_has(h
             herd.switchover()
 
 
+def test_short_connections_read_the_id_of_their_first_insert_during_a_switchover(herd):
+    def request():
+        with herd.session() as client:
+            client.run("insert into log default values")
+            time.sleep(0.02)
+            client.run("select lastval()")
+
+    def work(ended):
+        while not ended.is_set():
+            request()
+
+    request()
+    with meanwhile(work):
+        for _ in range(4):
+            herd.switchover()
+
+
 def test_concurrent_logins_of_different_users_each_get_their_own_answer(herd):
     herd.sql("create role crowd login password 'other'", "grant connect on database app to crowd")
 

@@ -53,7 +53,7 @@ class Relay {
     // An error can be sent to the client now without landing inside another message.
     bool can_interrupt() const { return withholds_ || server_.between_messages(); }
     // The client has inserted a row, and may be about to ask for currval(), which a move loses.
-    bool expects_sequence_read() const { return has_inserted_ && clues_.reads_sequences; }
+    bool has_inserted() const { return has_inserted_; }
     bool has_terminated() const { return has_terminated_; }  // the client has said goodbye
     bool has_listened() const { return has_listened_; }
     std::uint64_t rounds() const { return rounds_; }  // ReadyForQuery messages so far

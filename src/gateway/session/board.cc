@@ -85,6 +85,16 @@ void Board::note_new_peer() {
     changed_();
 }
 
+void Board::note_sequence_reader(const std::string& database, const std::string& user) {
+    const std::scoped_lock lock(mutex_);
+    sequence_readers_.emplace(database, user);
+}
+
+bool Board::reads_sequences(const std::string& database, const std::string& user) const {
+    const std::scoped_lock lock(mutex_);
+    return sequence_readers_.contains({database, user});
+}
+
 void Board::add_key(std::string key, Canceler canceler) {
     const std::scoped_lock lock(mutex_);
     keys_.insert_or_assign(std::move(key), std::move(canceler));

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "cluster/api/gateway_report.h"
 #include "gateway/policy/routes.h"
@@ -68,6 +69,10 @@ class Board {
     void note_new_peer();
     bool take_new_peer() { return has_new_peer_.exchange(false); }
 
+    // A session of this user in this database has called currval() or lastval(), so others will too.
+    void note_sequence_reader(const std::string& database, const std::string& user);
+    bool reads_sequences(const std::string& database, const std::string& user) const;
+
     void add_key(std::string key, Canceler canceler);
     void remove_key(const std::string& key);
     Canceler find_key(const std::string& key) const;
@@ -85,6 +90,7 @@ class Board {
     std::uint64_t next_login_ = 1;
     api::GatewayReport counters_;
     api::SessionCounts recent_moves_;
+    std::set<std::pair<std::string, std::string>> sequence_readers_;
     std::map<std::string, Canceler> keys_;
 };
 

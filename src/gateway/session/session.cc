@@ -73,6 +73,8 @@ asio::awaitable<Session::End> Session::serve() {
         pump_server();
         if (auto end = check_links()) co_return std::move(*end);
         if (relay_.has_listened() && !presence_.listens) present(&Presence::listens, true);
+        if (relay_.clues().reads_sequences && !std::exchange(is_known_sequence_reader_, true))
+            surroundings_.board.note_sequence_reader(applicant_.startup.database, applicant_.startup.user);
         waker_->set_deadline(Instant::max());
         if (order_ != Order::stay)
             if (auto end = co_await follow_order()) co_return std::move(*end);

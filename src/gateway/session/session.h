@@ -76,6 +76,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
     // --- session_move.cc
     Step follow_order();
+    bool expects_sequence_read() const;
     bool is_in_grace();
     Step try_to_move();
     void give_up(Obstacle obstacle);
@@ -110,6 +111,7 @@ class Session : public std::enable_shared_from_this<Session> {
     Attempts attempts_;
     bool gated_ = false;  // it has moved, and waits for View::open
     bool moving_ = false;
+    bool is_known_sequence_reader_ = false;  // to the board
     bool backend_is_usable_ = true;      // false after a query of the gateway's own has been left unfinished
     std::optional<Instant> cancel_due_;  // a cancel request came while the client's request was held back
     std::uint64_t cancel_round_ = 0;

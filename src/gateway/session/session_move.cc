@@ -36,7 +36,7 @@ Session::Step Session::follow_order() {
         give_up({replicates ? SessionLoss::replication : SessionLoss::unreadable_state});
     if (attempts_.given_up || !relay_.idle()) co_return std::nullopt;
     const bool tried = attempts_.obstacle && attempts_.obstacle_round == relay_.rounds();
-    if ((tried || relay_.expects_sequence_read()) && is_in_grace()) {
+    if ((tried || expects_sequence_read()) && is_in_grace()) {
         relay_.let_pass();
         waker_->set_deadline(attempts_.grace_end);
         co_return std::nullopt;
@@ -45,6 +45,12 @@ Session::Step Session::follow_order() {
     if (!tried) co_return co_await try_to_move();
     give_up(*attempts_.obstacle);
     co_return std::nullopt;
+}
+
+// A new connection has no history of its own, and many applications open one for each request.
+bool Session::expects_sequence_read() const {
+    return relay_.has_inserted() &&
+           surroundings_.board.reads_sequences(applicant_.startup.database, applicant_.startup.user);
 }
 
 bool Session::is_in_grace() {
