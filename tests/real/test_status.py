@@ -45,7 +45,9 @@ def test_a_new_primary_takes_writes_when_the_switchover_is_answered(cluster):
     answer = old.request("POST", "/switchover", {"leader": old.name, "candidate": new.name})
     assert answer == (200, f'Successfully switched over to "{new.name}"')
     status = new.status()
-    assert "location" in status["xlog"] and any(row["sync_state"] == "quorum" for row in status["replication"]), status
+    # PostgreSQL says "sync" in a query that began before the reload that made the standby part of the quorum.
+    confirming = [row for row in status["replication"] if row["sync_state"] in ("quorum", "sync")]
+    assert "location" in status["xlog"] and confirming, f"{json.dumps(status)}\n{cluster.story()}"
     assert takes_writes(cluster, new)
 
 
