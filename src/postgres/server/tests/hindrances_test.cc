@@ -98,7 +98,7 @@ TEST_F(HindranceTest, LeavesItsUpstreamAndKeepsItsDelayUntilItIsPromoted) {
     one.sql("CREATE TABLE t (n int)");
     ASSERT_TRUE(is_held_by(two, ReplayObstacle::delay));
     ASSERT_DONE(two.act([&](Done<void> done) { two.postgres().follow({}, std::move(done)); }));
-    EXPECT_TRUE(two.processes("walreceiver").empty());
+    EXPECT_EQ(two.sql("SELECT count(*) FROM pg_stat_wal_receiver"), "0");
     EXPECT_EQ(two.sql("SELECT to_regclass('t') IS NULL"), "t");
     ASSERT_DONE(two.promote());
     EXPECT_EQ(two.sql("SELECT count(*) FROM t"), "0");

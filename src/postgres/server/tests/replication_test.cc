@@ -188,7 +188,7 @@ TEST_F(ReplicationTest, HasNotLeftAPrimaryWhileItMayReceiveFromItAgain) {
     EXPECT_FALSE(leave());
     ::kill(replaying.front(), SIGCONT);
     ASSERT_DONE(leave());
-    EXPECT_TRUE(two.processes("walreceiver").empty());
+    EXPECT_EQ(two.sql("SELECT count(*) FROM pg_stat_wal_receiver"), "0");
 }
 
 TEST_F(ReplicationTest, LeavesAnIncompleteDirectoryWhenACloneFails) {
