@@ -131,6 +131,19 @@ def test_short_connections_read_the_id_of_their_first_insert_during_a_switchover
             herd.switchover()
 
 
+def test_a_writer_does_not_use_up_the_drain_because_another_session_reads_its_ids(herd, sessions):
+    def work(ended):
+        while not ended.is_set():
+            writer.run("insert into log (note) select pg_sleep(0.5)::text")
+
+    writer = sessions()
+    sessions().run("insert into log default values; select lastval()")
+    herd.configure(pgherd__gateway__drain="3s")
+    with meanwhile(work):
+        herd.switchover()
+    herd.configure(pgherd__gateway__drain="1s")
+
+
 def test_concurrent_logins_of_different_users_each_get_their_own_answer(herd):
     herd.sql("create role crowd login password 'other'", "grant connect on database app to crowd")
 

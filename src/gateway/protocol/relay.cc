@@ -22,6 +22,7 @@ void Relay::attach(std::uint32_t process) {
     if (process_ == 0) first_process_ = process;
     has_moved_ = process_ != 0;
     process_ = process;
+    has_inserted_ = false;
     server_ = {};
     withheld_.clear();
     ending_.reset();

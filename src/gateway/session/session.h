@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "gateway/policy/grace.h"
 #include "gateway/protocol/relay.h"
 #include "gateway/session/backend.h"
 #include "gateway/session/surroundings.h"
@@ -40,9 +41,7 @@ class Session : public std::enable_shared_from_this<Session> {
         std::uint64_t obstacle_round = 0;  // … after this many rounds
         std::shared_ptr<SharedCode> code;  // the stored code that was last used
         bool given_up = false;
-        int graces = 0;
-        std::optional<std::uint64_t> grace_round;
-        Instant grace_end;
+        Grace grace;
     };
 
     // --- session_login.cc
@@ -76,8 +75,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
     // --- session_move.cc
     Step follow_order();
-    bool expects_sequence_read() const;
-    bool is_in_grace();
+    Instant grace_end(bool is_blocked);
     Step try_to_move();
     void give_up(Obstacle obstacle);
     Movable<SessionState> read_back();

@@ -10,10 +10,6 @@ namespace {
 
 using api::SessionLoss;
 
-// A session that cannot move now may go on for a few requests, as long as they follow each other closely: the
-// next one may release the lock, or read the sequence. All other sessions wait for it, so this is short.
-constexpr Duration kGrace = std::chrono::milliseconds(100);
-constexpr int kMostGraces = 10;
 constexpr Duration kReadBackTime = std::chrono::seconds(10);
 constexpr Duration kMoveRetry = std::chrono::milliseconds(50);
 
@@ -36,9 +32,9 @@ Session::Step Session::follow_order() {
         give_up({replicates ? SessionLoss::replication : SessionLoss::unreadable_state});
     if (attempts_.given_up || !relay_.idle()) co_return std::nullopt;
     const bool tried = attempts_.obstacle && attempts_.obstacle_round == relay_.rounds();
-    if ((tried || expects_sequence_read()) && is_in_grace()) {
+    if (const Instant until = grace_end(tried); boottime_now() < until) {
         relay_.let_pass();
-        waker_->set_deadline(attempts_.grace_end);
+        waker_->set_deadline(until);
         co_return std::nullopt;
     }
     relay_.hold(true);
@@ -47,19 +43,14 @@ Session::Step Session::follow_order() {
     co_return std::nullopt;
 }
 
-// A new connection has no history of its own, and many applications open one for each request.
-bool Session::expects_sequence_read() const {
-    return relay_.has_inserted() &&
-           surroundings_.board.reads_sequences(applicant_.startup.database, applicant_.startup.user);
-}
-
-bool Session::is_in_grace() {
-    if (std::exchange(attempts_.grace_round, relay_.rounds()) != relay_.rounds() &&
-        attempts_.graces++ < kMostGraces)
-        attempts_.grace_end = after(kGrace);
-    else if (attempts_.graces > kMostGraces)
-        return false;
-    return boottime_now() < attempts_.grace_end;
+Instant Session::grace_end(bool is_blocked) {
+    if (is_blocked || (relay_.has_inserted() && relay_.clues().reads_sequences))
+        return attempts_.grace.when_needed(relay_.rounds(), boottime_now());
+    // A new connection has no history of its own, and many applications open one for each request.
+    if (relay_.has_inserted() &&
+        surroundings_.board.reads_sequences(applicant_.startup.database, applicant_.startup.user))
+        return attempts_.grace.in_case(boottime_now(), ordered_at_, view().wish.drain);
+    return Instant::min();
 }
 
 Session::Step Session::try_to_move() {

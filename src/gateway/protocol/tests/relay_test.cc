@@ -172,6 +172,14 @@ TEST_F(RelayTest, EndsWhenTheClientMissesWhatAMoveHasLost) {
     EXPECT_EQ(relay.ending().value().cause, Cause::missing_state);
 }
 
+TEST_F(RelayTest, ForgetsAnInsertWhoseSequenceValueAMoveHasLost) {
+    client(requests("Q"));
+    server(Body().text("INSERT 0 1").message('C') + responses("Z"));
+    EXPECT_TRUE(relay.has_inserted());
+    relay.attach(2);
+    EXPECT_FALSE(relay.has_inserted());
+}
+
 TEST(MissingStatement, EndsTheSessionBeforeARequestWhoseAnswerWouldDiffer) {
     const auto passes = [](const std::string& sent) {
         Relay relay;
