@@ -38,6 +38,13 @@ def sessions(herd):
         yield lambda *member, **options: stack.enter_context(herd.session(*member, **options))
 
 
+@pytest.fixture
+def default_drain(herd):
+    herd.configure(pgherd__gateway__drain="3s")
+    yield
+    herd.configure(pgherd__gateway__drain="1s")
+
+
 def ending(client, sql="select 1"):
     with pytest.raises(wire.ServerError) as error:
         client.run(sql)
@@ -114,7 +121,7 @@ def test_a_session_that_is_always_about_to_release_its_state_moves_when_it_has(h
             herd.switchover()
 
 
-def test_short_connections_read_the_id_of_their_first_insert_during_a_switchover(herd):
+def test_short_connections_read_the_id_of_their_first_insert_during_a_switchover(herd, default_drain):
     def request():
         with herd.session() as client:
             client.run("insert into log default values")
@@ -131,17 +138,15 @@ def test_short_connections_read_the_id_of_their_first_insert_during_a_switchover
             herd.switchover()
 
 
-def test_a_writer_does_not_use_up_the_drain_because_another_session_reads_its_ids(herd, sessions):
+def test_a_writer_does_not_use_up_the_drain_because_another_session_reads_its_ids(herd, sessions, default_drain):
     def work(ended):
         while not ended.is_set():
             writer.run("insert into log (note) select pg_sleep(0.5)::text")
 
     writer = sessions()
     sessions().run("insert into log default values; select lastval()")
-    herd.configure(pgherd__gateway__drain="3s")
     with meanwhile(work):
         herd.switchover()
-    herd.configure(pgherd__gateway__drain="1s")
 
 
 def test_concurrent_logins_of_different_users_each_get_their_own_answer(herd):
