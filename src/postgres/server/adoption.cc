@@ -14,7 +14,7 @@
 #include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/identity.h"
-#include "postgres/server/parameters.h"
+#include "postgres/server/fallback.h"
 #include "postgres/server/rendering.h"
 
 namespace pgherd::postgres {

@@ -186,7 +186,7 @@ void Observer::add_pending_restarts(const ServerFacts& facts, PostgresState& sta
         const auto found = parameters.find(name);
         return found == parameters.end() ? std::string("?") : found->second;
     };
-    for (const std::string& name : setback->differences())
+    for (const std::string& name : differences(setback->wanted, setback->instead))
         state.pending_restart[name] = {value(setback->instead.parameters, name),
                                        value(setback->wanted.parameters, name)};
 }

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
-#include <boost/json.hpp>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "lib/base/text.h"
 #include "lib/eventloop/async.h"
-#include "lib/json/json.h"
 #include "postgres/host/binaries.h"
 #include "postgres/host/child.h"
 #include "postgres/host/datadir.h"
@@ -59,36 +57,6 @@ Parameters read_at_start(std::string_view description) {
         if (const auto fields = split(line, '\t'); fields.size() > 1 && fields[1] == "postmaster")
             found.emplace(to_lower(fields[0]), "");
     return found;
-}
-
-std::string kept_settings_path(const std::string& data_dir) {
-    return data_dir + "/pgherd.settings.json";
-}
-
-std::string kept_text(const UserSettings& settings) {
-    return to_text(JsonObject{{"parameters", boost::json::value_from(settings.parameters)},
-                              {"pg_hba", boost::json::value_from(settings.hba)},
-                              {"access", boost::json::value_from(settings.access)},
-                              {"rules", boost::json::value_from(settings.rules)},
-                              {"pg_ident", boost::json::value_from(settings.ident)}});
-}
-
-Result<UserSettings> read_kept(std::string_view text) {
-    PGHERD_TRY(const JsonObject document, parse_json_object(text));
-    const auto read = [&](std::string_view key, auto& target) {
-        const Json* value = document.if_contains(key);
-        auto result =
-            boost::json::try_value_to<std::remove_cvref_t<decltype(target)>>(value ? *value : Json(nullptr));
-        if (result) target = std::move(*result);
-        return result.has_value();
-    };
-    UserSettings settings;
-    if (!read("parameters", settings.parameters) || !read("pg_hba", settings.hba) ||
-        !read("pg_ident", settings.ident))
-        return fail(ErrorCode::invalid, "the saved settings have an invalid format");
-    static_cast<void>(read("access", settings.access));  // version 0.1 kept none
-    static_cast<void>(read("rules", settings.rules));    // nor did 0.2
-    return settings;
 }
 
 // Each round the program names all unknown parameters, or else all wrong values.

@@ -19,11 +19,6 @@ Parameters complaints(std::string_view output, const Parameters& parameters);
 // The names in `postgres --describe-config` of parameters that are read at a start only.
 Parameters read_at_start(std::string_view description);
 
-// The settings with which PostgreSQL has run last, as a file keeps them.
-std::string kept_settings_path(const std::string& data_dir);
-std::string kept_text(const UserSettings& settings);
-Result<UserSettings> read_kept(std::string_view text);
-
 // Those that this program of PostgreSQL refuses, and why. `file` is for its use.
 Async<Parameters> refused_by(Identity identity, std::string program, std::string file, Parameters parameters);
 

@@ -40,6 +40,26 @@ Async<void> Reloader::learn_upstream() {
     co_return Status{};
 }
 
+// A line that cannot be parsed has no type. PostgreSQL ignores the whole file then.
+Async<std::string> Reloader::first_rejected_rule() {
+    PGHERD_CO_TRY(const Table rejected,
+                  co_await sessions_.query("SELECT line_number, error FROM pg_hba_file_rules WHERE type IS NULL",
+                                           after(std::chrono::seconds(2))));
+    if (rejected.rows.empty()) co_return std::string();
+    co_return fmt::format("it keeps its previous rules, because it rejects line {} of pg_hba.conf: {}",
+                          rejected.at(0, "line_number"), rejected.at(0, "error"));
+}
+
+// The server is asked before it gets the signal, because the new rules might not admit the agent.
+Async<void> Reloader::write_and_check_rules() {
+    PGHERD_CO_CHECK(co_await configuration_.write());
+    Settings& settings = configuration_.settings();
+    if (process_.gone() || !settings.rules_unchecked()) co_return Status{};
+    const UserSettings written = settings.wanted_settings();
+    const bool own_rules = !configuration_.users_decide_who_logs_in();
+    co_return settings.note_rules(written, co_await first_rejected_rule(), own_rules);
+}
+
 Async<void> Reloader::apply() {
     PGHERD_CO_CHECK(co_await learn_upstream());
     PGHERD_CO_CHECK(co_await configuration_.write());
@@ -52,7 +72,7 @@ Async<void> Reloader::reload() {
     if (state != DataDirectory::valid)
         co_return fail(ErrorCode::conflict,
                        fmt::format("cannot reload: {} is not a complete data directory", host_.data_dir()));
-    PGHERD_CO_CHECK(co_await configuration_.write());
+    PGHERD_CO_CHECK(co_await write_and_check_rules());
     if (process_.gone()) co_return Status{};
     co_return co_await process_.send_signal(SIGHUP);
 }

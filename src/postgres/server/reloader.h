@@ -31,6 +31,8 @@ class Reloader {
     Async<Lsn> set_synchronous_standby_names(std::string names);  // in standby_names.cc
 
   private:
+    Async<std::string> first_rejected_rule();
+    Async<void> write_and_check_rules();
     Async<Lsn> confirm_standby_names(const std::string& names, bool switched_on, Instant deadline);
 
     const Host& host_;

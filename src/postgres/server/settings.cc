@@ -1,5 +1,7 @@
 #include "postgres/server/settings.h"
 
+#include <filesystem>
+
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
@@ -25,20 +27,6 @@ std::string in_words(const Parameters& refused) {
 }  // namespace
 
 Settings::Settings(Log& log, const Host& host) : log_(log), host_(host) {}
-
-std::vector<std::string> Settings::Setback::differences() const {
-    std::vector<std::string> names;
-    for (const auto& [name, value] : wanted.parameters)
-        if (const auto found = instead.parameters.find(name);
-            found == instead.parameters.end() || found->second != value)
-            names.push_back(name);
-    for (const auto& [name, value] : instead.parameters)
-        if (!wanted.parameters.contains(name)) names.push_back(name);
-    if (wanted.hba != instead.hba || wanted.access != instead.access || wanted.rules != instead.rules)
-        names.emplace_back("pg_hba");
-    if (wanted.ident != instead.ident) names.emplace_back("pg_ident");
-    return names;
-}
 
 UserSettings Settings::wanted_settings() const {
     UserSettings wanted = user_settings(host_.config().postgres, dynamic_);
@@ -74,7 +62,8 @@ std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) 
             "the spec's `pg_hba`, `from` and tls.required need entries in it, but the file is not managed by "
             "pgherd";
     if (setback())
-        for (const auto& name : setback_->differences()) result[name] = setback_->why;
+        for (const auto& name : differences(setback_->wanted, setback_->instead)) result[name] = setback_->why;
+    if (!rules_rejection_.empty()) result["pg_hba"] = rules_rejection_;
     return result;
 }
 
@@ -107,8 +96,34 @@ Async<void> Settings::leave_out_refused() {
     co_return Status{};
 }
 
-Status Settings::keep_settings() const {
-    return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text(in_effect()));
+Result<KeptSettings> Settings::kept() const {
+    PGHERD_TRY(const std::string text, read_file(kept_settings_path(host_.data_dir())));
+    return read_kept(text);
+}
+
+Status Settings::keep_settings(bool own_rules) {
+    checked_rules_ = rules_text(wanted_settings());
+    rules_rejection_.clear();
+    return write_file(host_.identity(), kept_settings_path(host_.data_dir()),
+                      kept_text({in_effect(), own_rules ? checked_rules_ : std::nullopt}));
+}
+
+Status Settings::note_rules(const UserSettings& wanted, const Result<std::string>& rejection,
+                            bool own_rules) {
+    const bool accepted = rejection && rejection->empty(), rejected = rejection && !accepted;
+    // Rejected rules are checked at every reload: the cause may be a file that they refer to.
+    checked_rules_ = rejected ? std::nullopt : std::optional(rules_text(wanted));
+    // The steward reports on the rules of the spec.
+    rules_rejection_ = rejected && !wanted.hba.empty() ? *rejection : std::string();
+    auto stored = kept();
+    if (!stored) return {};
+    if (accepted) {
+        stored->settings.hba = wanted.hba;
+        stored->settings.rules = wanted.rules;
+    }
+    const bool loaded_rules_known = own_rules && (accepted || (rejected && stored->configured_rules));
+    stored->configured_rules = loaded_rules_known ? std::optional(rules_text(wanted)) : std::nullopt;
+    return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text(*stored));
 }
 
 std::string dynamic_config_path(const std::string& data_dir) {
@@ -122,35 +137,37 @@ Status Settings::forget_kept_settings() const {
     return remove_file(kept_settings_path(host_.data_dir()));
 }
 
-Async<bool> Settings::go_back(bool everything, std::string why) {
-    const auto text = read_file(kept_settings_path(host_.data_dir()));
-    if (!text) co_return false;
-    PGHERD_CO_TRY(const UserSettings kept, read_kept(*text));
-    Setback setback{.wanted = wanted_settings(), .instead = kept, .why = std::move(why)};
-    if (!everything) {
-        std::string description;
-        PGHERD_CO_TRY(const Binaries programs, host_.binaries());
-        PGHERD_CO_TRY(const ChildResult result,
-                      co_await run_child(
-                          host_.identity(),
-                          {.argv = {programs.path("postgres"), "--describe-config"},
-                           .environment = tool_environment(host_.identity(), {"LC_ALL=C"}),
-                           .on_output = [&description](std::string_view piece) { description += piece; }},
-                          after(std::chrono::seconds(10))));
-        if (!result.succeeded()) co_return false;
-        setback.instead = setback.wanted;
-        for (const auto& [name, unused] : read_at_start(description)) {
-            setback.instead.parameters.erase(name);
-            if (const auto found = kept.parameters.find(name); found != kept.parameters.end())
-                setback.instead.parameters.insert(*found);
-        }
-    }
-    if (setback.instead == in_effect()) co_return false;
-    setback_ = std::move(setback);
+bool Settings::lacks_certificate() const {
+    Parameters parameters = in_effect().parameters;
+    const auto lacks = [&](const char* name, const char* otherwise) {
+        const std::string& file = parameters.emplace(name, otherwise).first->second;
+        return !is_there(std::filesystem::path(host_.data_dir()) / file).value_or(true);
+    };
+    return lacks("ssl_cert_file", "server.crt") || lacks("ssl_key_file", "server.key");
+}
+
+Async<std::optional<UserSettings>> Settings::fallback() const {
+    PGHERD_CO_TRY(const KeptSettings former, kept());
+    if (differences(in_effect(), former.settings).empty()) co_return std::nullopt;
+    std::string description;
+    PGHERD_CO_TRY(const Binaries programs, host_.binaries());
+    PGHERD_CO_TRY(
+        const ChildResult result,
+        co_await run_child(host_.identity(),
+                           {.argv = {programs.path("postgres"), "--describe-config"},
+                            .environment = tool_environment(host_.identity(), {"LC_ALL=C"}),
+                            .on_output = [&description](std::string_view piece) { description += piece; }},
+                           after(std::chrono::seconds(10))));
+    if (!result.succeeded()) co_return fail("postgres --describe-config " + result.describe());
+    co_return next_fallback(wanted_settings(), in_effect(), former,
+                            {read_at_start(description), lacks_certificate()});
+}
+
+void Settings::fall_back(UserSettings instead, std::string why) {
+    setback_ = Setback{wanted_settings(), std::move(instead), std::move(why)};
     log_.error("settings-taken-back",
                fmt::format("reverting {} because PostgreSQL does not start with the new settings: {}",
-                           join(setback_->differences(), ", "), setback_->why));
-    co_return true;
+                           join(differences(setback_->wanted, setback_->instead), ", "), setback_->why));
 }
 
 }  // namespace pgherd::postgres

@@ -2,17 +2,16 @@
 //
 // Before anything is written, the postgres binary checks the parameters, and those that it rejects are
 // omitted. Some mistakes show only at startup, such as too much shared memory or a missing library. In that
-// case the server falls back to the settings with which it last started. They are stored in the data
-// directory.
+// case the server falls back to settings that have worked (fallback.h).
 #pragma once
 
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "cluster/model/dynamic_config.h"
 #include "lib/ports/log.h"
+#include "postgres/server/fallback.h"
 #include "postgres/server/host.h"
 #include "postgres/server/rendering.h"
 
@@ -28,7 +27,6 @@ class Settings {
         UserSettings wanted;
         UserSettings instead;
         std::string why;
-        std::vector<std::string> differences() const;
     };
 
     Settings(Log& log, const Host& host);
@@ -50,18 +48,26 @@ class Settings {
     // The major version has changed, so the parameters must be checked again.
     void forget_checks() { checked_.clear(); }
 
-    // Stores the current settings as the fallback.
-    Status keep_settings() const;
+    // The server has started. Stores its settings as the fallback, with the rules if pgherd wrote them.
+    Status keep_settings(bool own_rules);
     Status forget_kept_settings() const;
-    // Falls back to all stored settings, or only to those read at startup. False if that changes nothing.
-    Async<bool> go_back(bool everything, std::string why);
+    // Whether the running server has yet to be asked about the configured pg_hba rules.
+    bool rules_unchecked() const { return checked_rules_ != rules_text(wanted_settings()); }
+    // Records what the server says of pg_hba.conf as it was written for `wanted`: its first error, or "".
+    Status note_rules(const UserSettings& wanted, const Result<std::string>& rejection, bool own_rules);
+    UserSettings wanted_settings() const;  // without the rejected parameters
+
+    // What to try next after a failed start, if anything.
+    Async<std::optional<UserSettings>> fallback() const;
+    void fall_back(UserSettings instead, std::string why);
     // Null if there is no fallback, or if the configuration has changed since.
     const Setback* setback() const;
     const std::optional<Setback>& last_setback() const { return setback_; }
     void drop_setback() { setback_.reset(); }
 
   private:
-    UserSettings wanted_settings() const;  // without the rejected parameters
+    Result<KeptSettings> kept() const;
+    bool lacks_certificate() const;
     Async<Parameters> find_refused(Parameters parameters);
 
     Log& log_;
@@ -73,6 +79,8 @@ class Settings {
     Parameters refused_;   // the rejected ones among them, with the reasons
     unsigned checks_ = 0;  // numbers the temporary files
     std::optional<Setback> setback_;
+    std::optional<std::string> checked_rules_;  // see rules_text()
+    std::string rules_rejection_;               // why the running server ignores postgresql.pg_hba
 };
 
 }  // namespace pgherd::postgres

@@ -167,7 +167,19 @@ Status Startup::check_port() const {
     return {};
 }
 
-// New settings may be the cause of a failed start. First revert those read at startup, then all of them.
+// A single failure is no evidence against the settings, so they get a second attempt.
+Async<void> Startup::launch_with_fallbacks(bool as_primary, Instant deadline, Error failure) {
+    const std::string why = failure.message;
+    Status started = std::unexpected(std::move(failure));
+    for (bool repeated = false; !started && process_.crashed() == true; repeated = true) {
+        auto instead = (co_await settings_.fallback()).value_or(std::nullopt);
+        if (!instead) break;
+        if (repeated) settings_.fall_back(std::move(*instead), why);
+        started = co_await launch_once(as_primary, deadline);
+    }
+    co_return started;
+}
+
 Async<void> Startup::launch(bool as_primary, Instant deadline) {
     if (const std::string wal_dir = wal_dir_of(host_.config()); !wal_dir.empty()) {
         const Duration limit = left_until(deadline);  // the time of the copy does not count
@@ -182,13 +194,8 @@ Async<void> Startup::launch(bool as_primary, Instant deadline) {
         co_return port;
     }
     runtime_.troubles().erase(kPortTopic);
-    Status started = first;
-    for (const bool everything : {false, true}) {
-        if (started || process_.crashed() != true) break;
-        const auto other_settings = co_await settings_.go_back(everything, first.error().message);
-        if (other_settings && *other_settings) started = co_await launch_once(as_primary, deadline);
-    }
-    if (started) co_return settings_.keep_settings();
+    if (first || co_await launch_with_fallbacks(as_primary, deadline, first.error()))
+        co_return settings_.keep_settings(!configuration_.users_decide_who_logs_in());
     settings_.drop_setback();
     co_return first;
 }
@@ -245,6 +252,7 @@ void Startup::interrupt() {
 
 Async<void> Startup::restart(Duration timeout) {
     const Instant deadline = after(timeout);
+    if (!process_.gone() && settings_.rules_unchecked()) PGHERD_CO_CHECK(co_await reloader_.reload());
     PGHERD_CO_CHECK(co_await reloader_.learn_upstream());
     PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, MemberName(), deadline, AfterStop::start));
     StartSpec spec = configuration_.spec().value_or(StartSpec{.standby = true});

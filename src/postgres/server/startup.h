@@ -36,8 +36,8 @@ class Startup {
     // Restarts a standby if that gives it new copies of logical slots. See Postgres::copy_slots.
     Async<bool> restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout);
 
-    // Starts the postmaster on a prepared data directory. If it exits during startup, tries again with the
-    // last working settings.
+    // Starts the postmaster on a prepared data directory. If it exits during startup, tries again with
+    // settings that have worked (fallback.h).
     Async<void> launch(bool as_primary, Instant deadline);
     // Fails if another program has the port. The server must not be running.
     Status check_port() const;
@@ -45,6 +45,7 @@ class Startup {
   private:
     Async<void> move_wal_to_volume(std::string wal_dir);
     Async<void> launch_once(bool as_primary, Instant deadline);
+    Async<void> launch_with_fallbacks(bool as_primary, Instant deadline, Error failure);
     Async<void> await_ready(Instant deadline);
 
     Runtime& runtime_;

@@ -186,6 +186,64 @@ TEST_F(LocalPostgresTest, DoesNotLoseAServerToWrongSettings) {
     EXPECT_TRUE(one.observe().not_in_force.empty());
 }
 
+TEST_F(LocalPostgresTest, NoFailedStartBringsBackAccessThatWasWithdrawn) {
+    Member one(loop_, root_.path(), "one");
+    const auto set_rules = [&](const std::string& first) {
+        one.instance().dynamic.pg_hba = {first, "local all all trust", "host all all all scram-sha-256"};
+        one.postgres().configure(one.instance());
+    };
+    const auto reload = [&] { return one.act([&](Done<void> done) { one.postgres().reload(std::move(done)); }); };
+    const auto rejecting_rules = [&] {
+        return one.sql("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method = 'reject'");
+    };
+    set_rules("host all bob all scram-sha-256");
+    ASSERT_DONE(one.bootstrap());
+    set_rules("host all bob all reject");
+    ASSERT_DONE(reload());
+    set_rules("host all bob all rejected");
+    ASSERT_DONE(reload());
+    EXPECT_TRUE(one.observe().not_in_force.contains("pg_hba"));
+
+    // The server starts with the rules that it had in force, not with those of its last start.
+    ASSERT_DONE(one.stop(StopMode::immediate));
+    ASSERT_DONE(one.start_primary());
+    EXPECT_EQ(rejecting_rules(), "1");
+
+    // While it is down, anything may be withdrawn.
+    ASSERT_DONE(one.stop(StopMode::fast));
+    set_rules("host all alice all rejected");
+    EXPECT_FALSE(one.start_primary());
+    set_rules("host all alice all reject");
+    ASSERT_DONE(one.start_primary());
+    EXPECT_TRUE(one.observe().not_in_force.empty());
+}
+
+TEST_F(LocalPostgresTest, OneFailedStartRevertsNothing) {
+    Member one(loop_, root_.path(), "one");
+    // The first start after the flag is created fails.
+    const std::string bin = root_.path() + "/bin", flag = root_.path() + "/fail-once";
+    const std::filesystem::path real = find_binaries({}, std::nullopt).value().path("postgres");
+    std::filesystem::create_directory(bin);
+    for (const auto& program : std::filesystem::directory_iterator(real.parent_path()))
+        if (program != real) std::filesystem::create_symlink(program, bin / program.path().filename());
+    std::ofstream(bin + "/postgres") << fmt::format(
+        "#!/bin/sh\ncase \"$*\" in *--port=*) rm {} 2>/dev/null && exit 1;; esac\nexec {} \"$@\"\n", flag,
+        real.string());
+    for (const std::string& path : {bin, bin + "/postgres"}) ::chmod(path.c_str(), 0755);
+    one.config().postgres.bin_dir = bin;
+    one.postgres().reconfigure(one.config());
+    ASSERT_DONE(one.bootstrap());
+
+    ASSERT_DONE(one.stop(StopMode::fast));
+    one.instance().dynamic.parameters = {{"wal_buffers", "6MB"}};
+    one.postgres().configure(one.instance());
+    std::ofstream(flag).close();
+    ASSERT_DONE(one.start_primary());
+    EXPECT_FALSE(exists(flag));
+    EXPECT_EQ(one.sql("SHOW wal_buffers"), "6MB");
+    EXPECT_TRUE(one.observe().not_in_force.empty());
+}
+
 TEST_F(LocalPostgresTest, AsksAnIdleServerSeldomAndSeesWhatASessionDoesAtTheNextLook) {
     Member one(loop_, root_.path(), "one");
     ASSERT_DONE(one.bootstrap());

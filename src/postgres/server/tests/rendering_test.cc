@@ -229,15 +229,6 @@ TEST(Parameters, AreNamedWhenTheProgramComplainsOfThem) {
         EXPECT_FALSE(is_parameter_name(wrong));
 }
 
-TEST(Parameters, AreKeptAsTheyWere) {
-    const UserSettings settings{.parameters = {{"archive_command", "a 'b' \\ \n"}},
-                                .hba = {"local all all peer"},
-                                .access = {"host all \"a\" all reject"},
-                                .ident = {}};
-    EXPECT_EQ(read_kept(kept_text(settings)).value(), settings);
-    EXPECT_FALSE(read_kept("{}"));
-}
-
 TEST_F(Rendering, QuotesValuesForTheConfigurationFile) {
     agent_.postgres.parameters = {{"archive_command", "cp '%p' \\x"}};
     EXPECT_NE(postgresql_conf(input()).find("archive_command = 'cp ''%p'' \\\\x'\n"), std::string::npos);
