@@ -16,5 +16,6 @@ inline constexpr SqlState kLockNotAvailable{"55P03"};
 inline constexpr SqlState kQueryCanceled{"57014"};
 inline constexpr SqlState kCannotConnectNow{"57P03"};
 inline constexpr SqlState kUndefinedFile{"58P01"};
+inline constexpr SqlState kInternalError{"XX000"};
 
 }  // namespace pgherd::sql
