@@ -137,6 +137,7 @@ void Sites::observe() {
     if (!site()) return;
     prepare_version();
     measure_lag();
+    seen.conflicts = contact_.highest_term() && site()->conflicts_with(*contact_.highest_term());
     seen.has_binaries = lacking_binaries_.empty();
     const SiteReport* other = recent_report();
     if (!other) return;

@@ -208,7 +208,8 @@ struct SiteFacts {
     const SiteState* state = nullptr;   // null: there is no other site
     const SiteReport* other = nullptr;  // recent, and of the same term
     bool replica = false;
-    bool superseded = false;   // the other site is the primary site, whatever this one's store says
+    bool contested = false;    // both sites were promoted, and an administrator has to choose
+    bool superseded = false;   // that, or the other site is the primary site, whatever this one's store says
     bool unconfirmed = false;  // this site has been down, and the other may have taken over meanwhile
     bool unanswered = false;   // … and cannot be asked
     bool ask_due = false;

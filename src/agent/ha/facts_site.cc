@@ -132,7 +132,8 @@ void derive_site(Facts& f) {
     site.state = &*f.seen.config.site;
     site.replica = !site.state->is_primary();
     if (other.report && other.report->term.number == site.state->term.number) site.other = &*other.report;
-    site.superseded = site.replica || other.term > site.state->term.number;
+    site.contested = other.conflicts || site.state->rival;
+    site.superseded = site.replica || site.contested || other.term > site.state->term.number;
     site.source_serves = site.replica && site.other && site.other->takes_writes && site.other->checkpointed;
     judge_return(f);
     judge_last_record(f);

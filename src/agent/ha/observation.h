@@ -197,6 +197,7 @@ struct OtherSite {
     std::optional<SiteReport> report;  // the latest of its leader, and only while that is recent
     Instant heard;                     // of that report
     std::int64_t term = 0;             // the highest that any of its members has named
+    bool conflicts = false;            // that term, with this site's; the store may not say so yet
     bool asking = false;
     // When this member began its latest round of questions, …
     std::optional<Instant> asked;

@@ -24,6 +24,19 @@ constexpr Rule kPromotion[] = {
      "This member holds the lock, but its tags prevent its promotion. It releases the lock.",
      "Who may take the lock", false, [](const Facts& f) { return !f.seen.self.may_lead; }, release_lock},
 
+    {"both-sites-were-promoted",
+     "Each site was promoted by a failover that did not know of the other. Both stay read-only until an "
+     "administrator chooses one.",
+     "Two sites", false, [](const Facts& f) { return f.site.contested; },
+     [](const Facts& f, Decision& d) {
+         keep_lock(f, d);
+         say(d,
+             "Both {} and {} were promoted, so both stay read-only. Run pgherd ctl site failover on the site "
+             "whose data you want to keep.",
+             f.site.state->name, f.site.state->other);
+         d.needs_operator = true;
+     }},
+
     {"site-asks-before-taking-writes",
      "This site has been down, and the other site may have taken over meanwhile. It is asked before "
      "PostgreSQL is promoted.",

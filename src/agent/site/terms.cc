@@ -10,6 +10,13 @@ constexpr std::size_t kMostAddresses = 12;
 // The other site may go on with failovers of its own. These numbers are left to it, for each term skipped.
 constexpr std::uint32_t kTimelinesLeft = 16;
 
+std::int64_t latest_known_term_of_other(const SiteState& state) {
+    if (state.rival) return state.rival->number;
+    if (!state.is_primary()) return state.term.number;
+    if (state.term_is_shared || !state.term.forced) return state.term.number - 1;
+    return state.term.overrules.value_or(0);
+}
+
 }  // namespace
 
 std::string wish_in_force(const SiteState& state, const SiteWish& wish) {
@@ -19,6 +26,7 @@ std::string wish_in_force(const SiteState& state, const SiteWish& wish) {
 SiteState enter_term(SiteState state, SiteTerm term, const SiteWish& wish) {
     state.term = std::move(term);
     state.term_is_shared = false;
+    state.rival.reset();
     state.requested.reset();
     state.leaving = {};
     state.outdated_wish = wish.primary == state.term.primary ? "" : wish.primary;
@@ -26,6 +34,10 @@ SiteState enter_term(SiteState state, SiteTerm term, const SiteWish& wish) {
 }
 
 SiteState follow_term(SiteState state, const SiteTerm& term, const SiteWish& wish, SystemId own) {
+    if (state.conflicts_with(term)) {
+        if (!state.rival || state.rival->number < term.number) state.rival = term;
+        return state;
+    }
     // The other site has failed over while this one was handing over to it.
     const bool overtaken = term.number == state.term.number && term.forced && !state.term.forced;
     if (term.number <= state.term.number && !overtaken) return state;
@@ -59,13 +71,15 @@ SiteState fail_over(SiteState state, const SiteWish& wish, OwnData data, const S
     const std::int64_t number = state.next_own_term();
     Timeline used = data.used_timeline;
     if (other && other->system_id == data.system_id) used = std::max(used, other->position.timeline);
-    if (state.term.system_id == data.system_id) used = std::max(used, state.term.used_timeline);
+    for (const SiteTerm& known : {state.term, state.rival.value_or(state.term)})
+        if (known.system_id == data.system_id) used = std::max(used, known.used_timeline);
     used.value += kTimelinesLeft * static_cast<std::uint32_t>(number - state.term.number);
     SiteTerm term{.number = number,
                   .primary = state.name,
                   .forced = true,
                   .system_id = data.system_id,
-                  .used_timeline = used};
+                  .used_timeline = used,
+                  .overrules = latest_known_term_of_other(state)};
     return enter_term(std::move(state), std::move(term), wish);
 }
 

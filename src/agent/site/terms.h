@@ -22,7 +22,8 @@ struct OwnData {
 // `site.primary`, unless it is outdated.
 std::string wish_in_force(const SiteState& state, const SiteWish& wish);
 
-// Any member: takes over a later term. A site never becomes the primary site with other data than the term's.
+// Any member: takes over a later term, or notes a conflicting one. A site never becomes the primary site with
+// other data than the term's.
 SiteState follow_term(SiteState state, const SiteTerm& term, const SiteWish& wish, SystemId own);
 // The leader: notes what the other site's leader has reported.
 SiteState note_other_site(SiteState state, const SiteReport& other);

@@ -41,10 +41,12 @@ void warn_about_slots(Context& context, const api::SiteStatus& status) {
 }
 
 void describe_loss(Context& context, const api::SiteStatus& status) {
+    if (status.contested)
+        return context.say("Both sites were promoted. The commits that only {} has will be set aside.", status.other);
     if (status.is_primary())
         return context.say(
-            "{} cannot be asked whether it has taken over. If it has, its commits since then will be set "
-            "aside.",
+            "{} cannot be asked whether it has taken over. If it has, both sites become read-only when they "
+            "reconnect, and you must discard the commits of one.",
             status.other);
     if (status.other_takes_writes)
         context.say("Warning: {} still accepts writes. `pgherd ctl site switchover` would lose nothing.",
@@ -130,7 +132,10 @@ Status fail_over_to_this_site(Context& context, bool accepts_loss) {
             "failover"));
     PGHERD_CHECK(
         call_site(context, {"POST", "site/failover", to_text(JsonObject{{"term", before.failover_term}})}));
-    PGHERD_CHECK(await_sites(context, [](const api::SiteStatus& now) { return serves_at(now, now.name); }));
+    PGHERD_TRY(const api::SiteStatus after, await_sites(context, [&](const api::SiteStatus& now) {
+                   return serves_at(now, now.name) || (now.contested && now.term >= before.failover_term);
+               }));
+    if (after.contested) return fail(with_hint(after));
     context.say("{} is the primary site, and accepts writes. {} will follow it{}", before.name, before.other,
                 before.reachable ? "" : " once it is reachable");
     return {};

@@ -9,6 +9,7 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.always("term", status.term);
     codec.always("failover_term", status.failover_term);
     codec.always("takes_writes", status.takes_writes);
+    codec.field("contested", status.contested);
     codec.field("silent_seconds", status.silent_seconds);
     codec.always("reachable", status.reachable);
     codec.always("other_takes_writes", status.other_takes_writes);

@@ -17,6 +17,7 @@ struct SiteStatus {
     std::int64_t term = 0;
     std::int64_t failover_term = 0;  // that a failover to this site would begin
     bool takes_writes = false;
+    bool contested = false;  // both sites were promoted, and neither takes writes
 
     // Only the leader is in contact with the other site.
     std::optional<std::int64_t> silent_seconds;  // since it was last heard; absent if it never was

@@ -4,6 +4,7 @@
 // other. docs/adr/0023-sites.md has the design.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,7 +21,8 @@ namespace pgherd {
 inline constexpr const char* kSiteSlot = "pgherd_site";
 
 // A period in which one site is the primary site. The first site has the odd numbers and the second the even
-// ones, so the two never begin different terms with the same number. The higher number wins.
+// ones, so the two never begin different terms with the same number. The higher number wins, unless both
+// terms were begun by failovers that did not know of each other.
 struct SiteTerm {
     std::int64_t number = 1;
     std::string primary;
@@ -30,6 +32,8 @@ struct SiteTerm {
     Timeline used_timeline = {};  // the primary site promotes only to later ones
     // After a switchover: where the shutdown checkpoint of the former primary site begins.
     std::optional<WalPosition> last_record = {};
+    // After a failover: it overrules the other site's terms up to this one. Version 0.3 does not record it.
+    std::optional<std::int64_t> overrules = {};
     bool operator==(const SiteTerm&) const = default;
 };
 
@@ -40,6 +44,9 @@ struct SiteState {
     std::string other;
     SiteTerm term;
     bool term_is_shared = false;  // the other site is known to have reached this term
+
+    // The other site's term, if it conflicts with this one. Neither site takes writes until the next failover.
+    std::optional<SiteTerm> rival = {};
 
     // The other site, as it was last heard of. No addresses: it has never connected.
     std::vector<std::string> addresses = {};  // of its REST APIs
@@ -56,7 +63,16 @@ struct SiteState {
     std::string secrets = {};                // SiteSecrets, encrypted
 
     bool is_primary() const { return term.primary == name; }
-    std::int64_t next_own_term() const { return term.number + (is_primary() ? 2 : 1); }
+    std::int64_t next_own_term() const {
+        if (rival && rival->number > term.number) return rival->number + 1;
+        return term.number + (is_primary() ? 2 : 1);
+    }
+    // Whether an administrator has promoted each site without knowing that the other one was promoted too.
+    bool conflicts_with(const SiteTerm& theirs) const {
+        if (!is_primary() || theirs.primary != other || !term.forced || !theirs.forced) return false;
+        const auto& [lower, higher] = std::minmax(term, theirs, [](auto& a, auto& b) { return a.number < b.number; });
+        return higher.overrules.value_or(lower.number) < lower.number;
+    }
     bool operator==(const SiteState&) const = default;
 };
 

@@ -57,6 +57,7 @@ void fields(Codec& codec, SiteTerm& term) {
     codec.field("last_timeline", last.timeline.value);
     lsn_field(codec, "last_lsn", last.lsn);
     if (codec.reads() && last.lsn.valid()) term.last_record = last;
+    codec.field("overrules", term.overrules);
 }
 
 void fields(Codec& codec, SiteState& state) {
@@ -65,6 +66,7 @@ void fields(Codec& codec, SiteState& state) {
     codec.always("other", state.other);
     codec.always("term", state.term);
     codec.field("term_is_shared", state.term_is_shared);
+    codec.field("rival", state.rival);
     codec.field("addresses", state.addresses);
     server_field(codec, state.server);
     codec.field("other_streams", state.other_streams);

@@ -22,6 +22,7 @@ inline void set_site(World& w, const std::vector<std::string>& words) {
                 w.seen.config.standby_cluster = StandbyClusterSpec{.host = "lyon"};
             }},
            {"unshared", [&](auto&) { site.term_is_shared = false; }},
+           {"rival", [&](auto&) { site.rival = SiteTerm{.number = 2, .primary = "lyon", .forced = true}; }},
            {"used", [&](auto& v) { site.term.used_timeline = Timeline{std::uint32_t(std::stoul(v))}; }},
            {"last_record", [&](auto& v) { site.term.last_record = wal(v); }},
            {"leaving", [&](auto& v) { site.leaving = MemberName(v); }},
@@ -55,6 +56,7 @@ inline void set_other_site(World& w, const std::vector<std::string>& words) {
                 report.takes_writes = report.checkpointed = true;
                 report.slot = Lsn{0x800};
             }},
+           {"conflicts", [&](auto&) { other.conflicts = true; }},
            {"slot", [&](auto& v) { report.slot = lsn(v); }},
            {"system", [&](auto& v) { report.system_id = SystemId(std::stoull(v)); }},
            {"replayed", [&](auto& v) { report.replayed = lsn(v); }},

@@ -18,14 +18,42 @@ SiteState failed_over(const SiteState& state, const SiteWish& wish = {}) {
     return fail_over(state, wish, {kData, {3}}, nullptr);
 }
 
-TEST(Terms, OfTwoSitesThatBothFailOverDifferAndTheLaterWins) {
-    const SiteState paris = failed_over(site_named("paris"));
+SiteState hears(const SiteState& state, const SiteState& other) {
+    return follow_term(state, other.term, {}, kData);
+}
+
+TEST(Terms, OfTwoSitesThatBothFailOverConflictUntilOneIsChosen) {
+    for (const int repeats : {0, 1, 2}) {
+        SiteState paris = failed_over(site_named("paris")), lyon = failed_over(site_named("lyon"));
+        for (int again = 0; again < repeats; ++again) lyon = failed_over(lyon);
+        paris = hears(paris, lyon);
+        lyon = hears(lyon, paris);
+        EXPECT_EQ(paris.rival, lyon.term);
+        EXPECT_EQ(lyon.rival, paris.term);
+        for (const auto& [site, other] : {std::pair(paris, lyon), std::pair(lyon, paris)}) {
+            const SiteState chosen = failed_over(site), follower = hears(other, chosen);
+            EXPECT_EQ(chosen.term.number % 2, site.term.number % 2);
+            EXPECT_GT(chosen.term.used_timeline, std::max(site.term.used_timeline, other.term.used_timeline));
+            EXPECT_EQ(hears(chosen, other), chosen);
+            EXPECT_EQ(follower.term, chosen.term);
+            EXPECT_FALSE(chosen.rival || follower.rival);
+        }
+        EXPECT_TRUE(hears(failed_over(paris), failed_over(lyon)).rival);
+    }
+}
+
+TEST(Terms, OfAFailoverThatKnewOfTheOtherSitesFailoverDoNotConflict) {
     const SiteState lyon = failed_over(site_named("lyon"));
-    EXPECT_EQ(lyon.term.number, 2);
-    EXPECT_EQ(paris.term.number, 3);
-    EXPECT_GT(paris.term.used_timeline, lyon.term.used_timeline);
-    EXPECT_EQ(follow_term(paris, lyon.term, {}, kData), paris);
-    EXPECT_FALSE(follow_term(lyon, paris.term, {}, kData).is_primary());
+    const SiteState paris = failed_over(hears(site_named("paris"), lyon));
+    EXPECT_FALSE(hears(lyon, paris).is_primary());
+    EXPECT_EQ(hears(paris, lyon), paris);
+    EXPECT_FALSE(hears(lyon, failed_over(paris)).is_primary());
+}
+
+TEST(Terms, OfVersion03AreDecidedByTheirNumbers) {
+    SiteState paris = failed_over(site_named("paris"));
+    paris.term.overrules.reset();
+    EXPECT_FALSE(hears(failed_over(site_named("lyon")), paris).is_primary());
 }
 
 TEST(Terms, NeverMakeASiteWithOtherDataThePrimary) {
