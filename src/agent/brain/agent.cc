@@ -63,7 +63,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     self.name = state_.config.name;
     self.may_bootstrap = state_.config.has_bootstrap;
     if (auto initial = parse_dynamic_config(state_.config.bootstrap.dcs)) state_.seen.config = *initial;
-    sites_.configure(read_care(state_.seen.config.document).value_or(Care{}).site);
+    sites_.configure(state_.seen.config.document);
 }
 
 bool Agent::led() const {

@@ -95,8 +95,8 @@ void Requests::check_config(JsonObject document, Answer answer) {
 void Requests::write_config(JsonObject document, Expectation expect, Answer answer) {
     if (const Record* record = mirror_.record(std::string(kConfig))) {
         const JsonObject before = parse_json_object(record->value).value_or(JsonObject{});
-        keep_restrictions(before, document);
         keep_site_state(before, document);
+        keep_restrictions(before, document);
     }
     std::string text = to_text(document);
     check_config(std::move(document),

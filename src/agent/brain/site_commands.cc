@@ -67,7 +67,8 @@ void Sites::add(api::SiteAddition addition, Commands::Answer answer) {
     const SiteSecrets secrets =
         again ? *keyring_.secrets()
               : SiteSecrets{.link = fmt::format("{}/{}", state_.config.scope, random_text()),
-                            .key = random_text() + random_text()};
+                            .key = random_text() + random_text(),
+                            .other = {.accounts = keyring_.secrets().value_or(SiteSecrets{}).other.accounts}};
     SiteState own = again ? *site()
                           : SiteState{.link = secrets.link,
                                       .name = addition.name,
@@ -156,19 +157,19 @@ void Sites::fail_over(std::int64_t term, Commands::Answer answer) {
           std::move(answer));
 }
 
-void Sites::exchange(std::string message, Commands::Answer answer) {
+void Sites::exchange(std::string text, Commands::Answer answer) {
     const auto theirs =
-        site() && keyring_.secrets() ? site::open_message(message, *keyring_.secrets()) : std::nullopt;
+        site() && keyring_.secrets() ? site::open_message(text, *keyring_.secrets()) : std::nullopt;
     if (!theirs || theirs->report.site != site()->other)
         return answer({403, "that cluster is not linked with this site, or has removed it"});
     contact_.hear_question(*theirs, site()->term.number);
-    Then respond = [this, question = theirs->question, answer = std::move(answer)]() mutable {
+    Then respond = [this, report = theirs->report, question = theirs->question,
+                    answer = std::move(answer)]() mutable {
         // An outdated term must not pass for permission to take writes.
         if (!site() || !keyring_.secrets() || !state_.seen.store_ok || state_.seen.doubt)
             return answer({503, "that site cannot reach its store"});
         state_.seen.pg = instance_.state();
-        auto sealed =
-            site::seal_message({own_report(*site()), keyring_.own_login(), question}, *keyring_.secrets());
+        auto sealed = site::seal_message(message(&report, question), *keyring_.secrets());
         answer(sealed ? CommandAnswer{200, std::move(*sealed)} : CommandAnswer{500, sealed.error().message});
     };
     // Clients may be waiting for the news that the last record has been replayed.

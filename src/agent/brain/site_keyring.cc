@@ -2,27 +2,34 @@
 
 #include "agent/site/envelope.h"
 #include "cluster/patroni/site_files.h"
+#include "lib/json/fields.h"
 
 namespace pgherd::agent {
 
 SiteKeyring::SiteKeyring(const AgentState& state, SiteHost* host)
     : state_(state), host_(host), secrets_(host ? host->kept_secrets() : std::nullopt), kept_(secrets_) {}
 
+std::string SiteKeyring::stored_text() const {
+    const DynamicConfig& config = state_.seen.config;
+    return config.site ? config.site->secrets : text_in(config.document, kSitePasswordsKey);
+}
+
 void SiteKeyring::step() {
     const std::optional<SiteState>& site = state_.seen.config.site;
     // Before the store is read, the configuration is only what the member has started with.
     const bool stored = state_.seen.cluster && state_.seen.cluster->config;
     if (!site && !stored) return;
-    if (!site || (secrets_ && secrets_->link != site->link)) secrets_.reset();
-    const std::string password = site ? site::sealing_password(state_.config.postgres) : "";
-    if (site && (site->secrets != text_ || password != password_)) {
-        text_ = site->secrets;
+    const std::string text = stored_text();
+    if (site ? secrets_ && secrets_->link != site->link : text.empty()) secrets_.reset();
+    const std::string password = site::sealing_password(state_.config.postgres);
+    if (text != text_ || password != password_) {
+        text_ = text;
         password_ = password;
         auto opened = site::open_secrets(text_, state_.config.postgres);
         opened_ = opened.has_value();
         if (opened) secrets_ = std::move(opened);
     }
-    if (site && secrets_) secrets_->replica = !site->is_primary();
+    if (secrets_) secrets_->replica = site && !site->is_primary();
     trouble_ =
         site && !secrets_
             ? "this member cannot decrypt the link, as its replication password differs from the site's"
@@ -47,8 +54,7 @@ SiteLogin SiteKeyring::own_login() const {
 }
 
 std::string SiteKeyring::sealed(const SiteLogin* theirs, bool replica) const {
-    const std::string& present = state_.seen.config.site->secrets;
-    if (!secrets_) return present;
+    if (!secrets_) return stored_text();
     SiteSecrets wanted = *secrets_;
     if (theirs) {
         wanted.other.sslmode = theirs->sslmode;
@@ -56,8 +62,18 @@ std::string SiteKeyring::sealed(const SiteLogin* theirs, bool replica) const {
         if (replica) wanted.other.accounts = theirs->accounts;
     }
     if (replica) note_replaced_passwords(wanted.other.accounts, state_.config.postgres);
-    if (opened_ && wanted == *secrets_) return present;
-    return site::seal_secrets(std::move(wanted), state_.config.postgres).value_or(present);
+    return seal_if_changed(std::move(wanted));
+}
+
+std::string SiteKeyring::sealed_without_link() const {
+    if (!secrets_) return state_.seen.config.site ? "" : stored_text();
+    if (secrets_->other.accounts.empty()) return {};
+    return seal_if_changed({.other = {.accounts = secrets_->other.accounts}});
+}
+
+std::string SiteKeyring::seal_if_changed(SiteSecrets wanted) const {
+    if (opened_ && wanted == secrets_) return stored_text();
+    return site::seal_secrets(std::move(wanted), state_.config.postgres).value_or(stored_text());
 }
 
 }  // namespace pgherd::agent

@@ -26,8 +26,13 @@ class SiteKeyring {
     SiteLogin own_login() const;
     // The value for SiteState::secrets, given how to log in at the other site now. `theirs` may be null.
     std::string sealed(const SiteLogin* theirs, bool replica) const;
+    // The value for kSitePasswordsKey. Empty if this site has never used the other's passwords.
+    std::string sealed_without_link() const;
 
   private:
+    std::string stored_text() const;
+    std::string seal_if_changed(SiteSecrets wanted) const;
+
     const AgentState& state_;
     SiteHost* host_;
     std::optional<SiteSecrets> secrets_;

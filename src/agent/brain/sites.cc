@@ -10,6 +10,7 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
+#include "cluster/spec/cluster_document.h"
 
 namespace pgherd::agent {
 
@@ -22,6 +23,7 @@ constexpr const char* kConfigRecord = "config";
 constexpr Duration kReplicaAsks = 2s;
 constexpr Duration kPrimaryAsks = 3s;
 constexpr Duration kLookForBinaries = 10s;
+constexpr std::size_t kLargestAccountsInRequest = std::size_t{512} * 1024;  // the REST API accepts 1 MB
 
 // A cluster that joins must not set its former passwords again when it becomes the primary site.
 void forget_users_passwords(JsonObject& config) {
@@ -49,6 +51,11 @@ Sites::Sites(AgentState& state, StoreMirror& mirror, Instance& instance, Ports p
       keyring_(state, ports.host),
       contact_(ports.peers, ports.clock, changed_) {}
 
+void Sites::configure(const JsonObject& config) {
+    wish_ = read_care(config).value_or(Care{}).site;
+    accounts_.configure(config);
+}
+
 // --- what is known
 
 const SiteReport* Sites::recent_report() const {
@@ -63,7 +70,14 @@ SiteReport Sites::own_report(const SiteState& site) const {
     const auto commit_age = state_.seen.pg.replayed_timestamp.transform(
         [&](WallTime committed) { return Duration(state_.seen.wall - committed); });
     if (!site.is_primary()) report.lag = lag_.at(ports_.clock.now(), recent_report() != nullptr, commit_age);
+    if (report.from_leader) report.accounts = accounts_.digest(site);
     return report;
+}
+
+site::Message Sites::message(const SiteReport* theirs, std::string question) const {
+    site::Message own{own_report(*site()), keyring_.own_login(), std::move(question)};
+    if (theirs && own.report.from_leader) own.accounts = accounts_.wanted_by(*theirs, *site());
+    return own;
 }
 
 site::Picture Sites::picture(const SiteReport& own) const {
@@ -143,6 +157,8 @@ void Sites::observe() {
     if (!other) return;
     seen.report = *other;
     if (!speaks_for_site(state_)) return;
+    if (std::exchange(accounts_heard_, seen.heard) != seen.heard) accounts_.hear(*contact_.leader(), *site());
+    seen.lacks_accounts = other->accounts && other->accounts != accounts_.digest(*site());
     seen.switchover_wanted = wants_switchover(*site(), site::wish_in_force(*site(), wish_), *other);
     if (!seen.switchover_wanted) return;
     const SiteReport own = own_report(*site());
@@ -153,6 +169,10 @@ void Sites::observe() {
 
 void Sites::maintain() {
     next_due_ = Instant::max();
+    const JsonObject& document = state_.seen.config.document;
+    const bool was_linked = document.contains(kSiteAccountsKey) || document.contains(kSitePasswordsKey);
+    if (!site() && was_linked && state_.seen.store_ok && speaks_for_site(state_))
+        store(with_inheritance(document, std::nullopt), {});
     if (!site() || !state_.seen.cluster) return state_.site.reset();
     if (!speaks_for_site(state_))
         speaks_since_.reset();
@@ -189,8 +209,9 @@ void Sites::settle() {
 void Sites::keep_in_contact() {
     const ha::OtherSite& rounds = contact_.rounds();
     const SiteReport own = own_report(*site());
-    const std::string news = fmt::format("{} {} {} {} {} {}", own.term.number, own.takes_writes,
-                                         own.checkpointed, own.requests, own.wish, own.obstacle);
+    const std::string news = fmt::format("{} {} {} {} {} {} {} {}", own.term.number, own.takes_writes,
+                                         own.checkpointed, own.requests, own.wish, own.obstacle,
+                                         own.accounts.value_or(""), state_.seen.other_site.lacks_accounts);
     const Instant last =
         std::max(rounds.asked.value_or(Instant{}), site()->is_primary() ? rounds.heard : Instant{});
     const Instant due = last + (site()->is_primary() ? kPrimaryAsks : kReplicaAsks);
@@ -209,8 +230,10 @@ void Sites::ask() {
     for (const std::string& peer : wish_.peers)
         if (const auto endpoint = parse_endpoint(peer, kDefaultRestPort))
             addresses.push_back(site_api_url(*endpoint));
-    contact_.ask({own_report(*site()), keyring_.own_login(), random_text()}, *keyring_.secrets(),
-                 std::move(addresses));
+    site::Message own = message(recent_report(), random_text());
+    // The answer to the other site's own question has them instead.
+    if (own.accounts && to_text(*own.accounts).size() > kLargestAccountsInRequest) own.accounts.reset();
+    contact_.ask(own, *keyring_.secrets(), std::move(addresses));
 }
 
 void Sites::hand_over(const SiteTerm& term) {
@@ -218,16 +241,31 @@ void Sites::hand_over(const SiteTerm& term) {
 }
 
 void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
-    if (!answer) answer = [](const CommandAnswer&) {};
-    const ClusterView& view = *state_.seen.cluster;
     JsonObject document = state_.seen.config.document;
     if (site && !site->is_primary() && !state_.seen.config.site) forget_users_passwords(document);
     write_site_state(document, site,
                      {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});
+    store(with_inheritance(std::move(document), site), std::move(answer));
+}
+
+// What this site has taken over from the other stays in force without the link.
+JsonObject Sites::with_inheritance(JsonObject document, const std::optional<SiteState>& site) {
+    if (speaks_for_site(state_)) accounts_.update(document, site);
+    if (const std::string passwords = site ? "" : keyring_.sealed_without_link(); passwords.empty())
+        document.erase(kSitePasswordsKey);
+    else
+        document[kSitePasswordsKey] = passwords;
+    return document;
+}
+
+void Sites::store(const JsonObject& document, Commands::Answer answer) {
+    if (!answer) answer = [](const CommandAnswer&) {};
+    const ClusterView& view = *state_.seen.cluster;
     if (document == state_.seen.config.document) return answer({200, ""});
     // A new site has its configuration only in memory until the first copy is complete.
     if (!view.config_revision && !view.initialize) {
         if (auto config = parse_dynamic_config(document)) state_.seen.config = std::move(*config);
+        configure(state_.seen.config.document);
         changed_();
         return answer({200, ""});
     }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "agent/brain/accounts_exchange.h"
 #include "agent/brain/commands.h"
 #include "agent/brain/instance.h"
 #include "agent/brain/site_contact.h"
@@ -32,7 +33,8 @@ class Sites final : public SiteCommands {
     Sites(AgentState& state, StoreMirror& mirror, Instance& instance, Ports ports,
           std::function<void()> changed);
 
-    void configure(SiteWish wish) { wish_ = std::move(wish); }
+    // The configuration has changed.
+    void configure(const JsonObject& config);
     // Before a decision: fills in what the rules need.
     void observe();
     // After it: updates the state, contacts the other site if that is due, and renews the status.
@@ -52,7 +54,7 @@ class Sites final : public SiteCommands {
     void remove(Commands::Answer answer) override;
     void request_switchover(bool requested, Commands::Answer answer) override;
     void fail_over(std::int64_t term, Commands::Answer answer) override;
-    void exchange(std::string message, Commands::Answer answer) override;
+    void exchange(std::string text, Commands::Answer answer) override;
 
   private:
     const std::optional<SiteState>& site() const { return state_.seen.config.site; }
@@ -66,6 +68,9 @@ class Sites final : public SiteCommands {
     void measure_lag();
     void settle();
     void keep_in_contact();
+    site::Message message(const SiteReport* theirs, std::string question) const;
+    JsonObject with_inheritance(JsonObject document, const std::optional<SiteState>& site);
+    void store(const JsonObject& document, Commands::Answer answer);
     // Nothing if this member may change the state.
     std::optional<CommandAnswer> refusal(bool needs_site) const;
 
@@ -77,6 +82,8 @@ class Sites final : public SiteCommands {
     SiteWish wish_;
     SiteKeyring keyring_;
     SiteContact contact_;
+    AccountsExchange accounts_;
+    Instant accounts_heard_;
     site::Lag lag_;
     std::string link_;
     std::int64_t term_ = 0;

@@ -222,7 +222,7 @@ struct SiteFacts {
     bool other_is_close = false;  // it has replayed nearly everything since the checkpoint
     bool has_stopped = false;     // the primary has written its shutdown checkpoint, …
     bool fenced = false;          // … no member can be promoted without seeing that this one leaves, …
-    bool other_has_all = false;   // … and the other site has replayed that checkpoint
+    bool other_has_all = false;   // … and the other site has that checkpoint, and the accounts
     Instant gives_up_at;
 };
 

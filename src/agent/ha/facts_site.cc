@@ -79,7 +79,7 @@ void judge_switchover(Facts& f) {
         claim.member == f.self() && claim.modified > m.leaving && claim.timeline > pg.control->timeline;
     site.other_has_all = site.other && site.other->system_id == pg.control->system_id &&
                          site.other->position.timeline == pg.control->timeline &&
-                         site.other->replayed > pg.control->checkpoint;
+                         site.other->replayed > pg.control->checkpoint && !f.seen.other_site.lacks_accounts;
 }
 
 bool starves(Facts& f) {

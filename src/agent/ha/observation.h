@@ -205,7 +205,8 @@ struct OtherSite {
     std::optional<Instant> unanswered;  // … and the latest one that has ended without an answer
     bool switchover_due = false;        // it is wanted, and neither site knows of an obstacle
     bool switchover_wanted = false;
-    bool has_binaries = true;  // this member can run the primary site's major version
+    bool lacks_accounts = false;  // it has not stored the latest ones of this site
+    bool has_binaries = true;     // this member can run the primary site's major version
 };
 
 struct Observation {

@@ -47,7 +47,9 @@ constexpr Rule kAuthority[] = {
      "PostgreSQL is running as a primary, but the other site has been promoted. It is stopped, even if the "
      "cluster is paused.",
      "Two sites", false,
-     [](const Facts& f) { return f.site.superseded && (writes_or_comes_back(f) || (f.primary && !f.stopping)); },
+     [](const Facts& f) {
+         return f.site.superseded && (writes_or_comes_back(f) || (f.primary && !f.stopping));
+     },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          act(d, Stop{f.busy || !f.primary ? StopKind::immediate : StopKind::offline});

@@ -11,6 +11,7 @@ static void fields(Codec& codec, Message& message) {
     codec.always("report", message.report);
     codec.always("login", message.login);
     codec.always("question", message.question);
+    codec.field("accounts", message.accounts);
 }
 
 namespace {

@@ -10,6 +10,7 @@
 
 #include "cluster/model/agent_config.h"
 #include "cluster/model/site_secrets.h"
+#include "lib/json/json.h"
 
 namespace pgherd::site {
 
@@ -17,6 +18,7 @@ struct Message {
     SiteReport report;
     SiteLogin login;
     std::string question;  // a random text, which the answer repeats so that it cannot be replayed
+    std::optional<JsonObject> accounts = {};  // of the primary site, if the other one lacks them
 };
 
 Result<std::string> seal_message(const Message& message, const SiteSecrets& secrets);

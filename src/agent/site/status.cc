@@ -68,11 +68,12 @@ std::optional<Finding> failure(const Picture& p, const api::SiteStatus& status) 
     const SiteState& state = p.state;
     if (status.contested)
         return Finding{
-            fmt::format("both {} and {} were promoted, so each may have commits that the other lacks", state.name,
-                        state.other),
-            fmt::format("Both are read-only. Run `pgherd ctl site failover` on the site whose data you want to "
-                        "keep; for {}, you can also set site.failover_term to {}.",
-                        state.name, status.failover_term)};
+            fmt::format("both {} and {} were promoted, so each may have commits that the other lacks",
+                        state.name, state.other),
+            fmt::format(
+                "Both are read-only. Run `pgherd ctl site failover` on the site whose data you want to "
+                "keep; for {}, you can also set site.failover_term to {}.",
+                state.name, status.failover_term)};
     if (!p.local_trouble.empty()) return Finding{p.local_trouble, ""};
     if (!status.reachable)
         return p.silent >= kSilence && !state.addresses.empty() ? std::optional(silence(p, status))

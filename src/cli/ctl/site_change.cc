@@ -42,7 +42,8 @@ void warn_about_slots(Context& context, const api::SiteStatus& status) {
 
 void describe_loss(Context& context, const api::SiteStatus& status) {
     if (status.contested)
-        return context.say("Both sites were promoted. The commits that only {} has will be set aside.", status.other);
+        return context.say("Both sites were promoted. The commits that only {} has will be set aside.",
+                           status.other);
     if (status.is_primary())
         return context.say(
             "{} cannot be asked whether it has taken over. If it has, both sites become read-only when they "

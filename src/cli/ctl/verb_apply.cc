@@ -101,6 +101,10 @@ Status apply(Context& context, const ApplyOptions& options) {
     if (!managed) compare_members(context, document, live.view);
     if (!changed) return {};
     if (!has_other_site) tell_what_is_left(context, document);
+    if (has_other_site && !live.view.config->site->is_primary() &&
+        (document.care.users != before.users || document.care.databases != before.databases))
+        context.say("Users and databases follow the primary site, so apply this spec on {} too",
+                    live.view.config->site->other);
     context.say("The members are applying it; `pgherd ctl list` shows which of them need a restart");
     return {};
 }

@@ -20,6 +20,10 @@ namespace pgherd {
 // On the primary site, for the other one.
 inline constexpr const char* kSiteSlot = "pgherd_site";
 
+// Keys of the configuration that outlast the link. Only agents write them.
+inline constexpr const char* kSiteAccountsKey = "site_accounts";    // see cluster/spec/site_accounts.h
+inline constexpr const char* kSitePasswordsKey = "site_passwords";  // SiteState::secrets, without the link
+
 // A period in which one site is the primary site. The first site has the odd numbers and the second the even
 // ones, so the two never begin different terms with the same number. The higher number wins, unless both
 // terms were begun by failovers that did not know of each other.
@@ -45,7 +49,8 @@ struct SiteState {
     SiteTerm term;
     bool term_is_shared = false;  // the other site is known to have reached this term
 
-    // The other site's term, if it conflicts with this one. Neither site takes writes until the next failover.
+    // The other site's term, if it conflicts with this one. Neither site takes writes until the next
+    // failover.
     std::optional<SiteTerm> rival = {};
 
     // The other site, as it was last heard of. No addresses: it has never connected.
@@ -70,8 +75,9 @@ struct SiteState {
     // Whether an administrator has promoted each site without knowing that the other one was promoted too.
     bool conflicts_with(const SiteTerm& theirs) const {
         if (!is_primary() || theirs.primary != other || !term.forced || !theirs.forced) return false;
-        const auto& [lower, higher] = std::minmax(term, theirs, [](auto& a, auto& b) { return a.number < b.number; });
-        return higher.overrules.value_or(lower.number) < lower.number;
+        const SiteTerm& higher = term.number > theirs.number ? term : theirs;
+        const std::int64_t lower = std::min(term.number, theirs.number);
+        return higher.overrules.value_or(lower) < lower;
     }
     bool operator==(const SiteState&) const = default;
 };
@@ -97,6 +103,8 @@ struct SiteReport {
     Duration lag = {};
     Duration delay = {};
     std::vector<std::string> logical_slots = {};  // of the primary
+    // The digest of the primary site's accounts, as far as this site has them. Version 0.3 reports none.
+    std::optional<std::string> accounts = {};
 
     bool requests = false;      // see SiteState::requested
     std::string wish = {};      // `site.primary`, unless it is outdated

@@ -46,7 +46,8 @@ Table dynamic(DynamicConfig& config) {
          "Members that have left for good, so that their slots are not kept. `pgherd machine remove` "
          "maintains it. Not in Patroni"},
     }};
-    table.others = "postgresql standby_cluster slots pgherd former_users site_state";
+    table.others =
+        "postgresql standby_cluster slots pgherd former_users site_state site_accounts site_passwords";
     return table;
 }
 

@@ -106,6 +106,7 @@ void fields(Codec& codec, SiteReport& report) {
     milliseconds_field(codec, "lag_ms", report.lag);
     milliseconds_field(codec, "delay_ms", report.delay);
     codec.field("logical_slots", report.logical_slots);
+    codec.field("accounts", report.accounts);
     codec.field("requests", report.requests);
     codec.field("wish", report.wish);
     codec.field("leaving", report.leaving);
@@ -144,15 +145,14 @@ void write_site_state(JsonObject& config, const std::optional<SiteState>& state,
 }
 
 void keep_site_state(const JsonObject& before, JsonObject& wanted) {
-    if (!before.contains(kSiteStateKey)) {
-        wanted.erase(kSiteStateKey);
-        return;
-    }
-    for (const char* key : {kSiteStateKey, kStandbyClusterKey})
+    const auto keep = [&](const char* key) {
         if (const Json* value = before.if_contains(key))
             wanted[key] = *value;
         else
             wanted.erase(key);
+    };
+    for (const char* key : {kSiteStateKey, kSiteAccountsKey, kSitePasswordsKey}) keep(key);
+    if (before.contains(kSiteStateKey)) keep(kStandbyClusterKey);
 }
 
 }  // namespace pgherd

@@ -8,6 +8,7 @@
 
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/pgbouncer_charm.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "lib/json/section.h"
 
@@ -65,7 +66,8 @@ bool has_plain_name(std::string_view user) {
 Encryption encryption(const JsonObject& config) {
     Encryption wish;
     Mistakes ignored;
-    const Section tls = Section(config, "", ignored).section("pgherd").section("tls");
+    const JsonObject in_force = with_site_accounts(config);
+    const Section tls = Section(in_force, "", ignored).section("pgherd").section("tls");
     tls.read("enabled", wish.offered);
     tls.read("required", wish.required);
     return wish;

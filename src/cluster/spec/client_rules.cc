@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/access.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/characters.h"
 #include "lib/base/text.h"
 
@@ -178,7 +179,8 @@ Result<ClientRule> parse_client_rule(std::string_view line) {
 std::vector<ClientRule> client_rules(const JsonObject& config) {
     Mistakes ignored;
     std::vector<std::string> lines;
-    Section(config, "", ignored).section("pgherd").read("pg_hba", lines);
+    const JsonObject in_force = with_site_accounts(config);
+    Section(in_force, "", ignored).section("pgherd").read("pg_hba", lines);
     std::vector<ClientRule> rules;
     for (const std::string& line : lines) {
         auto rule = parse_client_rule(line);

@@ -1,12 +1,13 @@
 #include "cluster/spec/former_users.h"
 
+#include "cluster/spec/site_accounts.h"
 #include "lib/json/fields.h"
 
 namespace pgherd {
 namespace {
 
-const JsonObject& listed_users(const JsonObject& config) {
-    return object_or_empty(object_or_empty(config, "pgherd"), "users");
+JsonObject listed_users(const JsonObject& config) {
+    return object_or_empty(object_or_empty(with_site_accounts(config), "pgherd"), "users");
 }
 
 const Json* restriction_of(const JsonObject& users, std::string_view name) {
@@ -24,7 +25,7 @@ bool decides_its_restriction(const JsonObject& users, std::string_view name) {
 }  // namespace
 
 std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject& wanted) {
-    const JsonObject& listed = listed_users(wanted);
+    const JsonObject listed = listed_users(wanted);
     const JsonObject& named = object_or_empty(wanted, kFormerUsers);
     JsonObject former;
     for (const auto& [name, user] : named)

@@ -9,6 +9,7 @@
 #include "cluster/spec/keep_gateway.h"
 #include "cluster/spec/late_link.h"
 #include "cluster/spec/memory_sizing.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
 #include "platform/local/idle_store.h"
@@ -22,20 +23,22 @@ namespace {
 // Up to nine members share the machine with whatever else its user runs.
 constexpr int kMemoryPercentPerMember = 5;
 
-// No password is generated for a user that has come from the other site.
-bool has_replicated_password(const std::string& user, const Care& wanted, const Care& live,
-                             const std::optional<SiteState>& site) {
-    const bool from_link = !wanted.site.link_file.empty();
+// No password is generated for a user that has come from the other site. `config` is the present one.
+bool has_replicated_password(const std::string& user, const Care& wanted, const JsonObject& config,
+                             const Care& live) {
+    const std::optional<SiteState> site = read_site_state(config);
+    const bool from_link = !wanted.site.link_file.empty(), inherits = config.contains(kSiteAccountsKey);
     if (const auto known = live.users.find(user); known != live.users.end())
-        return (site || from_link) && known->second.password.empty();
+        return (site || from_link || inherits) && known->second.password.empty();
+    if (is_inherited_user(config, user)) return true;
     const bool is_new_replica = from_link && live.site.link_file.empty();
     return site ? !site->is_primary() : is_new_replica;
 }
 
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
-Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given, const Care& live,
-              const std::optional<SiteState>& site) {
+Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given,
+              const JsonObject& config, const Care& live) {
     PGHERD_CHECK(make_directory(directory.passwords()));
     const PasswordFolders folders{.made = directory.passwords().string()};
     for (const auto& [name, password] : given) {
@@ -44,7 +47,7 @@ Status settle(const Directory& directory, ClusterDocument& document, const Passw
     }
     UserWishes replicated;
     for (const auto& [name, user] : document.care.users)
-        if (!given.contains(name) && has_replicated_password(name, document.care, live, site))
+        if (!given.contains(name) && has_replicated_password(name, document.care, config, live))
             replicated.emplace(name, user);
     std::erase_if(document.care.users, [&](const auto& user) { return replicated.contains(user.first); });
     PGHERD_CHECK(settle_passwords(document.care.users, live.users, folders));
@@ -100,9 +103,8 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
     if (document || !record) {
         ClusterDocument wanted = document ? *document : usual_document();
         const Care live = read_care(before).value_or(Care{});
-        const std::optional<SiteState> site = read_site_state(before);
-        if (record) PGHERD_CHECK(refuse_late_link(wanted.care, live, site.has_value()));
-        PGHERD_CHECK(settle(directory, wanted, given, live, site));
+        if (record) PGHERD_CHECK(refuse_late_link(wanted.care, live, before.contains(kSiteStateKey)));
+        PGHERD_CHECK(settle(directory, wanted, given, before, live));
         keep_backups(wanted, live);
         if (record) keep_gateway(wanted, live);
         configuration.document = apply_document(wanted, before);
@@ -116,7 +118,8 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
                                   .expect = IfRevision{record->modified},
                                   .value = to_text(configuration.document)}));
     }
-    configuration.passwords = known_passwords(directory, read_care(configuration.document).value_or(Care{}));
+    configuration.passwords =
+        known_passwords(directory, read_care(with_site_accounts(configuration.document)).value_or(Care{}));
     return configuration;
 }
 

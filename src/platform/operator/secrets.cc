@@ -8,6 +8,7 @@
 #include "agent/site/envelope.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/characters.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/metadata.h"
@@ -86,7 +87,7 @@ Result<std::string> referred_value(const Observed& observed, const SecretKey& so
 // Somebody may have set one by SQL. Only the leader's steward can tell, and older ones do not.
 bool may_have_password(const Observed& observed, const std::string& user, const Care& live, Plan& plan) {
     const auto listed = live.users.find(user);
-    if (listed == live.users.end() || listed->second.absent) return false;
+    if (listed == live.users.end() || listed->second.absent) return is_inherited_user(observed.config, user);
     if (!listed->second.password.empty()) return true;
     const auto& passwords = observed.answers_of(observed.leader()).steward.duty("accounts").passwords;
     const std::string told = passwords && passwords->contains(user) ? passwords->at(user) : "";

@@ -42,9 +42,10 @@ Async<void> Reloader::learn_upstream() {
 
 // A line that cannot be parsed has no type. PostgreSQL ignores the whole file then.
 Async<std::string> Reloader::first_rejected_rule() {
-    PGHERD_CO_TRY(const Table rejected,
-                  co_await sessions_.query("SELECT line_number, error FROM pg_hba_file_rules WHERE type IS NULL",
-                                           after(std::chrono::seconds(2))));
+    PGHERD_CO_TRY(
+        const Table rejected,
+        co_await sessions_.query("SELECT line_number, error FROM pg_hba_file_rules WHERE type IS NULL",
+                                 after(std::chrono::seconds(2))));
     if (rejected.rows.empty()) co_return std::string();
     co_return fmt::format("it keeps its previous rules, because it rejects line {} of pg_hba.conf: {}",
                           rejected.at(0, "line_number"), rejected.at(0, "error"));

@@ -62,7 +62,8 @@ std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) 
             "the spec's `pg_hba`, `from` and tls.required need entries in it, but the file is not managed by "
             "pgherd";
     if (setback())
-        for (const auto& name : differences(setback_->wanted, setback_->instead)) result[name] = setback_->why;
+        for (const auto& name : differences(setback_->wanted, setback_->instead))
+            result[name] = setback_->why;
     if (!rules_rejection_.empty()) result["pg_hba"] = rules_rejection_;
     return result;
 }

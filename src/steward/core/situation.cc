@@ -6,6 +6,7 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/site_accounts.h"
 
 namespace pgherd::steward {
 namespace {
@@ -21,7 +22,7 @@ void fields(Codec& codec, OrderEvent& event) {
 }
 
 void take_config(Situation& situation, const JsonObject& config) {
-    if (auto care = read_care(config)) {
+    if (auto care = read_care(with_site_accounts(config))) {
         situation.care = std::move(*care);
         situation.mark = care_mark(config);
         situation.care_mistake.clear();

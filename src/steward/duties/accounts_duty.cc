@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "postgres/scram/scram.h"
 #include "postgres/sql/import_names.h"
@@ -51,6 +52,13 @@ care::AccountWishes wishes_of(const Situation& now, const std::set<std::string>&
     return wishes;
 }
 
+std::string some_of(std::vector<std::string> names) {
+    constexpr std::size_t kMost = 5;
+    const std::size_t all = names.size();
+    names.resize(std::min(all, kMost));
+    return join(names, ", ") + (all > kMost ? fmt::format(" and {} more", all - kMost) : "");
+}
+
 std::string count_of(std::size_t count, std::string_view one) {
     return fmt::format("{} {}{}", count, one, count == 1 ? "" : "s");
 }
@@ -59,7 +67,32 @@ std::string count_of(std::size_t count, std::string_view one) {
 
 Async<Report> AccountsDuty::attend(News& news) {
     news_ = &news;
+    PGHERD_CO_TRY(Report report, co_await apply_wishes(news));
     const SituationPtr now = news.latest();
+    const std::vector<std::string> differences = account_differences(now->config.document);
+    const api::ClusterMember* leader = now->serving_leader();
+    if (report.trouble || differences.empty() || !leader || leader->name != now->self) co_return report;
+    co_return Report{
+        .text = "this site's spec differs from the accounts of the other site: " + some_of(differences),
+        .again = report.again,
+        .warning = true,
+        .hint = "Apply a spec with the same databases, users and access rules on both sites."};
+}
+
+Async<Report> AccountsDuty::apply_wishes(News& news) {
+    const SituationPtr now = news.latest();
+    if (!now->beside_primary()) {
+        applied_.forget();
+    } else {
+        PGHERD_CO_TRY(const bool may_apply, co_await applied_.record(now->config.document));
+        if (!may_apply)
+            co_return Report{
+                .text =
+                    "the other site changed its accounts after the last contact, so users and databases are "
+                    "left as they are, and the access rules may be outdated",
+                .trouble = true,
+                .hint = "Apply the other site's latest spec here, with its latest passwords."};
+    }
     care::AccountWishes wishes = wishes_of(*now, {});
     if (!now->beside_primary() || wishes.empty()) {
         forget();
@@ -82,7 +115,7 @@ Async<Report> AccountsDuty::attend(News& news) {
         // Other duties care for each database, too.
         if (problems_.empty() && (anew || !whole)) news.look_again();
         // A round that was cut short has not met its problems yet, so it must not report success.
-        if (!whole) co_return co_await attend(news);
+        if (!whole) co_return co_await apply_wishes(news);
         if (due) look_again_ = after(kBetweenLooks);
         settled_ = wishes;
     }

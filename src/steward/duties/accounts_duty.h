@@ -13,6 +13,7 @@
 
 #include "steward/core/duty.h"
 #include "steward/core/tools.h"
+#include "steward/duties/applied_accounts.h"
 #include "steward/duties/new_relations.h"
 #include "steward/policy/accounts.h"
 #include "steward/policy/visits.h"
@@ -31,6 +32,7 @@ class AccountsDuty : public Duty {
   private:
     using Planner = care::AccountPlan(const care::AccountWishes&, const care::ServerSeen&);
 
+    Async<Report> apply_wishes(News& news);
     void forget();
     Async<bool> settle(News& news, const care::AccountWishes& wishes, bool thoroughly);
     Async<care::ServerSeen> settle_server(const care::AccountWishes& wishes, Planner& plan);
@@ -45,6 +47,7 @@ class AccountsDuty : public Duty {
     void find_who_can_work(const care::AccountWishes& wishes, const care::ServerSeen& seen);
 
     const Tools& tools_;
+    AppliedAccounts applied_{tools_};
     std::vector<std::string> problems_;             // of the pass that runs, or the last one
     std::set<std::string> unfinished_;              // databases in which it could not do something
     std::set<std::string> refused_;                 // users that it must not change

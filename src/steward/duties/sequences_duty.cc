@@ -51,13 +51,15 @@ FileNodes find_zeroed_unlogged_files(const std::string& data_dir) {
 // One transaction, so nobody sees the donor. It keeps the sequence's OID, and with it all that depends on it.
 // Changing the owner to the present one only takes the lock.
 std::string replace_storage(const sql::Table& sequences, std::size_t row) {
-    const std::string donor = fmt::format("{}.pgherd_repair_{}", sequences.at(row, "schema"), sequences.at(row, "oid"));
+    const std::string donor =
+        fmt::format("{}.pgherd_repair_{}", sequences.at(row, "schema"), sequences.at(row, "oid"));
     return fmt::format(
         "SET LOCAL session_replication_role = replica; SET LOCAL lock_timeout = '3s'; "
         "ALTER SEQUENCE {name} OWNER TO {owner}; "
         "CREATE UNLOGGED SEQUENCE {donor} MINVALUE -9223372036854775808 START {start}; "
         "UPDATE pg_class c SET relfilenode = other.relfilenode FROM pg_class other "
-        "WHERE (c.oid, other.oid) IN (({oid}::oid, {donor_text}::regclass), ({donor_text}::regclass, {oid}::oid)); "
+        "WHERE (c.oid, other.oid) IN (({oid}::oid, {donor_text}::regclass), ({donor_text}::regclass, "
+        "{oid}::oid)); "
         "DROP SEQUENCE {donor}",
         fmt::arg("name", sequences.at(row, "name")), fmt::arg("owner", sequences.at(row, "owner")),
         fmt::arg("start", sequences.at(row, "seqstart")), fmt::arg("oid", sequences.at(row, "oid")),
@@ -89,28 +91,32 @@ Async<Report> SequencesDuty::attend(News& news) {
 Async<void> SequencesDuty::repair_database(std::string oid, std::string file_nodes) {
     const Instant deadline = after(kSequencePatience);
     PGHERD_CO_TRY(auto session, co_await tools_.connect("postgres", deadline));
-    PGHERD_CO_TRY(const sql::Table databases,
-                  co_await session->query(
-                      "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 AND oid = " + oid,
-                      deadline));
+    PGHERD_CO_TRY(
+        const sql::Table databases,
+        co_await session->query(
+            "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 AND oid = " + oid,
+            deadline));
     if (databases.rows.empty()) co_return Status{};
     const std::string database = databases.at(0, "datname");
     PGHERD_CO_TRY(session, co_await tools_.connect(database, deadline));
-    PGHERD_CO_TRY(const sql::Table sequences,
-                  co_await session->query(
-                      fmt::format("SELECT oid, oid::regclass AS name, relnamespace::regnamespace AS schema, "
-                                  "relowner::regrole AS owner, seqstart FROM pg_class JOIN pg_sequence ON seqrelid "
-                                  "= oid WHERE relpersistence = 'u' AND relfilenode IN ({})",
-                                  file_nodes),
-                      deadline));
+    PGHERD_CO_TRY(
+        const sql::Table sequences,
+        co_await session->query(
+            fmt::format("SELECT oid, oid::regclass AS name, relnamespace::regnamespace AS schema, "
+                        "relowner::regrole AS owner, seqstart FROM pg_class JOIN pg_sequence ON seqrelid "
+                        "= oid WHERE relpersistence = 'u' AND relfilenode IN ({})",
+                        file_nodes),
+            deadline));
     for (std::size_t row = 0; row < sequences.rows.size(); ++row) {
         // The file of a new sequence also holds zeros until the next checkpoint.
         auto result = co_await session->query(
-            fmt::format("SELECT pg_sequence_last_value({})", sequences.at(row, "oid")), after(kSequencePatience));
+            fmt::format("SELECT pg_sequence_last_value({})", sequences.at(row, "oid")),
+            after(kSequencePatience));
         if (result) continue;
         if (result.error().sqlstate == sql::kInternalError)
             result = co_await session->query(replace_storage(sequences, row), after(kSequencePatience));
-        const std::string what = fmt::format("unlogged sequence {} in database {}", sequences.at(row, "name"), database);
+        const std::string what =
+            fmt::format("unlogged sequence {} in database {}", sequences.at(row, "name"), database);
         if (!result) co_return std::unexpected(with_context(result.error(), "cannot repair " + what));
         tools_.log.warning("sequences", fmt::format("repaired {}, which the promotion had damaged", what));
     }

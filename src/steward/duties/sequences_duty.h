@@ -1,9 +1,9 @@
 // Repairs unlogged sequences after a promotion.
 //
 // A standby replays the init fork of an unlogged sequence into shared buffers without flushing it. If it is
-// promoted before its next restartpoint, it resets the sequence from a file of zeros, and nextval() fails with
-// "bad magic number in sequence". Every command that rewrites a sequence reads it first, so this duty gives it
-// the storage of a new one. Where PostgreSQL has no such fault, the duty opens no session.
+// promoted before its next restartpoint, it resets the sequence from a file of zeros, and nextval() fails
+// with "bad magic number in sequence". Every command that rewrites a sequence reads it first, so this duty
+// gives it the storage of a new one. Where PostgreSQL has no such fault, the duty opens no session.
 #pragma once
 
 #include <cstdint>

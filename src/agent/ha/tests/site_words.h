@@ -57,6 +57,7 @@ inline void set_other_site(World& w, const std::vector<std::string>& words) {
                 report.slot = Lsn{0x800};
             }},
            {"conflicts", [&](auto&) { other.conflicts = true; }},
+           {"lacks_accounts", [&](auto&) { other.lacks_accounts = true; }},
            {"slot", [&](auto& v) { report.slot = lsn(v); }},
            {"system", [&](auto& v) { report.system_id = SystemId(std::stoull(v)); }},
            {"replayed", [&](auto& v) { report.replayed = lsn(v); }},

@@ -192,7 +192,9 @@ TEST_F(LocalPostgresTest, NoFailedStartBringsBackAccessThatWasWithdrawn) {
         one.instance().dynamic.pg_hba = {first, "local all all trust", "host all all all scram-sha-256"};
         one.postgres().configure(one.instance());
     };
-    const auto reload = [&] { return one.act([&](Done<void> done) { one.postgres().reload(std::move(done)); }); };
+    const auto reload = [&] {
+        return one.act([&](Done<void> done) { one.postgres().reload(std::move(done)); });
+    };
     const auto rejecting_rules = [&] {
         return one.sql("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method = 'reject'");
     };

@@ -1,0 +1,238 @@
+#include "cluster/spec/site_accounts.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cluster/spec/former_users.h"
+#include "lib/base/hash.h"
+#include "lib/json/codec.h"
+#include "lib/json/difference.h"
+#include "lib/json/fields.h"
+
+namespace pgherd {
+namespace {
+
+using KeyPath = std::vector<std::string>;
+
+constexpr std::size_t kDigestsKept = 16;
+constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
+
+struct AccountOverride {
+    KeyPath path;
+    Json value;               // null: the primary site has none
+    std::string replaces;     // the digest of this site's own value
+    bool only_shown = false;  // this site's own value stays in force
+};
+
+struct InheritedAccounts {
+    std::vector<AccountOverride> overrides;
+    std::vector<KeyPath> shared;       // this site's users and databases that the other one has had too
+    std::vector<std::string> digests;  // of the accounts that were received, the latest last
+    std::string own_digest;            // of this site's own at that time; empty once nothing can be missing
+};
+
+void fields(Codec& codec, AccountOverride& entry) {
+    codec.always("path", entry.path);
+    codec.always("value", entry.value);
+    codec.always("replaces", entry.replaces);
+    codec.field("only_shown", entry.only_shown);
+}
+
+void fields(Codec& codec, InheritedAccounts& inherited) {
+    codec.field("overrides", inherited.overrides);
+    codec.field("shared", inherited.shared);
+    codec.field("digests", inherited.digests);
+    codec.field("own_digest", inherited.own_digest);
+}
+
+InheritedAccounts inherited_in(const JsonObject& config) {
+    InheritedAccounts inherited;
+    read_into(object_or_empty(config, kSiteAccountsKey), inherited);
+    std::erase_if(inherited.overrides, [](const AccountOverride& entry) { return entry.path.size() < 2; });
+    return inherited;
+}
+
+const std::array<KeyPath, 2>& account_lists() {
+    static const std::array<KeyPath, 2> paths{KeyPath{"pgherd", "users"}, KeyPath{"pgherd", "databases"}};
+    return paths;
+}
+
+// The last one also has the lines that a site's own members need, so each site keeps its own.
+const std::array<KeyPath, 3>& access_rules() {
+    static const std::array<KeyPath, 3> paths{
+        KeyPath{"pgherd", "pg_hba"}, KeyPath{"pgherd", "tls", "required"}, KeyPath{"postgresql", "pg_hba"}};
+    return paths;
+}
+
+KeyPath below(KeyPath path, std::string key) {
+    path.push_back(std::move(key));
+    return path;
+}
+
+const JsonObject& parent_at(const JsonObject& config, const KeyPath& path) {
+    const JsonObject* parent = &config;
+    for (std::size_t level = 0; level + 1 < path.size(); ++level)
+        parent = &object_or_empty(*parent, path[level]);
+    return *parent;
+}
+
+const JsonObject& object_at(const JsonObject& config, const KeyPath& path) {
+    return object_or_empty(parent_at(config, path), path.back());
+}
+
+// Null also for false and for an empty list, which mean the same as a missing key.
+Json value_at(const JsonObject& config, const KeyPath& path) {
+    const Json* value = parent_at(config, path).if_contains(path.back());
+    const bool is_default = !value ||
+                            (value->is_array() && value->get_array().empty() && path.back() != "from") ||
+                            (*value == Json(false) && (path.back() == "absent" || path.back() == "required"));
+    if (is_default) return nullptr;
+    return sorted_keys(*value);
+}
+
+void put_at(JsonObject& config, const KeyPath& path, const Json& value) {
+    if (value.is_null() && !parent_at(config, path).contains(path.back())) return;
+    JsonObject* parent = &config;
+    for (std::size_t level = 0; level + 1 < path.size(); ++level) {
+        Json& next = (*parent)[path[level]];
+        parent = next.is_object() ? &next.get_object() : &next.emplace_object();
+    }
+    if (value.is_null())
+        parent->erase(path.back());
+    else
+        (*parent)[path.back()] = value;
+}
+
+std::string digest_of(const Json& value) {
+    return fmt::format("{:016x}", hash_of(to_text(value)));
+}
+
+// A user or a database that is listed, and not to be dropped.
+bool is_wanted(const Json& entry) {
+    return entry.is_object() && !flag_in(entry.get_object(), "absent");
+}
+
+bool has_ended(const AccountOverride& entry, const JsonObject& config) {
+    const KeyPath parent(entry.path.begin(), entry.path.end() - 1);
+    if (entry.path.size() == kFieldDepth && !is_wanted(value_at(config, parent))) return true;
+    return digest_of(value_at(config, entry.path)) != entry.replaces;
+}
+
+JsonObject accounts_of(const JsonObject& config) {
+    JsonObject accounts;
+    for (const KeyPath& path : account_lists())
+        if (!object_at(config, path).empty()) put_at(accounts, path, value_at(config, path));
+    for (const KeyPath& path : access_rules()) put_at(accounts, path, value_at(config, path));
+    return accounts;
+}
+
+std::set<std::string> keys_of_both(const JsonObject& one, const JsonObject& other, const KeyPath& path) {
+    std::set<std::string> keys;
+    for (const JsonObject* config : {&one, &other})
+        for (const auto& [key, value] : object_at(*config, path)) keys.emplace(key);
+    return keys;
+}
+
+}  // namespace
+
+JsonObject with_site_accounts(JsonObject config) {
+    std::vector<AccountOverride> overrides = inherited_in(config).overrides;
+    const bool is_replica = config.contains("standby_cluster");
+    std::erase_if(overrides, [&](const AccountOverride& entry) {
+        return entry.only_shown || (!is_replica && has_ended(entry, config));
+    });
+    for (const AccountOverride& entry : overrides) put_at(config, entry.path, entry.value);
+    config.erase(kSiteAccountsKey);
+    return config;
+}
+
+JsonObject accounts_in_force(const JsonObject& config) {
+    JsonObject accounts = accounts_of(with_site_accounts(config));
+    if (const Json* former = config.if_contains(kFormerUsers)) accounts[kFormerUsers] = *former;
+    return accounts;
+}
+
+std::string accounts_digest(const JsonObject& accounts) {
+    return digest_of(sorted_keys(accounts));
+}
+
+void inherit_accounts(JsonObject& config, const JsonObject& accounts) {
+    const InheritedAccounts before = inherited_in(config);
+    const std::set<KeyPath> shared(before.shared.begin(), before.shared.end());
+    InheritedAccounts next{.digests = before.digests, .own_digest = accounts_digest(accounts_of(config))};
+    const auto compare = [&](const KeyPath& path, bool only_shown) {
+        const Json own = value_at(config, path), theirs = value_at(accounts, path);
+        if (own != theirs) next.overrides.push_back({path, theirs, digest_of(own), only_shown});
+    };
+    for (const KeyPath& list : account_lists())
+        for (const std::string& name : keys_of_both(config, accounts, list)) {
+            const KeyPath path = below(list, name);
+            const Json own = value_at(config, path), theirs = value_at(accounts, path);
+            const bool is_shared = !own.is_null() && (!theirs.is_null() || shared.contains(path));
+            if (is_shared) next.shared.push_back(path);
+            // What only this site has ever listed is for its own applications, and is created after a
+            // promotion.
+            if (!is_wanted(own) || !is_wanted(theirs))
+                compare(path, is_wanted(own) && !is_shared);
+            else
+                for (const std::string& field : keys_of_both(config, accounts, path))
+                    compare(below(path, field), false);
+        }
+    for (const KeyPath& path : access_rules()) compare(path, path == access_rules().back());
+    const std::string digest = accounts_digest(accounts);
+    std::erase(next.digests, digest);
+    next.digests.push_back(digest);
+    if (next.digests.size() > kDigestsKept) next.digests.erase(next.digests.begin());
+    config[kSiteAccountsKey] = to_object(next);
+    // No spec has this key, so it needs no override.
+    const KeyPath former{std::string(kFormerUsers)};
+    put_at(config, former, value_at(accounts, former));
+}
+
+std::string inherited_digest(const JsonObject& config) {
+    const std::vector<std::string> digests = inherited_in(config).digests;
+    return digests.empty() ? std::string() : digests.back();
+}
+
+void drop_ended_overrides(JsonObject& config, bool complete) {
+    if (!config.contains(kSiteAccountsKey)) return;
+    InheritedAccounts inherited = inherited_in(config);
+    std::erase_if(inherited.overrides,
+                  [&](const AccountOverride& entry) { return entry.only_shown || has_ended(entry, config); });
+    if (complete || inherited.own_digest != accounts_digest(accounts_of(config)))
+        inherited.own_digest.clear();
+    config[kSiteAccountsKey] = to_object(inherited);
+}
+
+bool is_inherited_user(const JsonObject& config, const std::string& name) {
+    const KeyPath path = below(account_lists().front(), name);
+    return std::ranges::any_of(inherited_in(config).overrides, [&](const AccountOverride& entry) {
+        return entry.path == path && is_wanted(entry.value);
+    });
+}
+
+std::vector<std::string> account_differences(const JsonObject& config) {
+    std::vector<std::string> keys;
+    for (const auto& [path, value, replaces, only_shown] : inherited_in(config).overrides) {
+        const bool is_password = path.size() == kFieldDepth && path.back() == "password";
+        const bool is_unlisted =
+            path.size() == kFieldDepth - 1 && path[1] != "tls" && value_at(config, path).is_null();
+        if (!is_password && !is_unlisted)
+            keys.push_back(
+                fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));
+    }
+    return keys;
+}
+
+bool missed_account_changes(const JsonObject& config, const std::string& applied) {
+    const InheritedAccounts inherited = inherited_in(config);
+    return !applied.empty() && inherited.own_digest == accounts_digest(accounts_of(config)) &&
+           std::ranges::count(inherited.digests, applied) == 0 &&
+           applied != accounts_digest(accounts_in_force(config));
+}
+
+}  // namespace pgherd

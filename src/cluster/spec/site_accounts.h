@@ -1,0 +1,42 @@
+// Two sites have one set of users, databases and access rules: that of the primary site.
+//
+// Each site's section `pgherd` stays as its own spec has it, so whoever applies a spec needs to know nothing
+// of this. The key `site_accounts` lists where the primary site differs. Such an override outlasts a
+// promotion and the removal of the link, and ends when this site's own value changes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/model/site.h"
+#include "lib/json/json.h"
+
+namespace pgherd {
+
+// The configuration with the overrides applied.
+JsonObject with_site_accounts(JsonObject config);
+
+// What the primary site sends to the other one.
+JsonObject accounts_in_force(const JsonObject& config);
+std::string accounts_digest(const JsonObject& accounts);
+
+// On the replica site: makes these the accounts in force.
+void inherit_accounts(JsonObject& config, const JsonObject& accounts);
+// The digest of the accounts that were inherited last. Empty if there are none.
+std::string inherited_digest(const JsonObject& config);
+// On the primary site: drops the overrides that have ended. `complete`: the other site has handed over, so no
+// change of its accounts was missed.
+void drop_ended_overrides(JsonObject& config, bool complete);
+
+// Whether this user is in force only because the other site lists it. It must not get a generated password.
+bool is_inherited_user(const JsonObject& config, const std::string& name);
+
+// The keys in which this site's spec contradicts the other's, such as "users.bob.from". Passwords are left
+// out, because two verifiers of one password differ.
+std::vector<std::string> account_differences(const JsonObject& config);
+
+// WAL can arrive while the sites cannot exchange reports. `applied` is the digest that the database has
+// recorded. True if the other site has applied accounts that this one never received, until its spec changes.
+bool missed_account_changes(const JsonObject& config, const std::string& applied);
+
+}  // namespace pgherd

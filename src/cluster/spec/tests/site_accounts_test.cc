@@ -1,0 +1,121 @@
+#include "cluster/spec/site_accounts.h"
+
+#include <gtest/gtest.h>
+
+#include "cluster/spec/access.h"
+#include "cluster/spec/client_rules.h"
+#include "cluster/spec/former_users.h"
+#include "lib/json/fields.h"
+#include "lib/json/yaml.h"
+
+namespace pgherd {
+namespace {
+
+using Keys = std::vector<std::string>;
+
+JsonObject section_of(const std::string& yaml) {
+    return parse_yaml(yaml, "").value().as_object();
+}
+
+struct AccountsSite {
+    JsonObject config;
+
+    explicit AccountsSite(const std::string& spec) { apply(spec); }
+    void apply(const std::string& spec) {
+        const JsonObject before = config;
+        config["pgherd"] = section_of(spec);
+        keep_restrictions(before, config);
+        if (!config.contains("standby_cluster")) drop_ended_overrides(config, false);
+    }
+    void follow(const AccountsSite& primary) {
+        config["standby_cluster"] = JsonObject{};
+        inherit_accounts(config, accounts_in_force(primary.config));
+    }
+    void promote(bool by_switchover = false) {
+        config.erase("standby_cluster");
+        drop_ended_overrides(config, by_switchover);
+    }
+    JsonObject in_force() const { return object_or_empty(with_site_accounts(config), "pgherd"); }
+    std::string digest() const { return accounts_digest(accounts_in_force(config)); }
+};
+
+constexpr const char* kOldSpec =
+    "{users: {shop: {password: leaked}, bob: {password: leaked}}, databases: {reports: {absent: true}}}";
+constexpr const char* kNewSpec =
+    "{users: {shop: {password: fresh, from: [10.0.0.0/8]}, bob: {absent: true}, carol: {password: x}}, "
+    "databases: {reports: {owner: shop}}, pg_hba: [host all eve all reject], tls: {required: true}}";
+
+TEST(SiteAccounts, OfThePrimarySiteOutlastAPromotionAndTheOlderSpec) {
+    const AccountsSite paris(kNewSpec);
+    AccountsSite lyon(kOldSpec);
+    lyon.follow(paris);
+    lyon.promote();
+    lyon.apply(kOldSpec);
+    EXPECT_EQ(lyon.in_force(), section_of(kNewSpec));
+    EXPECT_EQ(access_lines(lyon.config, {}), access_lines(paris.config, {}));
+    EXPECT_EQ(client_rules(lyon.config).size(), 1);
+    EXPECT_TRUE(encryption(lyon.config).required);
+    EXPECT_EQ(account_differences(lyon.config),
+              (Keys{"users.bob", "users.shop.from", "databases.reports", "pg_hba", "tls.required"}));
+    EXPECT_TRUE(is_inherited_user(lyon.config, "carol"));
+    EXPECT_FALSE(is_inherited_user(lyon.config, "bob"));
+
+    lyon.apply(kNewSpec);
+    EXPECT_TRUE(account_differences(lyon.config).empty());
+    lyon.apply(kOldSpec);
+    EXPECT_EQ(lyon.in_force(), section_of(kOldSpec));
+}
+
+TEST(SiteAccounts, AChangeAfterThePromotionTakesEffectWithoutRevivingOtherValues) {
+    AccountsSite lyon("{users: {shop: {password: leaked}}}");
+    lyon.follow(AccountsSite("{users: {shop: {password: fresh, from: [a]}}}"));
+    lyon.promote();
+    lyon.apply("{users: {shop: {password: leaked, connections: 5}}}");
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {shop: {password: fresh, from: [a], connections: 5}}}"));
+    lyon.apply("{users: {shop: {absent: true}}}");
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {shop: {absent: true}}}"));
+    EXPECT_TRUE(restrictions(lyon.config, {}).contains("shop"));
+}
+
+TEST(SiteAccounts, AnEditOnTheReplicaSiteAppliesOnlyIfThePrimarySiteIsNotHeardAgain) {
+    const AccountsSite paris("{users: {shop: {password: one}}}");
+    AccountsSite lyon("{users: {shop: {}}}");
+    lyon.follow(paris);
+    lyon.apply("{users: {shop: {password: two}}}");
+    EXPECT_EQ(lyon.digest(), paris.digest());
+    AccountsSite heard_again = lyon;
+    heard_again.follow(paris);
+    heard_again.promote();
+    EXPECT_EQ(heard_again.digest(), paris.digest());
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {shop: {password: two}}}"));
+}
+
+TEST(SiteAccounts, WhatThePrimarySiteNoLongerListsIsNeitherCreatedNorDropped) {
+    AccountsSite paris("{users: {bob: {from: [a]}}}");
+    AccountsSite lyon("{users: {bob: {}, local: {}}, databases: {reports: {absent: true}}}");
+    lyon.follow(paris);
+    paris.apply("{}");
+    lyon.follow(paris);
+    EXPECT_EQ(account_differences(lyon.config), (Keys{"users.bob", "users.local", "databases.reports"}));
+    lyon.promote();
+    lyon.apply("{users: {bob: {}, local: {}}, databases: {reports: {absent: true}}}");
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {local: {}}, databases: {}}"));
+    EXPECT_EQ(restrictions(lyon.config, {}), (Restrictions{{"bob", {"a"}}}));
+}
+
+TEST(SiteAccounts, ChangesThatArrivedOnlyWithTheWalAreNoticed) {
+    AccountsSite paris(kOldSpec), lyon(kOldSpec);
+    lyon.follow(paris);
+    const std::string heard = paris.digest();
+    paris.apply(kNewSpec);
+    lyon.promote();
+    EXPECT_FALSE(missed_account_changes(lyon.config, heard));
+    EXPECT_FALSE(missed_account_changes(lyon.config, ""));
+    EXPECT_TRUE(missed_account_changes(lyon.config, paris.digest()));
+    lyon.apply("{users: {shop: {password: newest}}}");
+    EXPECT_FALSE(missed_account_changes(lyon.config, paris.digest()));
+}
+
+}  // namespace
+}  // namespace pgherd
