@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/own_health.h"
 #include "agent/health/discarded_wal.h"
 #include "agent/syncrep/syncrep.h"
@@ -177,6 +178,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.stopping = standby_stops(state, memory);
     member.crashed_lately = memory.crashed_at.has_value();
     member.leaves_former_leaders = member.knows_sites = true;
+    member.operations = exclusive_operations(state);
     member.qualifies_names = !config.tags.plain_application_name;
     member.era = seen.cluster ? seen.cluster->era.number : 0;
     member.upgrade = ha::upgrade_report(seen, memory);

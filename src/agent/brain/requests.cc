@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/ha/failsafe.h"
 #include "agent/health/risky_steps.h"
 #include "cluster/patroni/dynamic_config.h"
@@ -196,6 +197,10 @@ void Requests::restart(RestartRequest request, Answer answer) {
                              request.timeout,   request.restart_pending};
         return answer({202, "Restart scheduled"});
     }
+    // A restore itself ends with a restart.
+    if (state_.leads() && !request.restored_timeline.known())
+        if (auto refused = refuse_overlap(state_, api::OperationKind::restart))
+            return answer(std::move(*refused));
     ask_restart(request, std::move(answer));
 }
 
@@ -375,6 +380,7 @@ void Requests::take_steward_report(api::StewardUpdate update) {
     state_.steward = std::move(update);
     state_.steward_reported = clock_.now();
     steward_has_left_ = false;
+    if (exclusive_operations(state_) != state_.published.operations) changed_();
 }
 
 void Requests::steward_leaves() {
@@ -386,6 +392,10 @@ void Requests::order(JsonObject order, Answer answer) {
     if (state_.steward.report.duties.empty() || !on_order)
         return answer({503, "no steward has reported to this agent, so the request cannot be carried out",
                        Reason::no_steward});
+    // An order is repeated if it seems to have been lost.
+    const auto wanted = from_json_as<api::Order>(order);
+    if (!state_.steward.report.duty(wanted.duty).orders.contains(wanted.id))
+        if (auto refused = refuse_overlap(state_, wanted.kind)) return answer(std::move(*refused));
     // Everybody may read the events.
     if (const Json* secret = order.if_contains(api::kOrderSecret)) {
         constexpr std::size_t kMostSecrets = 16;

@@ -125,11 +125,10 @@ std::int64_t epoch_seconds(WallTime time) {
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
-// A steward reports every 15 s at least. What a dead one has said last must not pass for the present.
+// What a dead steward has said last must not pass for the present.
 api::StewardReport steward_report(const AgentState& state) {
-    constexpr Duration kLongestSilence = std::chrono::seconds(40);
     api::StewardReport report = state.steward.report;
-    if (state.steward_reported && state.seen.now - *state.steward_reported > kLongestSilence)
+    if (state.steward_is_silent())
         report.duties.push_back({.name = std::string(api::kSilentSteward),
                                  .state = api::DutyState::failing,
                                  .text = "the steward has stopped reporting, so no backups are being taken "

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/rest_bodies.h"
 #include "agent/health/risky_steps.h"
 #include "cluster/patroni/peer.h"
@@ -121,6 +122,9 @@ void hand_over(WriteCall& call, bool failover) {
     with_body(call, false, [&](const JsonObject& body, Reply reply) {
         auto wanted = read_switchover(body, failover, call.state.seen.wall);
         if (!wanted) return reply(text_answer(wanted.error().status, std::move(wanted.error().text)));
+        if (!wanted->leader.empty() && !wanted->scheduled_at)
+            if (auto refused = refuse_overlap(call.state, api::OperationKind::switchover))
+                return as_answer(std::move(reply))(std::move(*refused));
         call.commands.switchover(std::move(*wanted), as_answer(std::move(reply)));
     });
 }

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/ha/facts.h"
 #include "agent/site/terms.h"
 #include "cluster/model/default_ports.h"
@@ -13,14 +14,11 @@ namespace pgherd::agent {
 namespace {
 
 // Each text follows the name of the site.
-std::string_view own_switchover_obstacle(const AgentState& state, const SiteState& site,
-                                         const SiteWish& wish) {
+std::string own_switchover_obstacle(const AgentState& state, const SiteState& site, const SiteWish& wish) {
     const PostgresState& pg = state.seen.pg;
-    const ClusterView& view = *state.seen.cluster;
     if (state.paused()) return "is paused";
-    if (view.upgrade && view.upgrade->under_way()) return "is being upgraded";
-    if (view.failover && !view.failover->empty() && !view.failover->scheduled_at)
-        return "is changing its leader";
+    if (const auto running = forbidding_operation(state, api::OperationKind::site_switchover))
+        return fmt::format("has {} in progress", api::in_words(*running));
     if (site.is_primary()) return pg.primary() ? "" : "has no primary";
     if (wish.source == SiteSource::repository) return "does not stream; set site.source to `both` there";
     if (wish.delay > Duration::zero()) return "is delayed; remove site.delay there";

@@ -51,12 +51,16 @@ struct AgentState {
     Histogram renewals;                                // of the lease, by the store
     Histogram observations;                            // of PostgreSQL
     health::CommitWatch commits;
-    // What the steward beside this agent has last told of itself. The agent only shows it.
+    // What the steward beside this agent has last told of itself. No rule depends on it.
     api::StewardUpdate steward;
     std::optional<Instant> steward_reported;
     Gateways gateways;
     std::optional<api::SiteStatus> site;
 
+    // A steward reports every 15 s at least.
+    bool steward_is_silent() const {
+        return steward_reported && seen.now - *steward_reported > std::chrono::seconds(40);
+    }
     bool paused() const { return seen.config.pause; }
     // This member has the lock, and its time has not run out.
     bool leads() const {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/rest_auth.h"
 #include "agent/ha/slots.h"
 #include "cluster/patroni/record_upgrade.h"
@@ -48,11 +49,9 @@ std::optional<Duration> shortest_hold(const ClusterView& view) {
 std::string upgrade_refusal(const ClusterView& view) {
     if (view.upgrade && view.upgrade->under_way()) return describe(*view.upgrade);
     if (view.config && view.config->pause) return "The cluster is paused. Run `pgherd ctl resume` first.";
-    if (const auto* site = view.config && view.config->site ? &*view.config->site : nullptr) {
-        if (!site->is_primary())
-            return fmt::format("Upgrade the primary site {}. This one then copies it again.", site->other);
-        if (!site->leaving.empty()) return "A switchover between the sites is in progress.";
-    }
+    if (view.config && view.config->site && !view.config->site->is_primary())
+        return fmt::format("Upgrade the primary site {}. This one then copies it again.",
+                           view.config->site->other);
     if (view.config && view.config->standby_cluster)
         return "A standby cluster cannot be upgraded. Upgrade its source, and then re-create the standby "
                "cluster.";
@@ -89,6 +88,8 @@ void Upgrades::begin(UpgradeRequest request, Commands::Answer answer) {
     if (!view || !mirror_.ok() || state_.seen.doubt)
         return answer({503, "The store is currently unavailable."});
     if (std::string why = upgrade_refusal(*view); !why.empty()) return answer({409, std::move(why)});
+    if (auto refused = refuse_overlap(state_, api::OperationKind::major_upgrade))
+        return answer(std::move(*refused));
     const int from = instance_.state().server_version / 10000;
     if (from == 0) return answer({503, "PostgreSQL is not responding on this member."});
     if (request.to <= from)

@@ -1,53 +1,57 @@
 #include "cluster/api/operation.h"
 
 #include <array>
+#include <utility>
 
 #include "lib/base/enum_names.h"
 
 namespace pgherd::api {
 namespace {
 
+constexpr std::size_t kKindCount = std::to_underlying(kLastOperationKind) + 1;
+
 struct KindRow {
     OperationKind value;
     std::string_view name;
-    std::string_view duty = {};
+    std::string_view words;
+    std::string_view duty;
+    // While it runs, what becomes of each kind, in the order of the rows: it runs (.), waits (w), is refused
+    // (R), or preempts this one (p).
+    std::string_view others;
 };
+// A restore and a cut-over end if the primary changes or restarts. An import survives that, but its record
+// and its slots belong to one database and one major version. During a major upgrade the members are stopped
+// on purpose, and work for the former version ends once the data has been converted.
+// clang-format off
 constexpr auto kKinds = std::to_array<KindRow>({
-    {OperationKind::unknown, ""},
-    {OperationKind::backup, "backup", "backup"},
-    {OperationKind::restore, "restore", "backup"},
-    {OperationKind::verify, "verify", "verify"},
-    {OperationKind::rolling_restart, "rolling-restart"},
-    {OperationKind::rolling_update, "rolling-update"},
-    {OperationKind::major_upgrade, "major-upgrade"},
-    {OperationKind::import, "import", kImportDuty},
-    {OperationKind::import_check, "import-check", kImportDuty},
-    {OperationKind::cutover, "cutover", kImportDuty},
+    {OperationKind::unknown,         "",                "an operation",        "",          "w............"},
+    {OperationKind::backup,          "backup",          "a backup",            "backup",    ".wp...p......"},
+    {OperationKind::restore,         "restore",         "a restore",           "backup",    ".ww.wwpR.RRRR"},
+    {OperationKind::verify,          "verify",          "a verification",      "verify",    "...w..p......"},
+    {OperationKind::rolling_restart, "rolling-restart", "a rolling restart",   "",          "....w........"},
+    {OperationKind::rolling_update,  "rolling-update",  "a rolling update",    "",          ".....w......."},
+    {OperationKind::major_upgrade,   "major-upgrade",   "a major upgrade",     "",          "....wwRR.R..R"},
+    {OperationKind::import,          "import",          "an import",           kImportDuty, "..R...RR....R"},
+    {OperationKind::import_check,    "import-check",    "an import check",     kImportDuty, "........w...."},
+    {OperationKind::cutover,         "cutover",         "a cut-over",          kImportDuty, "..R.wwRR.wRRR"},
+    {OperationKind::switchover,      "switchover",      "a switchover",        "",          "..........R.R"},
+    {OperationKind::restart,         "restart",         "a restart",           "",          "...........R."},
+    {OperationKind::site_switchover, "site-switchover", "a change of sites",   "",          "..R...RR.R..."},
 });
+// clang-format on
 
-struct Exclusion {
-    OperationKind running;
-    OperationKind wanted;
-    Conflict conflict;
-};
-// Two operations of one kind never run together on a member. These are the other pairs that do not.
-constexpr auto kExclusions = std::to_array<Exclusion>({
-    {OperationKind::backup, OperationKind::restore, Conflict::preempts},
-    {OperationKind::restore, OperationKind::backup, Conflict::waits},
-    // A switchover or a restart of the primary would end the restore.
-    {OperationKind::restore, OperationKind::rolling_restart, Conflict::waits},
-    {OperationKind::restore, OperationKind::rolling_update, Conflict::waits},
-    // A change of the primary would end the cut-over, and the application would have paused for nothing.
-    {OperationKind::cutover, OperationKind::rolling_restart, Conflict::waits},
-    {OperationKind::cutover, OperationKind::rolling_update, Conflict::waits},
-    // The members are stopped on purpose, and must not be taken for broken ones.
-    {OperationKind::major_upgrade, OperationKind::rolling_restart, Conflict::waits},
-    {OperationKind::major_upgrade, OperationKind::rolling_update, Conflict::waits},
-    // Their work would be for the former version. They end once the data has been converted.
-    {OperationKind::backup, OperationKind::major_upgrade, Conflict::preempts},
-    {OperationKind::restore, OperationKind::major_upgrade, Conflict::preempts},
-    {OperationKind::verify, OperationKind::major_upgrade, Conflict::preempts},
-});
+constexpr bool covers_every_pair() {
+    for (std::size_t row = 0; row < kKinds.size(); ++row)
+        if (std::to_underlying(kKinds.at(row).value) != row || kKinds.at(row).others.size() != kKindCount ||
+            kKinds.at(row).others.find_first_not_of(".wpR") != std::string_view::npos)
+            return false;
+    return kKinds.size() == kKindCount;
+}
+static_assert(covers_every_pair());
+
+const KindRow& row_of(OperationKind kind) {
+    return kKinds.at(std::to_underlying(kind));
+}
 
 constexpr auto kStates = std::to_array<EnumName<OperationState>>({
     {OperationState::waiting, "waiting"},
@@ -58,24 +62,35 @@ constexpr auto kStates = std::to_array<EnumName<OperationState>>({
 
 constexpr std::string_view kCancel = "cancel";
 
+}  // namespace
+
+std::string_view to_string(OperationKind kind) {
+    return row_of(kind).name;
+}
+
 std::optional<OperationKind> parse_operation_kind(std::string_view name) {
     return enum_value(kKinds, name);
 }
 
-}  // namespace
-
-std::string_view to_string(OperationKind kind) {
-    return enum_name(kKinds, kind);
+std::string_view in_words(OperationKind kind) {
+    return row_of(kind).words;
 }
 
 std::string_view duty_of(OperationKind kind) {
-    return std::ranges::find(kKinds, kind, &KindRow::value)->duty;
+    return row_of(kind).duty;
 }
 
 Conflict conflict(OperationKind running, OperationKind wanted) {
-    for (const Exclusion& row : kExclusions)
-        if (row.running == running && row.wanted == wanted) return row.conflict;
-    return running == wanted ? Conflict::waits : Conflict::none;
+    switch (row_of(running).others.at(std::to_underlying(wanted))) {
+        case 'w': return Conflict::waits;
+        case 'p': return Conflict::preempts;
+        case 'R': return Conflict::refused;
+        default: return Conflict::none;
+    }
+}
+
+bool forbids_others(OperationKind running) {
+    return row_of(running).others.contains('R');
 }
 
 std::string_view to_string(OperationState state) {

@@ -1,7 +1,7 @@
 // Operations: work that takes a while, has an id and a state, and can be followed from anywhere.
 //
-// A new kind needs an enumerator here, a row in the table of operation.cc, a rule in conflict() if it
-// excludes another kind, a duty that runs it, and a command that orders it.
+// A new kind needs an enumerator here, a row and a column in the table of operation.cc, a duty that runs it,
+// and a command that orders it.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,15 @@ enum class OperationKind : std::uint8_t {
     import,
     import_check,
     cutover,  // of the import
+    // The agents run these, and do not list them.
+    switchover,
+    restart,  // of the leader
+    site_switchover,
 };
+inline constexpr OperationKind kLastOperationKind = OperationKind::site_switchover;
 std::string_view to_string(OperationKind kind);
+std::optional<OperationKind> parse_operation_kind(std::string_view name);
+std::string_view in_words(OperationKind kind);  // "an import"
 // The steward's duty that takes orders of this kind. Empty if it is not started by an order.
 std::string_view duty_of(OperationKind kind);
 
@@ -36,8 +43,10 @@ enum class Conflict : std::uint8_t {
     none,      // both run
     waits,     // until the running one has ended
     preempts,  // the running one is ended
+    refused,
 };
 Conflict conflict(OperationKind running, OperationKind wanted);
+bool forbids_others(OperationKind running);
 
 enum class OperationState : std::uint8_t { waiting, running, done, failed };
 std::string_view to_string(OperationState state);

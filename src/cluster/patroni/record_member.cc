@@ -9,6 +9,7 @@
 #include "cluster/patroni/records.h"
 #include "cluster/patroni/tags.h"
 #include "lib/base/text.h"
+#include "lib/json/codec.h"
 #include "lib/json/json.h"
 
 namespace pgherd {
@@ -208,6 +209,7 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     fields.flag("leaves_former_leaders", member.leaves_former_leaders);
     fields.flag("qualifies_names", member.qualifies_names);
     fields.flag("knows_sites", member.knows_sites);
+    fields.take("operations", [&](const Json& value) { return Codec::decode(value, member.operations); });
     fields.take("asks_leader", [&](const Json& question) {
         member.asks_leader = scalar_int(question);
         return member.asks_leader.has_value();
@@ -273,6 +275,7 @@ std::string write_member(const Member& member) {
     if (member.leaves_former_leaders) object["leaves_former_leaders"] = true;
     if (member.qualifies_names) object["qualifies_names"] = true;
     if (member.knows_sites) object["knows_sites"] = true;
+    if (!member.operations.empty()) object["operations"] = Codec::encode(member.operations);
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);
     if (member.era) object["era"] = *member.era;
