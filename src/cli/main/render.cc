@@ -114,7 +114,9 @@ Status write_secrets(const RenderOptions& options) {
         const std::string path = fmt::format("{}/{}", kMachineSecretsDir, name);
         const fs::path first = into / options.machines.front().name.text() / fs::path(path).relative_path();
         PGHERD_TRY(const std::string fresh, random_password());
-        const std::string secret = read_file(first).value_or(fresh + "\n");
+        const auto earlier = read_file(first, "password file");
+        if (!earlier && earlier.error().code != ErrorCode::not_found) return std::unexpected(earlier.error());
+        const std::string secret = earlier.value_or(fresh + "\n");
         for (const Machine& machine : options.machines)
             PGHERD_CHECK(write_below(into / machine.name.text(), path, secret, 0600));
     }

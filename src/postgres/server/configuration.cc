@@ -196,7 +196,7 @@ bool Configuration::belongs_to_users(const std::string& parameter, const std::st
     if (settings_.in_effect().parameters.contains(parameter)) return true;
     if (!lines.empty()) return false;
     const auto text = read_file(host_.config_dir() + file);
-    return text && !is_written_here(*text);
+    return text ? !is_written_here(*text) : text.error().code != ErrorCode::not_found;
 }
 
 bool Configuration::users_decide_who_logs_in() const {
@@ -228,6 +228,7 @@ std::string place_aside(const std::string& file) {
 // A restored backup has its own file, which applies again when the bootstrap is complete.
 Status Configuration::put_aside(const std::string& file) const {
     const auto text = read_file(file);
+    if (!text && text.error().code != ErrorCode::not_found) return std::unexpected(text.error());
     if (!text || is_written_here(*text)) return {};
     return write_file(host_.identity(), place_aside(file), *text);
 }
@@ -235,7 +236,7 @@ Status Configuration::put_aside(const std::string& file) const {
 Status Configuration::put_back_access_file() const {
     const std::string file = host_.config_dir() + "/pg_hba.conf";
     const auto text = read_file(place_aside(file));
-    if (!text) return {};
+    if (!text) return text.error().code == ErrorCode::not_found ? Status{} : std::unexpected(text.error());
     PGHERD_CHECK(write_file(host_.identity(), file, *text));
     return remove_file(place_aside(file));
 }

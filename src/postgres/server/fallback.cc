@@ -16,6 +16,8 @@ namespace {
 // These are read at startup, but their former values could admit more clients or stop archiving.
 constexpr std::array<std::string_view, 5> kNeverReverted{"archive_mode", "hba_file", "ident_file",
                                                          "unix_socket_group", "unix_socket_permissions"};
+// These may protect something too, so they are reverted only after the others.
+constexpr std::array<std::string_view, 2> kRevertedLate{"shared_preload_libraries", "unix_socket_directories"};
 // A reload tolerates a wrong value for these, but a start does not.
 constexpr std::array<std::string_view, 4> kCheckedAtStart{"log_directory", "log_filename", "max_wal_size",
                                                           "min_wal_size"};
@@ -86,16 +88,26 @@ std::optional<UserSettings> next_fallback(const UserSettings& wanted, const User
         with_loaded_rules.rules = kept.settings.rules;
     }
     const Parameters& former = kept.settings.parameters;
+    // The binary does not describe the parameters of extensions. Those that stop a start are sizes.
+    const auto is_size_of_extension = [&](const std::string& name) {
+        const auto value = wanted.parameters.find(name);
+        return name.contains('.') && value != wanted.parameters.end() && !value->second.empty() &&
+               is_digit(value->second.front());
+    };
     const std::array steps{
-        std::move(with_loaded_rules),
         reverted(failed, former,
                  [&](const std::string& name) {
-                     return facts.read_at_start.contains(name) && !lists(kNeverReverted, name);
+                     return facts.read_at_start.contains(name) && !lists(kNeverReverted, name) &&
+                            !lists(kRevertedLate, name);
                  }),
         reverted(failed, former, [](const std::string& name) { return lists(kCheckedAtStart, name); }),
-        reverted(failed, former, [&](const std::string& name) {
-            return lists(kServerSideTls, name) || (name == "ssl" && facts.lacks_certificate);
-        })};
+        reverted(failed, former, is_size_of_extension),
+        reverted(failed, former,
+                 [&](const std::string& name) {
+                     return lists(kServerSideTls, name) || (name == "ssl" && facts.lacks_certificate);
+                 }),
+        reverted(failed, former, [](const std::string& name) { return lists(kRevertedLate, name); }),
+        std::move(with_loaded_rules)};
     const auto step = std::ranges::find_if(steps, [&](const UserSettings& next) { return next != failed; });
     return step == steps.end() ? std::nullopt : std::optional(*step);
 }

@@ -56,7 +56,7 @@ Async<void> Reloader::write_and_check_rules() {
     PGHERD_CO_CHECK(co_await configuration_.write());
     Settings& settings = configuration_.settings();
     if (process_.gone() || !settings.rules_unchecked()) co_return Status{};
-    const UserSettings written = settings.wanted_settings();
+    const UserSettings written = settings.in_effect();
     const bool own_rules = !configuration_.users_decide_who_logs_in();
     co_return settings.note_rules(written, co_await first_rejected_rule(), own_rules);
 }

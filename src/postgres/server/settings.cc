@@ -64,7 +64,8 @@ std::map<std::string, std::string> Settings::not_in_force(bool access_left_out) 
     if (setback())
         for (const auto& name : differences(setback_->wanted, setback_->instead))
             result[name] = setback_->why;
-    if (!rules_rejection_.empty()) result["pg_hba"] = rules_rejection_;
+    // The steward reports on the rules of the spec.
+    if (!rules_rejection_.empty() && !wanted_settings().hba.empty()) result["pg_hba"] = rules_rejection_;
     return result;
 }
 
@@ -103,19 +104,27 @@ Result<KeptSettings> Settings::kept() const {
 }
 
 Status Settings::keep_settings(bool own_rules) {
-    checked_rules_ = rules_text(wanted_settings());
+    accepted_rules_ = rules_text(in_effect());
     rules_rejection_.clear();
-    return write_file(host_.identity(), kept_settings_path(host_.data_dir()),
-                      kept_text({in_effect(), own_rules ? checked_rules_ : std::nullopt}));
+    const auto configured = own_rules ? std::optional(rules_text(wanted_settings())) : std::nullopt;
+    return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text({in_effect(), configured}));
 }
 
-Status Settings::note_rules(const UserSettings& wanted, const Result<std::string>& rejection,
-                            bool own_rules) {
+// Rejected rules stay unchecked, because the cause may be a file that they refer to.
+bool Settings::rules_unchecked() const {
+    return accepted_rules_ != rules_text(in_effect());
+}
+
+Status Settings::check_rules_allow_start() const {
+    if (rules_rejection_.empty()) return {};
+    if (const auto stored = kept(); stored && stored->configured_rules == rules_text(wanted_settings())) return {};
+    return invalid("PostgreSQL would not start again: " + rules_rejection_);
+}
+
+Status Settings::note_rules(const UserSettings& wanted, const Result<std::string>& rejection, bool own_rules) {
     const bool accepted = rejection && rejection->empty(), rejected = rejection && !accepted;
-    // Rejected rules are checked at every reload: the cause may be a file that they refer to.
-    checked_rules_ = rejected ? std::nullopt : std::optional(rules_text(wanted));
-    // The steward reports on the rules of the spec.
-    rules_rejection_ = rejected && !wanted.hba.empty() ? *rejection : std::string();
+    accepted_rules_ = accepted ? std::optional(rules_text(wanted)) : std::nullopt;
+    rules_rejection_ = rejection.value_or("");
     auto stored = kept();
     if (!stored) return {};
     if (accepted) {

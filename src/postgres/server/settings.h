@@ -52,10 +52,11 @@ class Settings {
     Status keep_settings(bool own_rules);
     Status forget_kept_settings() const;
     // Whether the running server has yet to be asked about the configured pg_hba rules.
-    bool rules_unchecked() const { return checked_rules_ != rules_text(wanted_settings()); }
+    bool rules_unchecked() const;
+    // Fails if the running server rejects the configured rules, and no others could take their place.
+    Status check_rules_allow_start() const;
     // Records what the server says of pg_hba.conf as it was written for `wanted`: its first error, or "".
     Status note_rules(const UserSettings& wanted, const Result<std::string>& rejection, bool own_rules);
-    UserSettings wanted_settings() const;  // without the rejected parameters
 
     // What to try next after a failed start, if anything.
     Async<std::optional<UserSettings>> fallback() const;
@@ -66,6 +67,7 @@ class Settings {
     void drop_setback() { setback_.reset(); }
 
   private:
+    UserSettings wanted_settings() const;  // without the rejected parameters
     Result<KeptSettings> kept() const;
     bool lacks_certificate() const;
     Async<Parameters> find_refused(Parameters parameters);
@@ -79,8 +81,8 @@ class Settings {
     Parameters refused_;   // the rejected ones among them, with the reasons
     unsigned checks_ = 0;  // numbers the temporary files
     std::optional<Setback> setback_;
-    std::optional<std::string> checked_rules_;  // see rules_text()
-    std::string rules_rejection_;               // why the running server ignores postgresql.pg_hba
+    std::optional<std::string> accepted_rules_;  // see rules_text()
+    std::string rules_rejection_;                // why the running server ignores pg_hba.conf
 };
 
 }  // namespace pgherd::postgres

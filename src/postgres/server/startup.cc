@@ -252,7 +252,10 @@ void Startup::interrupt() {
 
 Async<void> Startup::restart(Duration timeout) {
     const Instant deadline = after(timeout);
-    if (!process_.gone() && settings_.rules_unchecked()) PGHERD_CO_CHECK(co_await reloader_.reload());
+    if (!process_.gone() && settings_.rules_unchecked()) {
+        PGHERD_CO_CHECK(co_await reloader_.reload());
+        PGHERD_CO_CHECK(settings_.check_rules_allow_start());
+    }
     PGHERD_CO_CHECK(co_await reloader_.learn_upstream());
     PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, MemberName(), deadline, AfterStop::start));
     StartSpec spec = configuration_.spec().value_or(StartSpec{.standby = true});

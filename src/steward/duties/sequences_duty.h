@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "steward/core/duty.h"
 #include "steward/core/tools.h"
@@ -23,7 +24,12 @@ class SequencesDuty : public Duty {
     Async<Report> attend(News& news) override;
 
   private:
-    Async<void> repair_database(std::string oid, std::string file_nodes);
+    struct Pass {
+        std::vector<std::string> failures;
+        bool incomplete = false;  // some sequences could not be seen
+    };
+
+    Async<void> repair_database(std::string oid, std::string file_nodes, Pass& pass);
 
     const Tools& tools_;
     std::optional<std::uint32_t> repaired_timeline_;

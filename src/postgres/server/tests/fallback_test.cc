@@ -1,5 +1,7 @@
 #include "postgres/server/fallback.h"
 
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 namespace pgherd::postgres {
@@ -37,13 +39,22 @@ TEST(Fallback, LeavesAccessArchivingAndHarmlessParametersAlone) {
     EXPECT_TRUE(steps(wanted, {kOpen, std::nullopt}).empty());
 }
 
-TEST(Fallback, RevertsOneKindOfParameterAfterAnother) {
+TEST(Fallback, RevertsOneKindOfSettingAfterAnotherAndTheRulesLast) {
     UserSettings wanted = kOpen;
-    wanted.parameters = {{"shared_buffers", "1TB"}, {"log_directory", "/none"}, {"ssl_ciphers", "none"}};
-    EXPECT_EQ(steps(wanted, {kOpen, rules_text(kOpen)}),
-              (std::vector<Names>{{"shared_buffers"},
-                                  {"log_directory", "shared_buffers"},
-                                  {"log_directory", "shared_buffers", "ssl_ciphers"}}));
+    wanted.hba = {"nonsense"};
+    wanted.parameters = {{"shared_buffers", "1TB"},       {"log_directory", "/none"},
+                         {"ssl_ciphers", "none"},         {"pg_stat_statements.max", "1000000000"},
+                         {"pgaudit.log", "all"},          {"shared_preload_libraries", "pgaudit"}};
+    std::vector<Names> expected;
+    Names so_far;
+    for (const char* name : {"shared_buffers", "log_directory", "pg_stat_statements.max", "ssl_ciphers",
+                             "shared_preload_libraries"}) {
+        so_far.insert(std::ranges::lower_bound(so_far, name), name);
+        expected.push_back(so_far);
+    }
+    so_far.emplace_back("pg_hba");
+    expected.push_back(so_far);
+    EXPECT_EQ(steps(wanted, {kOpen, rules_text(wanted)}), expected);
 }
 
 TEST(Fallback, DisablesTlsOnlyIfTheCertificateIsMissing) {
