@@ -72,6 +72,7 @@ def test_changes_that_arrived_only_with_the_wal_are_not_undone(tmp_path):
         lyon.wait_report("accounts", "changed its accounts after the last contact")
         assert logs_in(lyon, "shop", "new") and lyon.sql("table kept", database="reports") == "1"
         apply(lyon, with_files(NEW, tmp_path))
+        lyon.ctl("edit-config", "--force", "--set", "site_accounts=false")
         lyon.wait_report("accounts", "1 database, 3 users")
         wait_for("the new accounts", lambda: has_the_new_accounts(lyon))
 

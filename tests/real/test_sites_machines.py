@@ -36,6 +36,5 @@ def test_a_site_loses_its_power_returns_and_is_then_lost_for_good():
         paris.machines[0].cut_power()
         lyon.run("pgherd ctl site failover --accept-loss")
         lyon.run("pgherd ctl site remove --force")
-        # The site now returns to its own superuser's password, and a login can fall between the two.
-        wait_for("a write", lambda: query(lyon, "insert into t values (3)") == "")
+        query(lyon, "insert into t values (3)")
         lyon.wait_healthy()

@@ -20,8 +20,8 @@ class AccountsExchange {
     std::optional<JsonObject> wanted_by(const SiteReport& theirs, const SiteState& site) const;
     // A new message from the other site's leader.
     void hear(const site::Message& theirs, const SiteState& site);
-    // On the leader: brings the configuration up to date.
-    void update(JsonObject& config, const std::optional<SiteState>& site);
+    // On the leader: brings the configuration up to date. `confirmed`: see DutyReport::confirmed.
+    void update(JsonObject& config, const std::optional<SiteState>& site, bool confirmed);
 
   private:
     JsonObject own_;  // in force here

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/site_report.h"
 #include "agent/brain/sites.h"
 #include "cluster/patroni/site_files.h"
@@ -96,6 +97,8 @@ void Sites::join(std::string text, Commands::Answer answer) {
     if (site() && site()->is_primary()) return answer(already_linked(*site()));
     if (state_.paused()) return answer({409, "The cluster is paused. Run `pgherd ctl resume` first."});
     if (auto refused = refuse_earlier_release(*state_.seen.cluster)) return answer(std::move(*refused));
+    if (auto refused = refuse_overlap(state_, api::OperationKind::site_switchover))
+        return answer(std::move(*refused));
     contact_.try_link(
         *link, random_text(), [this, state = link->state, answer = std::move(answer)](Status works) mutable {
             if (!works)

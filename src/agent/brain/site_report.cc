@@ -9,6 +9,7 @@
 #include "agent/site/terms.h"
 #include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
+#include "cluster/spec/site_accounts.h"
 
 namespace pgherd::agent {
 namespace {
@@ -19,6 +20,8 @@ std::string own_switchover_obstacle(const AgentState& state, const SiteState& si
     if (state.paused()) return "is paused";
     if (const auto running = forbidding_operation(state, api::OperationKind::site_switchover))
         return fmt::format("has {} in progress", api::in_words(*running));
+    if (site.is_primary() && accounts_are_unconfirmed(state.seen.config.document))
+        return "may have outdated accounts; run `pgherd ctl status` there";
     if (site.is_primary()) return pg.primary() ? "" : "has no primary";
     if (wish.source == SiteSource::repository) return "does not stream; set site.source to `both` there";
     if (wish.delay > Duration::zero()) return "is delayed; remove site.delay there";

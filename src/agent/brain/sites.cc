@@ -25,7 +25,8 @@ constexpr Duration kPrimaryAsks = 3s;
 constexpr Duration kLookForBinaries = 10s;
 constexpr std::size_t kLargestAccountsInRequest = std::size_t{512} * 1024;  // the REST API accepts 1 MB
 
-// A cluster that joins must not set its former passwords again when it becomes the primary site.
+// A cluster that joins a site of version 0.3 must not set its former passwords again when it becomes the
+// primary site.
 void forget_users_passwords(JsonObject& config) {
     std::error_code absent;
     Json* care = config.if_contains("pgherd");
@@ -242,7 +243,8 @@ void Sites::hand_over(const SiteTerm& term) {
 
 void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
     JsonObject document = state_.seen.config.document;
-    if (site && !site->is_primary() && !state_.seen.config.site) forget_users_passwords(document);
+    if (site && !site->is_primary() && !site->other_sends_accounts && !state_.seen.config.site)
+        forget_users_passwords(document);
     write_site_state(document, site,
                      {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});
     store(with_inheritance(std::move(document), site), std::move(answer));
@@ -250,7 +252,9 @@ void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
 
 // What this site has taken over from the other stays in force without the link.
 JsonObject Sites::with_inheritance(JsonObject document, const std::optional<SiteState>& site) {
-    if (speaks_for_site(state_)) accounts_.update(document, site);
+    const bool has_steward = state_.config.document.contains("steward");
+    const bool confirmed = !has_steward || state_.steward.report.duty("accounts").confirmed;
+    if (speaks_for_site(state_)) accounts_.update(document, site, confirmed);
     if (const std::string passwords = site ? "" : keyring_.sealed_without_link(); passwords.empty())
         document.erase(kSitePasswordsKey);
     else

@@ -12,7 +12,8 @@ constexpr std::uint32_t kTimelinesLeft = 16;
 
 std::int64_t latest_known_term_of_other(const SiteState& state) {
     if (state.rival) return state.rival->number;
-    if (!state.is_primary()) return state.term.number;
+    // The other site may have missed a handover, and have begun the same term by a failover.
+    if (!state.is_primary()) return state.term.number - (state.term.forced ? 0 : 1);
     if (state.term_is_shared || !state.term.forced) return state.term.number - 1;
     return state.term.overrules.value_or(0);
 }
@@ -56,6 +57,7 @@ SiteState note_other_site(SiteState state, const SiteReport& other) {
         at = std::ranges::count(other.addresses, *at) == 0 ? state.addresses.erase(at) : at + 1;
     state.server = other.server;
     state.other_streams = other.streams;
+    state.other_sends_accounts = other.accounts.has_value();
     if (other.term.number == state.term.number) state.term_is_shared = true;
     if (other.takes_writes && other.major != 0) state.major = other.major;
     return state;

@@ -34,6 +34,7 @@ void detail_fields(Codec& codec, DutyReport& duty) {
     codec.field("latest", duty.latest);
     codec.field("users", duty.users);
     codec.field("passwords", duty.passwords);
+    codec.field("confirmed", duty.confirmed);
     codec.field("databases", duty.databases);
     codec.field("script", duty.script);
     codec.field("prepared_statements", duty.prepared_statements);

@@ -89,6 +89,7 @@ struct DutyReport {
     // accounts
     std::optional<std::vector<std::string>> users;
     std::optional<std::map<std::string, std::string>> passwords;
+    bool confirmed = false;  // with two sites: the database has no later accounts than the configuration
     // collations
     std::optional<std::size_t> databases;
     std::string script;

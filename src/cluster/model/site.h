@@ -57,6 +57,7 @@ struct SiteState {
     std::vector<std::string> addresses = {};  // of its REST APIs
     Endpoint server = {};                     // its leader's PostgreSQL
     bool other_streams = false;               // as a replica, so it needs a slot
+    bool other_sends_accounts = false;        // version 0.3 does not
     int major = 0;                            // of PostgreSQL on the primary site
 
     std::optional<WallTime> requested = {};  // an administrator has asked for a switchover in this term
@@ -103,7 +104,7 @@ struct SiteReport {
     Duration lag = {};
     Duration delay = {};
     std::vector<std::string> logical_slots = {};  // of the primary
-    // The digest of the primary site's accounts, as far as this site has them. Version 0.3 reports none.
+    // The digest of the primary site's accounts, or "" if this site has none to go by. Version 0.3 omits it.
     std::optional<std::string> accounts = {};
 
     bool requests = false;      // see SiteState::requested

@@ -70,6 +70,7 @@ void fields(Codec& codec, SiteState& state) {
     codec.field("addresses", state.addresses);
     server_field(codec, state.server);
     codec.field("other_streams", state.other_streams);
+    codec.field("other_sends_accounts", state.other_sends_accounts);
     codec.field("postgres", state.major);
     std::string requested = state.requested.transform(to_iso).value_or("");
     std::string leaving = state.leaving.text();
@@ -151,7 +152,11 @@ void keep_site_state(const JsonObject& before, JsonObject& wanted) {
         else
             wanted.erase(key);
     };
-    for (const char* key : {kSiteStateKey, kSiteAccountsKey, kSitePasswordsKey}) keep(key);
+    keep(kSiteStateKey);
+    keep(kSitePasswordsKey);
+    // `false` declares that this site's own spec is the latest one.
+    if (const Json* accounts = wanted.if_contains(kSiteAccountsKey); !accounts || *accounts != Json(false))
+        keep(kSiteAccountsKey);
     if (before.contains(kSiteStateKey)) keep(kStandbyClusterKey);
 }
 

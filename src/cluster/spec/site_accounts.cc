@@ -32,7 +32,7 @@ struct InheritedAccounts {
     std::vector<AccountOverride> overrides;
     std::vector<KeyPath> shared;       // this site's users and databases that the other one has had too
     std::vector<std::string> digests;  // of the accounts that were received, the latest last
-    std::string own_digest;            // of this site's own at that time; empty once nothing can be missing
+    bool unconfirmed = false;          // the database may have later accounts than those
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
@@ -46,7 +46,7 @@ void fields(Codec& codec, InheritedAccounts& inherited) {
     codec.field("overrides", inherited.overrides);
     codec.field("shared", inherited.shared);
     codec.field("digests", inherited.digests);
-    codec.field("own_digest", inherited.own_digest);
+    codec.field("unconfirmed", inherited.unconfirmed);
 }
 
 InheritedAccounts inherited_in(const JsonObject& config) {
@@ -116,6 +116,13 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
+// The charm's users for the applications at this site, and their databases. Each model numbers them by
+// itself.
+bool is_for_a_relation(const std::string& name, const Json& entry) {
+    return is_wanted(entry) && (name.starts_with(kRelationUserPrefix) ||
+                                text_in(entry.get_object(), "owner").starts_with(kRelationUserPrefix));
+}
+
 bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     const KeyPath parent(entry.path.begin(), entry.path.end() - 1);
     if (entry.path.size() == kFieldDepth && !is_wanted(value_at(config, parent))) return true;
@@ -163,7 +170,7 @@ std::string accounts_digest(const JsonObject& accounts) {
 void inherit_accounts(JsonObject& config, const JsonObject& accounts) {
     const InheritedAccounts before = inherited_in(config);
     const std::set<KeyPath> shared(before.shared.begin(), before.shared.end());
-    InheritedAccounts next{.digests = before.digests, .own_digest = accounts_digest(accounts_of(config))};
+    InheritedAccounts next{.digests = before.digests, .unconfirmed = true};
     const auto compare = [&](const KeyPath& path, bool only_shown) {
         const Json own = value_at(config, path), theirs = value_at(accounts, path);
         if (own != theirs) next.overrides.push_back({path, theirs, digest_of(own), only_shown});
@@ -172,6 +179,7 @@ void inherit_accounts(JsonObject& config, const JsonObject& accounts) {
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
+            if (is_for_a_relation(name, own)) continue;
             const bool is_shared = !own.is_null() && (!theirs.is_null() || shared.contains(path));
             if (is_shared) next.shared.push_back(path);
             // What only this site has ever listed is for its own applications, and is created after a
@@ -198,13 +206,12 @@ std::string inherited_digest(const JsonObject& config) {
     return digests.empty() ? std::string() : digests.back();
 }
 
-void drop_ended_overrides(JsonObject& config, bool complete) {
+void drop_ended_overrides(JsonObject& config, bool confirmed) {
     if (!config.contains(kSiteAccountsKey)) return;
     InheritedAccounts inherited = inherited_in(config);
     std::erase_if(inherited.overrides,
                   [&](const AccountOverride& entry) { return entry.only_shown || has_ended(entry, config); });
-    if (complete || inherited.own_digest != accounts_digest(accounts_of(config)))
-        inherited.own_digest.clear();
+    if (confirmed) inherited.unconfirmed = false;
     config[kSiteAccountsKey] = to_object(inherited);
 }
 
@@ -228,10 +235,13 @@ std::vector<std::string> account_differences(const JsonObject& config) {
     return keys;
 }
 
+bool accounts_are_unconfirmed(const JsonObject& config) {
+    return flag_in(object_or_empty(config, kSiteAccountsKey), "unconfirmed");
+}
+
 bool missed_account_changes(const JsonObject& config, const std::string& applied) {
-    const InheritedAccounts inherited = inherited_in(config);
-    return !applied.empty() && inherited.own_digest == accounts_digest(accounts_of(config)) &&
-           std::ranges::count(inherited.digests, applied) == 0 &&
+    return accounts_are_unconfirmed(config) && !applied.empty() &&
+           std::ranges::count(inherited_in(config).digests, applied) == 0 &&
            applied != accounts_digest(accounts_in_force(config));
 }
 

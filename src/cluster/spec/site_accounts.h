@@ -6,12 +6,15 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/model/site.h"
 #include "lib/json/json.h"
 
 namespace pgherd {
+
+inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
 
 // The configuration with the overrides applied.
 JsonObject with_site_accounts(JsonObject config);
@@ -24,9 +27,9 @@ std::string accounts_digest(const JsonObject& accounts);
 void inherit_accounts(JsonObject& config, const JsonObject& accounts);
 // The digest of the accounts that were inherited last. Empty if there are none.
 std::string inherited_digest(const JsonObject& config);
-// On the primary site: drops the overrides that have ended. `complete`: the other site has handed over, so no
-// change of its accounts was missed.
-void drop_ended_overrides(JsonObject& config, bool complete);
+// On the primary site: drops the overrides that have ended. `confirmed`: no change of the other site's
+// accounts was missed, because that site has handed over or the steward has found none.
+void drop_ended_overrides(JsonObject& config, bool confirmed);
 
 // Whether this user is in force only because the other site lists it. It must not get a generated password.
 bool is_inherited_user(const JsonObject& config, const std::string& name);
@@ -35,8 +38,11 @@ bool is_inherited_user(const JsonObject& config, const std::string& name);
 // out, because two verifiers of one password differ.
 std::vector<std::string> account_differences(const JsonObject& config);
 
-// WAL can arrive while the sites cannot exchange reports. `applied` is the digest that the database has
-// recorded. True if the other site has applied accounts that this one never received, until its spec changes.
+// WAL can arrive while the sites cannot exchange reports. So after a failover, the accounts are neither
+// applied nor sent until they are confirmed, or an administrator has set `site_accounts` to false.
+bool accounts_are_unconfirmed(const JsonObject& config);
+// Whether the other site has applied accounts that this one never received. `applied` is the digest that the
+// database has recorded.
 bool missed_account_changes(const JsonObject& config, const std::string& applied);
 
 }  // namespace pgherd

@@ -6,12 +6,13 @@
 #include <string_view>
 
 #include "cluster/spec/care.h"
+#include "cluster/spec/site_accounts.h"
 #include "platform/charm/facts.h"
 
 namespace pgherd::charm {
 
 // Begins the names of the users that relations have; their numbers follow.
-inline constexpr std::string_view kClientPrefix = "relation_id_";
+inline constexpr std::string_view kClientPrefix = kRelationUserPrefix;
 
 struct ClientWishes {
     std::map<std::string, DatabaseWish> databases;

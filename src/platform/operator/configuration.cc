@@ -7,6 +7,7 @@
 
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "lib/json/difference.h"
 #include "postgres/scram/scram.h"
@@ -38,7 +39,8 @@ void wait_for_users(const Observed& observed, Plan& plan) {
     if (leader.empty() || observed.config.contains("standby_cluster")) return;
     const api::DutyReport& accounts = observed.answers_of(leader).steward.duty("accounts");
     const auto& passwords = accounts.passwords;  // older stewards do not tell
-    for (const auto& [name, user] : read_care(observed.config).value_or(Care{}).users) {
+    const Care in_force = read_care(with_site_accounts(observed.config)).value_or(Care{});
+    for (const auto& [name, user] : in_force.users) {
         if (user.absent) continue;
         const bool has_password =
             !passwords || user.password.empty() ||

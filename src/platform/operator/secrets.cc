@@ -87,7 +87,7 @@ Result<std::string> referred_value(const Observed& observed, const SecretKey& so
 // Somebody may have set one by SQL. Only the leader's steward can tell, and older ones do not.
 bool may_have_password(const Observed& observed, const std::string& user, const Care& live, Plan& plan) {
     const auto listed = live.users.find(user);
-    if (listed == live.users.end() || listed->second.absent) return is_inherited_user(observed.config, user);
+    if (listed == live.users.end() || listed->second.absent) return false;
     if (!listed->second.password.empty()) return true;
     const auto& passwords = observed.answers_of(observed.leader()).steward.duty("accounts").passwords;
     const std::string told = passwords && passwords->contains(user) ? passwords->at(user) : "";
@@ -111,7 +111,10 @@ Result<std::string> password_of(const Observed& observed, const UserSecrets& how
     const std::string stored = first_line(secret_value(secret, "password"));
     if (!wish.password.empty()) return scram_accepts(wish.password, stored) ? stored : "";
     // On a replica site, the user has the primary site's password.
-    if (!stored.empty() || !care.site.link_file.empty()) return stored;
+    const auto site = read_site_state(observed.config);
+    const bool replicated = !care.site.link_file.empty() || (site && !site->is_primary()) ||
+                            is_inherited_user(observed.config, user);
+    if (!stored.empty() || replicated) return stored;
     if (!(secret.empty() && how.replaces_passwords) && may_have_password(observed, user, live, plan))
         return "";
     return generated(observed, "password of " + user, kPasswordLength);

@@ -17,7 +17,8 @@ namespace {
 constexpr std::array<std::string_view, 5> kNeverReverted{"archive_mode", "hba_file", "ident_file",
                                                          "unix_socket_group", "unix_socket_permissions"};
 // These may protect something too, so they are reverted only after the others.
-constexpr std::array<std::string_view, 2> kRevertedLate{"shared_preload_libraries", "unix_socket_directories"};
+constexpr std::array<std::string_view, 2> kRevertedLate{"shared_preload_libraries",
+                                                        "unix_socket_directories"};
 // A reload tolerates a wrong value for these, but a start does not.
 constexpr std::array<std::string_view, 4> kCheckedAtStart{"log_directory", "log_filename", "max_wal_size",
                                                           "min_wal_size"};

@@ -107,7 +107,8 @@ Status Settings::keep_settings(bool own_rules) {
     accepted_rules_ = rules_text(in_effect());
     rules_rejection_.clear();
     const auto configured = own_rules ? std::optional(rules_text(wanted_settings())) : std::nullopt;
-    return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text({in_effect(), configured}));
+    return write_file(host_.identity(), kept_settings_path(host_.data_dir()),
+                      kept_text({in_effect(), configured}));
 }
 
 // Rejected rules stay unchecked, because the cause may be a file that they refer to.
@@ -117,11 +118,13 @@ bool Settings::rules_unchecked() const {
 
 Status Settings::check_rules_allow_start() const {
     if (rules_rejection_.empty()) return {};
-    if (const auto stored = kept(); stored && stored->configured_rules == rules_text(wanted_settings())) return {};
+    if (const auto stored = kept(); stored && stored->configured_rules == rules_text(wanted_settings()))
+        return {};
     return invalid("PostgreSQL would not start again: " + rules_rejection_);
 }
 
-Status Settings::note_rules(const UserSettings& wanted, const Result<std::string>& rejection, bool own_rules) {
+Status Settings::note_rules(const UserSettings& wanted, const Result<std::string>& rejection,
+                            bool own_rules) {
     const bool accepted = rejection && rejection->empty(), rejected = rejection && !accepted;
     accepted_rules_ = accepted ? std::optional(rules_text(wanted)) : std::nullopt;
     rules_rejection_ = rejection.value_or("");

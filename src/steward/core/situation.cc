@@ -4,6 +4,7 @@
 #include <array>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "cluster/spec/access.h"
 #include "cluster/spec/care_mark.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/site_accounts.h"
@@ -28,6 +29,15 @@ void take_config(Situation& situation, const JsonObject& config) {
         situation.care_mistake.clear();
     } else {
         situation.care_mistake = care.error().message;
+        // The other site's accounts do not fit this site's spec. That holds up only the accounts.
+        if (auto own = read_care(config)) {
+            situation.care = std::move(*own);
+            situation.care.users.clear();
+            situation.care.databases.clear();
+            situation.care.tls.required = encryption(config).required;
+            situation.mark = care_mark(config);
+            situation.care_mistake.insert(0, "with the other site's accounts, ");
+        }
     }
     if (auto dynamic = parse_dynamic_config(config)) situation.config = std::move(*dynamic);
 }

@@ -91,7 +91,9 @@ Async<Report> AccountsDuty::apply_wishes(News& news) {
                     "the other site changed its accounts after the last contact, so users and databases are "
                     "left as they are, and the access rules may be outdated",
                 .trouble = true,
-                .hint = "Apply the other site's latest spec here, with its latest passwords."};
+                .hint =
+                    "Apply the latest spec and passwords here, and then run `pgherd ctl edit-config --set "
+                    "site_accounts=false`."};
     }
     care::AccountWishes wishes = wishes_of(*now, {});
     if (!now->beside_primary() || wishes.empty()) {
@@ -312,6 +314,7 @@ Async<void> AccountsDuty::run(sql::Connection& session, const care::Statement& s
 void AccountsDuty::show(api::DutyReport& shown) const {
     shown.users = users_;
     shown.passwords = passwords_;
+    shown.confirmed = applied_.confirmed();
 }
 
 void AccountsDuty::show_metrics(Exposition& out) const {

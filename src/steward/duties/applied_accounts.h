@@ -16,6 +16,7 @@ class AppliedAccounts {
 
     // Called before the primary's accounts are changed. False if they must be left as they are.
     Async<bool> record(const JsonObject& config);
+    bool confirmed() const { return !recorded_.empty(); }
     void forget() { recorded_.clear(); }
 
   private:

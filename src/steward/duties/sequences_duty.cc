@@ -23,7 +23,8 @@ constexpr std::string_view kInitFork = "_init";
 Result<bool> is_block_of_zeros(const std::string& file) {
     const auto block = read_file(file, {}, kLargestBlock);
     if (block) return !block->empty() && block->find_first_not_of('\0') == std::string::npos;
-    const bool gone_or_larger = block.error().code == ErrorCode::not_found || block.error().code == ErrorCode::invalid;
+    const bool gone_or_larger =
+        block.error().code == ErrorCode::not_found || block.error().code == ErrorCode::invalid;
     return gone_or_larger ? Result<bool>(false) : std::unexpected(block.error());
 }
 
@@ -36,7 +37,9 @@ Result<FileNodes> find_zeroed_unlogged_files(const std::string& data_dir) {
     for (const std::string& root : {data_dir + "/base", data_dir + "/pg_tblspc"}) {
         std::error_code error;
         fs::recursive_directory_iterator entry(
-            root, fs::directory_options::follow_directory_symlink | fs::directory_options::skip_permission_denied, error);
+            root,
+            fs::directory_options::follow_directory_symlink | fs::directory_options::skip_permission_denied,
+            error);
         for (; !error && entry != fs::recursive_directory_iterator(); entry.increment(error)) {
             const std::string& path = entry->path().native();
             if (path.ends_with("/pgsql_tmp")) entry.disable_recursion_pending();
@@ -83,7 +86,8 @@ Async<Report> SequencesDuty::attend(News& news) {
         [data_dir = tools_.settings.agent.postgres.data_dir] { return find_zeroed_unlogged_files(data_dir); },
         kSequencePatience);
     if (!found) co_return fail("cannot look for damaged unlogged sequences: the disk is not responding");
-    if (!*found) co_return std::unexpected(with_context(found->error(), "cannot look for damaged unlogged sequences"));
+    if (!*found)
+        co_return std::unexpected(with_context(found->error(), "cannot look for damaged unlogged sequences"));
     Pass pass;
     for (const auto& [database, nodes] : **found)
         if (const Status seen = co_await repair_database(database, join(nodes, ", "), pass); !seen)
@@ -98,8 +102,11 @@ Async<void> SequencesDuty::repair_database(std::string oid, std::string file_nod
     const Instant deadline = after(kSequencePatience);
     PGHERD_CO_TRY(auto session, co_await tools_.connect("postgres", deadline));
     PGHERD_CO_TRY(const sql::Table databases,
-                  co_await session->query("SELECT datname, datallowconn, EXISTS (SELECT FROM pg_prepared_xacts WHERE database = datname) AS prepared FROM pg_database WHERE datconnlimit <> -2 AND oid = " + oid,
-                                          deadline));
+                  co_await session->query(
+                      "SELECT datname, datallowconn, EXISTS (SELECT FROM pg_prepared_xacts WHERE database = "
+                      "datname) AS prepared FROM pg_database WHERE datconnlimit <> -2 AND oid = " +
+                          oid,
+                      deadline));
     if (databases.rows.empty()) co_return Status{};
     // A prepared transaction may have created a sequence that is not visible yet.
     const bool open = databases.at(0, "datallowconn") == "t";
@@ -126,7 +133,8 @@ Async<void> SequencesDuty::repair_database(std::string oid, std::string file_nod
         const std::string what =
             fmt::format("unlogged sequence {} in database {}", sequences.at(row, "name"), database);
         if (result)
-            tools_.log.warning("sequences", fmt::format("repaired {}, which the promotion had damaged", what));
+            tools_.log.warning("sequences",
+                               fmt::format("repaired {}, which the promotion had damaged", what));
         else
             pass.failures.push_back(with_context(result.error(), "cannot repair " + what).message);
     }

@@ -50,6 +50,12 @@ TEST(Terms, OfAFailoverThatKnewOfTheOtherSitesFailoverDoNotConflict) {
     EXPECT_FALSE(hears(lyon, failed_over(paris)).is_primary());
 }
 
+TEST(Terms, ConflictIfBothSitesFailOverAfterAHandoverThatNeverArrived) {
+    const SiteState paris =
+        enter_term(site_named("paris"), {.number = 2, .primary = "lyon", .system_id = kData}, {});
+    EXPECT_TRUE(hears(failed_over(site_named("lyon")), failed_over(paris)).rival);
+}
+
 TEST(Terms, OfVersion03AreDecidedByTheirNumbers) {
     SiteState paris = failed_over(site_named("paris"));
     paris.term.overrules.reset();

@@ -113,8 +113,20 @@ TEST(SiteAccounts, ChangesThatArrivedOnlyWithTheWalAreNoticed) {
     EXPECT_FALSE(missed_account_changes(lyon.config, heard));
     EXPECT_FALSE(missed_account_changes(lyon.config, ""));
     EXPECT_TRUE(missed_account_changes(lyon.config, paris.digest()));
-    lyon.apply("{users: {shop: {password: newest}}}");
+    lyon.apply("{users: {unrelated: {}}}");
+    EXPECT_TRUE(missed_account_changes(lyon.config, paris.digest()));
+    lyon.config[kSiteAccountsKey] = false;
     EXPECT_FALSE(missed_account_changes(lyon.config, paris.digest()));
+}
+
+TEST(SiteAccounts, EachSiteKeepsTheUsersOfItsOwnRelations) {
+    const char* own = "{users: {relation_id_5: {password: lyon}}, databases: {shop: {owner: relation_id_5}}}";
+    AccountsSite lyon(own);
+    lyon.follow(
+        AccountsSite("{users: {relation_id_5: {absent: true}}, databases: {shop: {owner: relation_id_7}}}"));
+    EXPECT_TRUE(account_differences(lyon.config).empty());
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of(own));
 }
 
 }  // namespace

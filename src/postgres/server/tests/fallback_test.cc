@@ -42,9 +42,9 @@ TEST(Fallback, LeavesAccessArchivingAndHarmlessParametersAlone) {
 TEST(Fallback, RevertsOneKindOfSettingAfterAnotherAndTheRulesLast) {
     UserSettings wanted = kOpen;
     wanted.hba = {"nonsense"};
-    wanted.parameters = {{"shared_buffers", "1TB"},       {"log_directory", "/none"},
-                         {"ssl_ciphers", "none"},         {"pg_stat_statements.max", "1000000000"},
-                         {"pgaudit.log", "all"},          {"shared_preload_libraries", "pgaudit"}};
+    wanted.parameters = {{"shared_buffers", "1TB"}, {"log_directory", "/none"},
+                         {"ssl_ciphers", "none"},   {"pg_stat_statements.max", "1000000000"},
+                         {"pgaudit.log", "all"},    {"shared_preload_libraries", "pgaudit"}};
     std::vector<Names> expected;
     Names so_far;
     for (const char* name : {"shared_buffers", "log_directory", "pg_stat_statements.max", "ssl_ciphers",
