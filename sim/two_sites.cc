@@ -77,7 +77,11 @@ class TwoSites {
     void link();
     void switch_over();
     void expect_a_way_on();
+    bool request_failover(int site);
+    bool takes_writes(int site) const;
     void fail_over();
+    void fail_over_from_a_running_site();
+    void fail_over_on_both_sites();
 
     RunOptions options_;
     Dice dice_;
@@ -315,6 +319,65 @@ void TwoSites::fail_over() {
         judge_.violation("a failover lasts", "the former primary site has taken its role back");
 }
 
+// A site that has just been powered on needs a while to elect a leader.
+bool TwoSites::request_failover(int site) {
+    for (const Instant limit = clock_.now() + 90s; clock_.now() < limit && !judge_.found(); run_for(1s))
+        if (const auto now = status(site);
+            now && ask(site, "POST", "/site/failover", to_text(JsonObject{{"term", now->failover_term}})))
+            return true;
+    judge_.violation("a failover is possible", "it was refused");
+    return false;
+}
+
+bool TwoSites::takes_writes(int site) const {
+    return std::ranges::any_of(world_.servers, [&](const Server* server) {
+        return judge_.site_of(*server) == site && server->writable();
+    });
+}
+
+// Nothing but the news of the failover stops the former primary.
+void TwoSites::fail_over_from_a_running_site() {
+    const int from = judge_.site_of(*primary());
+    const bool paused = dice_.chance(0.5) && ask(from, "PATCH", "/config", R"({"pause":true})");
+    faults_.cut_link();
+    run_for(dice_.between(0s, 15s));
+    judge_.give_up(from, true);
+    if (!request_failover(1 - from)) return;
+    run_for(dice_.between(5s, 20s));
+    faults_.heal();
+    run_for(10s);
+    if (takes_writes(from))
+        return judge_.violation("a site that hears of a failover stops its writes",
+                                fmt::format("{} goes on{}", kSiteNames.at(from), paused ? " in its pause" : ""));
+    if (paused && !ask(from, "PATCH", "/config", R"({"pause":null})"))
+        return judge_.violation("a former primary site can be resumed", "it was refused");
+    come_to_rest();
+}
+
+void TwoSites::fail_over_on_both_sites() {
+    const int from = judge_.site_of(*primary()), first = static_cast<int>(dice_.below(2));
+    const int chosen = static_cast<int>(dice_.below(2));
+    faults_.cut_link();
+    faults_.power_off(from);
+    judge_.give_up(1 - chosen, true);
+    run_for(15s);
+    faults_.heal(false);
+    for (const int site : {first, 1 - first}) {
+        if (!request_failover(site)) return;
+        run_for(dice_.between(5s, 20s));
+    }
+    faults_.heal();
+    run_for(dice_.between(10s, 40s));
+    for (const int site : {0, 1})
+        if (takes_writes(site) || !status(site).value_or(api::SiteStatus{}).contested)
+            return judge_.violation("two sites that were both promoted wait for a choice",
+                                    fmt::format("{} does not", kSiteNames.at(site)));
+    if (!request_failover(chosen)) return;
+    come_to_rest();
+    if (!judge_.found() && judge_.site_of(*primary()) != chosen)
+        judge_.violation("a failover lasts", "the site that was not chosen is the primary site");
+}
+
 RunResult TwoSites::go() {
     const Instant begin = clock_.now();
     result_.description = fmt::format("two sites of {}{}, {}", shape_.members,
@@ -322,10 +385,14 @@ RunResult TwoSites::go() {
     link();
     come_to_rest();
     for (; result_.site_changes < kChangesPerRun && !judge_.found(); ++result_.site_changes)
-        if (dice_.chance(0.75))
+        if (const std::uint64_t kind = dice_.below(20); kind < 12)
             switch_over();
-        else
+        else if (kind < 16)
             fail_over();
+        else if (kind < 18)
+            fail_over_from_a_running_site();
+        else
+            fail_over_on_both_sites();
     result_.violation = judge_.found();
     result_.hash = trace_.hash();
     result_.events = clock_.calls();
