@@ -104,7 +104,7 @@ Async<void> Startup::await_ready(Instant deadline) {
     }
 }
 
-Async<void> Startup::launch_once(bool as_primary, Instant deadline) {
+Async<void> Startup::launch_once(bool as_primary, Instant deadline, bool own_timeline) {
     PGHERD_CO_TRY(const Binaries programs, host_.binaries());
     if (const auto control = co_await control_.read(); !control) co_return std::unexpected(control.error());
     PGHERD_CO_CHECK(co_await configuration_.write());
@@ -133,7 +133,8 @@ Async<void> Startup::launch_once(bool as_primary, Instant deadline) {
     if (!as_primary) crashes_.forget();
     replay_.forget();
     // The archive would restore the history files of later timelines.
-    const bool without_archive = configuration_.spec() && configuration_.spec()->own_wal_first;
+    const bool without_archive =
+        own_timeline || (configuration_.spec() && configuration_.spec()->own_wal_first);
     if (without_archive) PGHERD_CO_CHECK(replay_.commands().skip_archive(deadline));
     PGHERD_CO_CHECK(co_await process_.launch(order));
     auto ready = co_await await_ready(deadline);
@@ -167,6 +168,17 @@ Status Startup::check_port() const {
     return {};
 }
 
+// A standby makes for the newest timeline of which it has a history file, here or in the archive, and refuses
+// to start if it has already passed the point where that one branches off. Once it runs, it can be compared
+// with its leader, and be rewound or promoted. A base backup needs the timelines that it was taken on.
+Async<void> Startup::launch_on_own_timeline(Instant deadline) {
+    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
+    if (from_backup) co_return fail("the instance starts from a backup");
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    PGHERD_CO_CHECK(forget_unreachable_timelines(host_.data_dir(), control));
+    co_return co_await launch_once(false, deadline, true);
+}
+
 // A single failure is no evidence against the settings, so they get a second attempt.
 Async<void> Startup::launch_with_fallbacks(bool as_primary, Instant deadline, Error failure) {
     const std::string why = failure.message;
@@ -194,7 +206,10 @@ Async<void> Startup::launch(bool as_primary, Instant deadline) {
         co_return port;
     }
     runtime_.troubles().erase(kPortTopic);
-    if (first || co_await launch_with_fallbacks(as_primary, deadline, first.error()))
+    bool started = first.has_value();
+    if (!started && !as_primary && process_.crashed() == true)
+        started = (co_await launch_on_own_timeline(deadline)).has_value();
+    if (started || co_await launch_with_fallbacks(as_primary, deadline, first.error()))
         co_return settings_.keep_settings(!configuration_.users_decide_who_logs_in());
     settings_.drop_setback();
     co_return first;

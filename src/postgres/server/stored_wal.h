@@ -41,5 +41,7 @@ Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoi
 // Removes the history files of later timelines than the instance's own. A standby that starts with one of
 // them leaves its own WAL where that timeline branches off.
 Status forget_later_timelines(const std::string& data_dir);
+// Removes only those that branch off before the last restartpoint. A standby refuses to start with them.
+Status forget_unreachable_timelines(const std::string& data_dir, const ControlData& control);
 
 }  // namespace pgherd::postgres

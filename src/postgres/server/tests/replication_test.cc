@@ -20,6 +20,23 @@ using namespace std::chrono_literals;
 
 class ReplicationTest : public testing::MembersTest {};
 
+TEST_F(ReplicationTest, AStandbyStartsAlthoughANewerTimelineBranchesOffBehindIt) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    const std::string archive = root_.path() + "/00000002.history";
+    two.config().postgres.recovery_conf = {{"restore_command", "cp " + root_.path() + "/%f %p 2>/dev/null"}};
+    two.postgres().reconfigure(two.config());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    for (const std::string& history : {two.data_dir() + "/pg_wal/00000002.history", archive}) {
+        ASSERT_DONE(two.stop(StopMode::fast));
+        ASSERT_DONE(write_file(find_identity("").value(), history, "1\t0/1000100\trestored\n"));
+        ASSERT_DONE(two.start_standby(one.upstream()));
+        EXPECT_TRUE(
+            two.becomes([](const PostgresState& now) { return now.streaming() && now.timeline.value == 1; }));
+    }
+}
+
 TEST_F(ReplicationTest, ClonesFollowsPromotesAndRewinds) {
     Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
     ASSERT_DONE(one.bootstrap());
