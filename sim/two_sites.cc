@@ -347,8 +347,9 @@ void TwoSites::fail_over_from_a_running_site() {
     faults_.heal();
     run_for(10s);
     if (takes_writes(from))
-        return judge_.violation("a site that hears of a failover stops its writes",
-                                fmt::format("{} goes on{}", kSiteNames.at(from), paused ? " in its pause" : ""));
+        return judge_.violation(
+            "a site that hears of a failover stops its writes",
+            fmt::format("{} goes on{}", kSiteNames.at(from), paused ? " in its pause" : ""));
     if (paused && !ask(from, "PATCH", "/config", R"({"pause":null})"))
         return judge_.violation("a former primary site can be resumed", "it was refused");
     come_to_rest();

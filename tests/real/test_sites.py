@@ -171,6 +171,7 @@ def test_a_site_follows_the_repository_alone_and_with_a_delay():
         paris.sql("create table t as select 1 as n", "select pg_switch_wal()")
         lyon.wait_reads(ROWS, "1")
         assert paris.sql("select (select count(*) from pg_replication_slots) + count(*) from pg_stat_replication") == "0"
+        wait_for("a status without a failed check", lambda: lyon.ctl("status"))
         assert "set site.source to `both`" in paris.try_ctl("site", "switchover", "--force").stderr
 
         lyon.configure(pgherd__site__source="both", pgherd__site__delay="1h")

@@ -151,7 +151,10 @@ class Inspection {
         if (!leader.running() || is_silent(leader.name)) return;
         if (stops_replay(ailment) && config_.standby_cluster)
             problems_.push_back(ailing(Kind::replay, leader.name, ailment));
-        if (leader.role == Role::standby_leader && leader.replication_state.empty() &&
+        // The check `site` has the lag of a site that follows the repository alone.
+        const bool from_repository =
+            config_.site && config_.standby_cluster && config_.standby_cluster->host.empty();
+        if (leader.role == Role::standby_leader && leader.replication_state.empty() && !from_repository &&
             !waits_out_delay(leader))
             add(Kind::not_streaming, leader.name,
                 fmt::format("The standby leader {} is not receiving WAL.", leader.name.text()),
