@@ -70,6 +70,12 @@ def test_changes_that_arrived_only_with_the_wal_are_not_undone(tmp_path):
         paris.stop()
         lyon.ctl("site", "failover", "--accept-loss")
         lyon.wait_report("accounts", "changed its accounts after the last contact")
+        # The first term of a new link is no handover.
+        lyon.ctl("site", "remove", "--force")
+        lyon.ctl("site", "add", "rome", "--from", "lyon", "--output", str(tmp_path / "second-link"))
+        lyon.stop()
+        lyon.start(lyon.document)
+        lyon.wait_report("accounts", "changed its accounts after the last contact")
         assert logs_in(lyon, "shop", "new") and lyon.sql("table kept", database="reports") == "1"
         apply(lyon, with_files(NEW, tmp_path))
         lyon.ctl("edit-config", "--force", "--set", "site_accounts=false")

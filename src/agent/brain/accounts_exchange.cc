@@ -30,6 +30,7 @@ void AccountsExchange::hear(const site::Message& theirs, const SiteState& site) 
         received_ = *theirs.accounts;
         received_digest_ = accounts_digest(received_);
     }
+    position_ = theirs.report.position.lsn;
     to_inherit_ = !received_digest_.empty() && theirs.report.accounts == received_digest_;
 }
 
@@ -41,9 +42,9 @@ void AccountsExchange::update(JsonObject& config, const std::optional<SiteState>
     if (!due) return;
     const JsonObject before = config;
     if (is_replica)
-        inherit_accounts(config, received_);
+        inherit_accounts(config, received_, position_);
     else
-        drop_ended_overrides(config, confirmed || (site && !site->term.forced));
+        drop_ended_overrides(config, confirmed || (site && site->term.last_record));
     due = config != before;
 }
 

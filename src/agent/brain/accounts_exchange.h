@@ -29,6 +29,7 @@ class AccountsExchange {
     std::string stored_digest_;
     JsonObject received_;
     std::string received_digest_;
+    Lsn position_;  // in the latest report
     // What update() has yet to see stored. An edit on a replica site is overridden only if the primary site
     // is heard after it, so what is changed after the loss of that site applies at the failover.
     bool to_inherit_ = false;

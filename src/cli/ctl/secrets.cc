@@ -4,6 +4,7 @@
 #include <array>
 
 #include "lib/base/text.h"
+#include "cluster/spec/cluster_document.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -90,7 +91,7 @@ std::string hide_in_urls(std::string text) {
 }  // namespace
 
 std::string without_secrets(std::string_view text) {
-    return hide_in_urls(hide_in_statements(hide_assignments(text)));
+    return without_hashes(hide_in_urls(hide_in_statements(hide_assignments(text))));
 }
 
 Json without_secrets(Json json) {

@@ -18,6 +18,7 @@
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
+#include "cluster/spec/site_accounts.h"
 
 namespace pgherd {
 namespace {
@@ -415,7 +416,12 @@ bool is_key_of_care(std::string_view name) {
 Status check_new_care(const JsonObject& config, const JsonObject& before) {
     const Json* wanted = config.if_contains("pgherd");
     const Json* present = before.if_contains("pgherd");
-    if (!wanted || !present || *wanted != *present) PGHERD_CHECK(read_care(config));
+    if (!wanted || !present || *wanted != *present) {
+        PGHERD_CHECK(read_care(config));
+        const auto in_force = read_care(with_site_accounts(config));
+        if (!in_force && !config.contains("standby_cluster") && read_care(with_site_accounts(before)))
+            return invalid("with the other site's accounts, " + in_force.error().message);
+    }
     const std::vector<std::string> mistakes = new_mistakes(config);
     if (mistakes.empty()) return {};
     const std::vector<std::string> known = new_mistakes(before);

@@ -18,7 +18,6 @@ namespace {
 
 using KeyPath = std::vector<std::string>;
 
-constexpr std::size_t kDigestsKept = 16;
 constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
 
 struct AccountOverride {
@@ -30,9 +29,10 @@ struct AccountOverride {
 
 struct InheritedAccounts {
     std::vector<AccountOverride> overrides;
-    std::vector<KeyPath> shared;       // this site's users and databases that the other one has had too
-    std::vector<std::string> digests;  // of the accounts that were received, the latest last
-    bool unconfirmed = false;          // the database may have later accounts than those
+    std::vector<KeyPath> shared;  // the users and databases that both sites have listed
+    std::string digest;           // of the accounts that were received last
+    Lsn since;                    // the primary had them from this position on
+    bool unconfirmed = false;     // the database may have later accounts than those
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
@@ -45,7 +45,8 @@ void fields(Codec& codec, AccountOverride& entry) {
 void fields(Codec& codec, InheritedAccounts& inherited) {
     codec.field("overrides", inherited.overrides);
     codec.field("shared", inherited.shared);
-    codec.field("digests", inherited.digests);
+    codec.field("digest", inherited.digest);
+    codec.field("since", inherited.since.value);
     codec.field("unconfirmed", inherited.unconfirmed);
 }
 
@@ -119,14 +120,25 @@ bool is_wanted(const Json& entry) {
 // The charm's users for the applications at this site, and their databases. Each model numbers them by
 // itself.
 bool is_for_a_relation(const std::string& name, const Json& entry) {
-    return is_wanted(entry) && (name.starts_with(kRelationUserPrefix) ||
+    return entry.is_object() && (name.starts_with(kRelationUserPrefix) ||
                                 text_in(entry.get_object(), "owner").starts_with(kRelationUserPrefix));
+}
+
+bool is_entry(const KeyPath& path) {
+    return std::ranges::count(account_lists(), KeyPath(path.begin(), path.end() - 1)) > 0;
+}
+
+// What must change to end an override. An edit of some other field does not revive a withdrawn user.
+std::string own_digest(const JsonObject& config, const KeyPath& path) {
+    const Json own = value_at(config, path);
+    if (!is_entry(path) || !own.is_object()) return digest_of(own);
+    return digest_of(boost::json::array{is_wanted(own), text_in(own.get_object(), "password")});
 }
 
 bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     const KeyPath parent(entry.path.begin(), entry.path.end() - 1);
     if (entry.path.size() == kFieldDepth && !is_wanted(value_at(config, parent))) return true;
-    return digest_of(value_at(config, entry.path)) != entry.replaces;
+    return own_digest(config, entry.path) != entry.replaces;
 }
 
 JsonObject accounts_of(const JsonObject& config) {
@@ -167,43 +179,47 @@ std::string accounts_digest(const JsonObject& accounts) {
     return digest_of(sorted_keys(accounts));
 }
 
-void inherit_accounts(JsonObject& config, const JsonObject& accounts) {
+void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position) {
     const InheritedAccounts before = inherited_in(config);
-    const std::set<KeyPath> shared(before.shared.begin(), before.shared.end());
-    InheritedAccounts next{.digests = before.digests, .unconfirmed = true};
+    std::set<KeyPath> shared(before.shared.begin(), before.shared.end());
+    InheritedAccounts next{.digest = accounts_digest(accounts), .since = position, .unconfirmed = true};
+    // A restore sets the position back.
+    if (next.digest == before.digest && (!position.valid() || before.since < position))
+        next.since = before.since;
     const auto compare = [&](const KeyPath& path, bool only_shown) {
-        const Json own = value_at(config, path), theirs = value_at(accounts, path);
-        if (own != theirs) next.overrides.push_back({path, theirs, digest_of(own), only_shown});
+        if (const Json theirs = value_at(accounts, path); theirs != value_at(config, path))
+            next.overrides.push_back({path, theirs, own_digest(config, path), only_shown});
     };
     for (const KeyPath& list : account_lists())
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
             if (is_for_a_relation(name, own)) continue;
-            const bool is_shared = !own.is_null() && (!theirs.is_null() || shared.contains(path));
-            if (is_shared) next.shared.push_back(path);
+            // An order to drop a database must not linger where no spec has it.
+            if (own.is_null() && !is_wanted(theirs) && list == account_lists().back()) continue;
+            if (!own.is_null() && !theirs.is_null()) shared.insert(path);
             // What only this site has ever listed is for its own applications, and is created after a
             // promotion.
             if (!is_wanted(own) || !is_wanted(theirs))
-                compare(path, is_wanted(own) && !is_shared);
+                compare(path, is_wanted(own) && !shared.contains(path));
             else
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), false);
         }
     for (const KeyPath& path : access_rules()) compare(path, path == access_rules().back());
-    const std::string digest = accounts_digest(accounts);
-    std::erase(next.digests, digest);
-    next.digests.push_back(digest);
-    if (next.digests.size() > kDigestsKept) next.digests.erase(next.digests.begin());
+    next.shared.assign(shared.begin(), shared.end());
     config[kSiteAccountsKey] = to_object(next);
     // No spec has this key, so it needs no override.
     const KeyPath former{std::string(kFormerUsers)};
     put_at(config, former, value_at(accounts, former));
 }
 
+void hand_over_accounts(JsonObject& config) {
+    inherit_accounts(config, accounts_in_force(config), Lsn{});
+}
+
 std::string inherited_digest(const JsonObject& config) {
-    const std::vector<std::string> digests = inherited_in(config).digests;
-    return digests.empty() ? std::string() : digests.back();
+    return inherited_in(config).digest;
 }
 
 void drop_ended_overrides(JsonObject& config, bool confirmed) {
@@ -226,9 +242,9 @@ std::vector<std::string> account_differences(const JsonObject& config) {
     std::vector<std::string> keys;
     for (const auto& [path, value, replaces, only_shown] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password";
-        const bool is_unlisted =
-            path.size() == kFieldDepth - 1 && path[1] != "tls" && value_at(config, path).is_null();
-        if (!is_password && !is_unlisted)
+        const bool is_addition = is_entry(path) && value_at(config, path).is_null() &&
+                                 (is_wanted(value) || is_for_a_relation(path.back(), value));
+        if (!is_password && !is_addition)
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));
     }
@@ -239,10 +255,10 @@ bool accounts_are_unconfirmed(const JsonObject& config) {
     return flag_in(object_or_empty(config, kSiteAccountsKey), "unconfirmed");
 }
 
-bool missed_account_changes(const JsonObject& config, const std::string& applied) {
-    return accounts_are_unconfirmed(config) && !applied.empty() &&
-           std::ranges::count(inherited_in(config).digests, applied) == 0 &&
-           applied != accounts_digest(accounts_in_force(config));
+bool missed_account_changes(const JsonObject& config, const std::string& applied, Lsn applied_at) {
+    const InheritedAccounts inherited = inherited_in(config);
+    return inherited.unconfirmed && !applied.empty() && applied_at >= inherited.since &&
+           applied != inherited.digest && applied != accounts_digest(accounts_in_force(config));
 }
 
 }  // namespace pgherd

@@ -23,8 +23,10 @@ JsonObject with_site_accounts(JsonObject config);
 JsonObject accounts_in_force(const JsonObject& config);
 std::string accounts_digest(const JsonObject& accounts);
 
-// On the replica site: makes these the accounts in force.
-void inherit_accounts(JsonObject& config, const JsonObject& accounts);
+// On the replica site: makes these the accounts in force. The primary has reported them at `position`.
+void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position);
+// On the primary site, as it becomes the replica site: notes that the other site has all its accounts.
+void hand_over_accounts(JsonObject& config);
 // The digest of the accounts that were inherited last. Empty if there are none.
 std::string inherited_digest(const JsonObject& config);
 // On the primary site: drops the overrides that have ended. `confirmed`: no change of the other site's
@@ -42,7 +44,7 @@ std::vector<std::string> account_differences(const JsonObject& config);
 // applied nor sent until they are confirmed, or an administrator has set `site_accounts` to false.
 bool accounts_are_unconfirmed(const JsonObject& config);
 // Whether the other site has applied accounts that this one never received. `applied` is the digest that the
-// database has recorded.
-bool missed_account_changes(const JsonObject& config, const std::string& applied);
+// database has recorded, at the position `applied_at`.
+bool missed_account_changes(const JsonObject& config, const std::string& applied, Lsn applied_at);
 
 }  // namespace pgherd

@@ -14,6 +14,11 @@ TEST(Secrets, AreHiddenByName) {
               R"-("password_encryption":"md5"})-");
 }
 
+TEST(Secrets, ThatAreHashesAreHiddenUnderAnyName) {
+    EXPECT_EQ(without_secrets(Json(JsonObject{{"value", "SCRAM-SHA-256$4096:a$b:c"}})),
+              Json(JsonObject{{"value", "(hidden)"}}));
+}
+
 TEST(Secrets, AreHiddenInTexts) {
     const std::pair<const char*, const char*> texts[] = {
         {"host=a password='x \\' y' port=1", "host=a password=(hidden) port=1"},

@@ -7,6 +7,7 @@
 #include "cluster/spec/former_users.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
+#include "cluster/spec/cluster_document.h"
 
 namespace pgherd {
 namespace {
@@ -27,9 +28,16 @@ struct AccountsSite {
         keep_restrictions(before, config);
         if (!config.contains("standby_cluster")) drop_ended_overrides(config, false);
     }
-    void follow(const AccountsSite& primary) {
+    void follow(const AccountsSite& primary, Lsn position = {1}) {
         config["standby_cluster"] = JsonObject{};
-        inherit_accounts(config, accounts_in_force(primary.config));
+        inherit_accounts(config, accounts_in_force(primary.config), position);
+    }
+    void demote() {
+        hand_over_accounts(config);
+        config["standby_cluster"] = JsonObject{};
+    }
+    bool missed(const std::string& applied, Lsn applied_at = {100}) const {
+        return missed_account_changes(config, applied, applied_at);
     }
     void promote(bool by_switchover = false) {
         config.erase("standby_cluster");
@@ -110,13 +118,67 @@ TEST(SiteAccounts, ChangesThatArrivedOnlyWithTheWalAreNoticed) {
     const std::string heard = paris.digest();
     paris.apply(kNewSpec);
     lyon.promote();
-    EXPECT_FALSE(missed_account_changes(lyon.config, heard));
-    EXPECT_FALSE(missed_account_changes(lyon.config, ""));
-    EXPECT_TRUE(missed_account_changes(lyon.config, paris.digest()));
+    EXPECT_FALSE(lyon.missed(heard));
+    EXPECT_FALSE(lyon.missed(""));
+    EXPECT_TRUE(lyon.missed(paris.digest()));
     lyon.apply("{users: {unrelated: {}}}");
-    EXPECT_TRUE(missed_account_changes(lyon.config, paris.digest()));
+    EXPECT_TRUE(lyon.missed(paris.digest()));
     lyon.config[kSiteAccountsKey] = false;
-    EXPECT_FALSE(missed_account_changes(lyon.config, paris.digest()));
+    EXPECT_FALSE(lyon.missed(paris.digest()));
+}
+
+TEST(SiteAccounts, AReturnToEarlierOnesIsToldFromALaggingDatabase) {
+    const AccountsSite earlier(kNewSpec), later(kOldSpec);
+    AccountsSite lyon("{}");
+    lyon.follow(earlier, {10});
+    lyon.follow(later, {20});
+    lyon.follow(later, {40});
+    lyon.promote();
+    EXPECT_FALSE(lyon.missed(earlier.digest(), {9}));
+    EXPECT_TRUE(lyon.missed(earlier.digest(), {30}));
+}
+
+TEST(SiteAccounts, AFormerPrimarySiteRevivesNothingThatWasWithdrawnMeanwhile) {
+    AccountsSite paris("{users: {bob: {password: leaked}}}");
+    const AccountsSite lyon("{}");
+    paris.demote();
+    AccountsSite cut_off = paris;
+    cut_off.promote();
+    EXPECT_TRUE(cut_off.missed(lyon.digest()));
+
+    paris.follow(lyon);
+    paris.promote();
+    paris.apply("{users: {bob: {password: leaked, connections: 5}}}");
+    EXPECT_EQ(paris.in_force(), section_of("{users: {}}"));
+    paris.apply("{users: {bob: {password: fresh}}}");
+    EXPECT_EQ(paris.in_force(), section_of("{users: {bob: {password: fresh}}}"));
+}
+
+TEST(SiteAccounts, NothingIsDroppedOnAnOrderThatNeitherTheSpecNorTheStatusShows) {
+    AccountsSite lyon("{}");
+    lyon.follow(AccountsSite("{users: {bob: {absent: true}}, databases: {reports: {absent: true}}}"));
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {bob: {absent: true}}}"));
+    EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob"});
+}
+
+TEST(SiteAccounts, ASpecThatContradictsTheInheritedOnesIsRefused) {
+    AccountsSite lyon("{}");
+    lyon.follow(AccountsSite("{users: {carol: {reads: [reports]}}, databases: {reports: {}}}"));
+    lyon.promote();
+    const JsonObject before = lyon.config;
+    lyon.apply("{databases: {reports: {absent: true}}}");
+    EXPECT_FALSE(check_new_care(lyon.config, before));
+    lyon.apply("{users: {carol: {}}, databases: {reports: {absent: true}}}");
+    EXPECT_TRUE(check_new_care(lyon.config, before));
+}
+
+TEST(SiteAccounts, TheUserOfARemovedRelationIsNotInheritedBack) {
+    const char* own = "{users: {relation_id_5: {absent: true}}}";
+    AccountsSite paris(own);
+    paris.follow(AccountsSite("{users: {relation_id_5: {password: x}}}"));
+    paris.promote();
+    EXPECT_EQ(paris.in_force(), section_of(own));
 }
 
 TEST(SiteAccounts, EachSiteKeepsTheUsersOfItsOwnRelations) {
