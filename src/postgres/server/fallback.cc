@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include <boost/json.hpp>
 #include <fmt/format.h>
@@ -32,12 +33,24 @@ bool lists(const List& list, std::string_view name) {
     return std::ranges::find(list, name) != list.end();
 }
 
-template <class Select>
-UserSettings reverted(UserSettings settings, const Parameters& former, Select select) {
+using Selection = std::function<bool(const std::string& name)>;
+
+UserSettings reverted(UserSettings settings, const Parameters& former, const Selection& select) {
     std::erase_if(settings.parameters, [&](const auto& parameter) { return select(parameter.first); });
     for (const auto& parameter : former)
         if (select(parameter.first)) settings.parameters.insert(parameter);
     return settings;
+}
+
+UserSettings with_loaded_rules(UserSettings wanted, const KeptSettings& kept) {
+    const UserSettings& loaded = kept.settings;
+    if (kept.configured_rules != rules_text(wanted)) return wanted;
+    wanted.hba = loaded.hba;
+    wanted.rules = loaded.rules;
+    // The rejected rules may have been meant to replace a restriction that is gone now.
+    if (!std::ranges::all_of(loaded.access, [&](const std::string& line) { return lists(wanted.access, line); }))
+        wanted.access = loaded.access;
+    return wanted;
 }
 
 }  // namespace
@@ -81,36 +94,34 @@ std::string rules_text(const UserSettings& settings) {
                        join(settings.hba, "\n"));
 }
 
-std::optional<UserSettings> next_fallback(const UserSettings& wanted, const UserSettings& failed,
-                                          const KeptSettings& kept, const FallbackFacts& facts) {
-    UserSettings with_loaded_rules = failed;
-    if (kept.configured_rules == rules_text(wanted)) {
-        with_loaded_rules.hba = kept.settings.hba;
-        with_loaded_rules.rules = kept.settings.rules;
-    }
+std::vector<UserSettings> fallbacks(const UserSettings& wanted, const KeptSettings& kept,
+                                    const FallbackFacts& facts) {
+    const UserSettings base = with_loaded_rules(wanted, kept);
     const Parameters& former = kept.settings.parameters;
-    // The binary does not describe the parameters of extensions. Those that stop a start are sizes.
-    const auto is_size_of_extension = [&](const std::string& name) {
-        const auto value = wanted.parameters.find(name);
-        return name.contains('.') && value != wanted.parameters.end() && !value->second.empty() &&
-               is_digit(value->second.front());
-    };
-    const std::array steps{
-        reverted(failed, former,
-                 [&](const std::string& name) {
-                     return facts.read_at_start.contains(name) && !lists(kNeverReverted, name) &&
-                            !lists(kRevertedLate, name);
-                 }),
-        reverted(failed, former, [](const std::string& name) { return lists(kCheckedAtStart, name); }),
-        reverted(failed, former, is_size_of_extension),
-        reverted(failed, former,
-                 [&](const std::string& name) {
-                     return lists(kServerSideTls, name) || (name == "ssl" && facts.lacks_certificate);
-                 }),
-        reverted(failed, former, [](const std::string& name) { return lists(kRevertedLate, name); }),
-        std::move(with_loaded_rules)};
-    const auto step = std::ranges::find_if(steps, [&](const UserSettings& next) { return next != failed; });
-    return step == steps.end() ? std::nullopt : std::optional(*step);
+    std::vector<Selection> kinds{
+        [&](const std::string& name) {
+            return facts.read_at_start.contains(name) && !lists(kNeverReverted, name) &&
+                   !lists(kRevertedLate, name);
+        },
+        [](const std::string& name) { return lists(kCheckedAtStart, name); },
+        // The binary does not describe the parameters of extensions. Those that stop a start are sizes.
+        [&](const std::string& name) {
+            const auto value = wanted.parameters.find(name);
+            return name.contains('.') && value != wanted.parameters.end() && !value->second.empty() &&
+                   is_digit(value->second.front());
+        },
+        [&](const std::string& name) {
+            return lists(kServerSideTls, name) || (name == "ssl" && facts.lacks_certificate);
+        },
+        [](const std::string& name) { return lists(kRevertedLate, name); }};
+    std::erase_if(kinds, [&](const Selection& kind) { return reverted(base, former, kind) == base; });
+    // Each combination comes after all its parts, so the first one that works reverts nothing needlessly.
+    std::vector<UserSettings> attempts{base};
+    for (const Selection& kind : kinds)
+        for (std::size_t without = 0, count = attempts.size(); without < count; ++without)
+            attempts.push_back(reverted(attempts[without], former, kind));
+    std::erase(attempts, wanted);
+    return attempts;
 }
 
 std::vector<std::string> differences(const UserSettings& one, const UserSettings& other) {

@@ -37,9 +37,9 @@ struct FallbackFacts {
     bool lacks_certificate = false;  // the server's certificate or its key does not exist
 };
 
-// The settings to try after `failed`, which are `wanted` or an earlier result. Each step reverts more.
-std::optional<UserSettings> next_fallback(const UserSettings& wanted, const UserSettings& failed,
-                                          const KeptSettings& kept, const FallbackFacts& facts);
+// The settings to try in turn if `wanted` do not work.
+std::vector<UserSettings> fallbacks(const UserSettings& wanted, const KeptSettings& kept,
+                                    const FallbackFacts& facts);
 
 // The names of the parameters that differ, and "pg_hba" if the rules do.
 std::vector<std::string> differences(const UserSettings& one, const UserSettings& other);

@@ -133,6 +133,7 @@ Status Settings::note_rules(const UserSettings& wanted, const Result<std::string
     if (accepted) {
         stored->settings.hba = wanted.hba;
         stored->settings.rules = wanted.rules;
+        stored->settings.access = wanted.access;
     }
     const bool loaded_rules_known = own_rules && (accepted || (rejected && stored->configured_rules));
     stored->configured_rules = loaded_rules_known ? std::optional(rules_text(wanted)) : std::nullopt;
@@ -159,9 +160,9 @@ bool Settings::lacks_certificate() const {
     return lacks("ssl_cert_file", "server.crt") || lacks("ssl_key_file", "server.key");
 }
 
-Async<std::optional<UserSettings>> Settings::fallback() const {
+Async<std::vector<UserSettings>> Settings::find_fallbacks() const {
     PGHERD_CO_TRY(const KeptSettings former, kept());
-    if (differences(in_effect(), former.settings).empty()) co_return std::nullopt;
+    if (differences(in_effect(), former.settings).empty()) co_return std::vector<UserSettings>();
     std::string description;
     PGHERD_CO_TRY(const Binaries programs, host_.binaries());
     PGHERD_CO_TRY(
@@ -172,7 +173,7 @@ Async<std::optional<UserSettings>> Settings::fallback() const {
                             .on_output = [&description](std::string_view piece) { description += piece; }},
                            after(std::chrono::seconds(10))));
     if (!result.succeeded()) co_return fail("postgres --describe-config " + result.describe());
-    co_return next_fallback(wanted_settings(), in_effect(), former,
+    co_return fallbacks(wanted_settings(), former,
                             {read_at_start(description), lacks_certificate()});
 }
 

@@ -58,8 +58,8 @@ class Settings {
     // Records what the server says of pg_hba.conf as it was written for `wanted`: its first error, or "".
     Status note_rules(const UserSettings& wanted, const Result<std::string>& rejection, bool own_rules);
 
-    // What to try next after a failed start, if anything.
-    Async<std::optional<UserSettings>> fallback() const;
+    // What to try in turn after a failed start.
+    Async<std::vector<UserSettings>> find_fallbacks() const;
     void fall_back(UserSettings instead, std::string why);
     // Null if there is no fallback, or if the configuration has changed since.
     const Setback* setback() const;

@@ -171,23 +171,26 @@ Status Startup::check_port() const {
 // A standby makes for the newest timeline of which it has a history file, here or in the archive, and refuses
 // to start if it has already passed the point where that one branches off. Once it runs, it can be compared
 // with its leader, and be rewound or promoted. A base backup needs the timelines that it was taken on.
-Async<void> Startup::launch_on_own_timeline(Instant deadline) {
+Async<void> Startup::return_to_own_timeline() {
     PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
     if (from_backup) co_return fail("the instance starts from a backup");
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
-    PGHERD_CO_CHECK(forget_unreachable_timelines(host_.data_dir(), control));
-    co_return co_await launch_once(false, deadline, true);
+    co_return forget_unreachable_timelines(host_.data_dir(), control);
 }
 
 // A single failure is no evidence against the settings, so they get a second attempt.
-Async<void> Startup::launch_with_fallbacks(bool as_primary, Instant deadline, Error failure) {
+Async<void> Startup::launch_again(bool as_primary, Instant deadline, Error failure) {
     const std::string why = failure.message;
     Status started = std::unexpected(std::move(failure));
-    for (bool repeated = false; !started && process_.crashed() == true; repeated = true) {
-        auto instead = (co_await settings_.fallback()).value_or(std::nullopt);
-        if (!instead) break;
-        if (repeated) settings_.fall_back(std::move(*instead), why);
-        started = co_await launch_once(as_primary, deadline);
+    if (process_.crashed() != true) co_return started;
+    bool own_timeline = false;
+    if (!as_primary) own_timeline = (co_await return_to_own_timeline()).has_value();
+    auto attempts = (co_await settings_.find_fallbacks()).value_or(std::vector<UserSettings>());
+    if (own_timeline || !attempts.empty()) started = co_await launch_once(as_primary, deadline, own_timeline);
+    for (UserSettings& instead : attempts) {
+        if (started || process_.crashed() != true) break;
+        settings_.fall_back(std::move(instead), why);
+        started = co_await launch_once(as_primary, deadline, own_timeline);
     }
     co_return started;
 }
@@ -206,10 +209,7 @@ Async<void> Startup::launch(bool as_primary, Instant deadline) {
         co_return port;
     }
     runtime_.troubles().erase(kPortTopic);
-    bool started = first.has_value();
-    if (!started && !as_primary && process_.crashed() == true)
-        started = (co_await launch_on_own_timeline(deadline)).has_value();
-    if (started || co_await launch_with_fallbacks(as_primary, deadline, first.error()))
+    if (first || co_await launch_again(as_primary, deadline, first.error()))
         co_return settings_.keep_settings(!configuration_.users_decide_who_logs_in());
     settings_.drop_setback();
     co_return first;

@@ -45,8 +45,8 @@ class Startup {
   private:
     Async<void> move_wal_to_volume(std::string wal_dir);
     Async<void> launch_once(bool as_primary, Instant deadline, bool own_timeline = false);
-    Async<void> launch_on_own_timeline(Instant deadline);
-    Async<void> launch_with_fallbacks(bool as_primary, Instant deadline, Error failure);
+    Async<void> return_to_own_timeline();
+    Async<void> launch_again(bool as_primary, Instant deadline, Error failure);
     Async<void> await_ready(Instant deadline);
 
     Runtime& runtime_;

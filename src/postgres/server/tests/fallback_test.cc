@@ -16,9 +16,7 @@ const FallbackFacts kFacts{.read_at_start = {{"shared_buffers", ""}, {"archive_m
 std::vector<Names> steps(const UserSettings& wanted, const KeptSettings& kept,
                          const FallbackFacts& facts = kFacts) {
     std::vector<Names> result;
-    for (auto tried = next_fallback(wanted, wanted, kept, facts); tried;
-         tried = next_fallback(wanted, *tried, kept, facts))
-        result.push_back(differences(wanted, *tried));
+    for (const UserSettings& tried : fallbacks(wanted, kept, facts)) result.push_back(differences(wanted, tried));
     return result;
 }
 
@@ -39,22 +37,26 @@ TEST(Fallback, LeavesAccessArchivingAndHarmlessParametersAlone) {
     EXPECT_TRUE(steps(wanted, {kOpen, std::nullopt}).empty());
 }
 
-TEST(Fallback, RevertsOneKindOfSettingAfterAnotherAndTheRulesLast) {
+TEST(Fallback, TriesEachKindOfSettingAloneBeforeItIsCombined) {
     UserSettings wanted = kOpen;
-    wanted.hba = {"nonsense"};
     wanted.parameters = {{"shared_buffers", "1TB"}, {"log_directory", "/none"},
                          {"ssl_ciphers", "none"},   {"pg_stat_statements.max", "1000000000"},
                          {"pgaudit.log", "all"},    {"shared_preload_libraries", "pgaudit"}};
-    std::vector<Names> expected;
-    Names so_far;
-    for (const char* name : {"shared_buffers", "log_directory", "pg_stat_statements.max", "ssl_ciphers",
-                             "shared_preload_libraries"}) {
-        so_far.insert(std::ranges::lower_bound(so_far, name), name);
-        expected.push_back(so_far);
-    }
-    so_far.emplace_back("pg_hba");
-    expected.push_back(so_far);
-    EXPECT_EQ(steps(wanted, {kOpen, rules_text(wanted)}), expected);
+    const std::vector<Names> tried = steps(wanted, {kOpen, std::nullopt});
+    ASSERT_EQ(tried.size(), 31U);
+    EXPECT_EQ(tried.back(), (Names{"log_directory", "pg_stat_statements.max", "shared_buffers",
+                                   "shared_preload_libraries", "ssl_ciphers"}));
+    for (auto early = tried.begin(); early != tried.end(); ++early)
+        for (auto late = early + 1; late != tried.end(); ++late)
+            EXPECT_FALSE(std::ranges::includes(*early, *late));
+}
+
+TEST(Fallback, BeginsWithRulesThatAreKnownToStopTheStart) {
+    UserSettings wanted = kOpen;
+    wanted.hba = {"nonsense"};
+    wanted.parameters["ssl_ciphers"] = "strict";
+    EXPECT_EQ(steps(wanted, {kOpen, rules_text(wanted)}),
+              (std::vector<Names>{{"pg_hba"}, {"ssl_ciphers", "pg_hba"}}));
 }
 
 TEST(Fallback, DisablesTlsOnlyIfTheCertificateIsMissing) {
@@ -68,10 +70,16 @@ TEST(Fallback, ReplacesOnlyTheRulesThatTheRunningServerRejected) {
     UserSettings wanted = kOpen;
     wanted.hba = {"nonsense"};
     wanted.access = {"host all bob all reject"};
-    const auto instead = next_fallback(wanted, wanted, {kOpen, rules_text(wanted)}, kFacts);
-    ASSERT_TRUE(instead);
-    EXPECT_EQ(instead->hba, kOpen.hba);
-    EXPECT_EQ(instead->access, wanted.access);
+    const UserSettings instead = fallbacks(wanted, {kOpen, rules_text(wanted)}, kFacts).at(0);
+    EXPECT_EQ(instead.hba, kOpen.hba);
+    EXPECT_EQ(instead.access, wanted.access);
+}
+
+TEST(Fallback, KeepsARestrictionThatTheRejectedRulesWereToReplace) {
+    UserSettings loaded = kOpen, wanted = kOpen;
+    loaded.access = {"host all bob all reject"};
+    wanted.rules = {"host all bob all reject", "nonsense"};
+    EXPECT_EQ(fallbacks(wanted, {loaded, rules_text(wanted)}, kFacts), std::vector{loaded});
 }
 
 TEST(KeptSettings, AreReadAsTheyWereWritten) {
