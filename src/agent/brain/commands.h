@@ -103,7 +103,7 @@ class SiteCommands {
     virtual void remove(Commands::Answer answer) = 0;
     // These two answer when the store has the request. The members go on from there.
     virtual void request_switchover(bool requested, Commands::Answer answer) = 0;
-    virtual void fail_over(std::int64_t term, Commands::Answer answer) = 0;
+    virtual void fail_over(api::SiteFailover consent, Commands::Answer answer) = 0;
     // Both the message and the text of the answer are encrypted.
     virtual void exchange(std::string message, Commands::Answer answer) = 0;
 };

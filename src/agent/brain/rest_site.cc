@@ -48,9 +48,11 @@ void delete_site_switchover(WriteCall call) {
 }
 
 void post_site_failover(WriteCall call) {
-    const std::int64_t term = number_in(body_of(call), "term");
-    if (term <= 0) return call.reply(text_answer(400, R"("term" must be the "failover_term" of GET /site)"));
-    call.sites.fail_over(term, as_answer(std::move(call.reply)));
+    const JsonObject body = body_of(call);
+    api::SiteFailover consent{.term = number_in(body, "term")};
+    if (body.contains("overrules")) consent.overrules = number_in(body, "overrules");
+    if (consent.term <= 0) return call.reply(text_answer(400, R"("term" must be the "failover_term" of GET /site)"));
+    call.sites.fail_over(consent, as_answer(std::move(call.reply)));
 }
 
 void post_site_exchange(WriteCall call) {

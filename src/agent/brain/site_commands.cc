@@ -141,13 +141,17 @@ void Sites::request_switchover(bool requested, Commands::Answer answer) {
     write(std::move(next), std::move(answer));
 }
 
-void Sites::fail_over(std::int64_t term, Commands::Answer answer) {
+void Sites::fail_over(api::SiteFailover consent, Commands::Answer answer) {
+    const std::int64_t term = consent.term;
     if (auto refused = refusal(true)) return answer(std::move(*refused));
     if (term == site()->term.number && site()->term.forced && site()->is_primary()) return answer({200, ""});
     if (term != site()->next_own_term())
         return answer(
             {409, fmt::format("The sites have changed meanwhile: a failover would now begin term {}.",
                               site()->next_own_term())});
+    if (consent.overrules && *consent.overrules < site::latest_known_term_of_other(*site()))
+        return answer({409, fmt::format("The sites have changed meanwhile: {} was promoted, and a failover "
+                                        "would set its commits aside.", site()->other)});
     const Member* leader = state_.seen.cluster->leader_member();
     if (site()->is_primary() && leader && leader->takes_writes() && !leader->replay_lsn)
         return answer({409, "This site already accepts writes."});

@@ -53,7 +53,7 @@ class Sites final : public SiteCommands {
     void join(std::string link, Commands::Answer answer) override;
     void remove(Commands::Answer answer) override;
     void request_switchover(bool requested, Commands::Answer answer) override;
-    void fail_over(std::int64_t term, Commands::Answer answer) override;
+    void fail_over(api::SiteFailover consent, Commands::Answer answer) override;
     void exchange(std::string text, Commands::Answer answer) override;
 
   private:

@@ -10,6 +10,8 @@ constexpr std::size_t kMostAddresses = 12;
 // The other site may go on with failovers of its own. These numbers are left to it, for each term skipped.
 constexpr std::uint32_t kTimelinesLeft = 16;
 
+}  // namespace
+
 std::int64_t latest_known_term_of_other(const SiteState& state) {
     if (state.rival) return state.rival->number;
     // The other site may have missed a handover, and have begun the same term by a failover.
@@ -17,8 +19,6 @@ std::int64_t latest_known_term_of_other(const SiteState& state) {
     if (state.term_is_shared || !state.term.forced) return state.term.number - 1;
     return state.term.overrules.value_or(0);
 }
-
-}  // namespace
 
 std::string wish_in_force(const SiteState& state, const SiteWish& wish) {
     return wish.primary == state.outdated_wish ? "" : wish.primary;
@@ -58,7 +58,10 @@ SiteState note_other_site(SiteState state, const SiteReport& other) {
     state.server = other.server;
     state.other_streams = other.streams;
     state.other_sends_accounts = other.accounts.has_value();
-    if (other.term.number == state.term.number) state.term_is_shared = true;
+    if (other.term.number == state.term.number) {
+        state.term_is_shared = true;
+        state.rival.reset();  // version 0.3 follows the higher term without asking
+    }
     if (other.takes_writes && other.major != 0) state.major = other.major;
     return state;
 }

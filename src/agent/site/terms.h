@@ -29,6 +29,8 @@ SiteState follow_term(SiteState state, const SiteTerm& term, const SiteWish& wis
 SiteState note_other_site(SiteState state, const SiteReport& other);
 // The leader: forgets requests and wishes that no longer count.
 SiteState drop_outdated_requests(SiteState state, const SiteWish& wish, WallTime now);
+// What a failover would overrule now.
+std::int64_t latest_known_term_of_other(const SiteState& state);
 // Begins a term without the other site. `other` is its last report, however old.
 SiteState fail_over(SiteState state, const SiteWish& wish, OwnData data, const SiteReport* other);
 // `term` replaces the present one.

@@ -8,6 +8,7 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.always("primary", status.primary);
     codec.always("term", status.term);
     codec.always("failover_term", status.failover_term);
+    codec.field("overrules", status.overrules);
     codec.always("takes_writes", status.takes_writes);
     codec.field("contested", status.contested);
     codec.field("silent_seconds", status.silent_seconds);
@@ -23,6 +24,11 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.always("warning", status.warning);
     codec.always("text", status.text);
     codec.field("hint", status.hint);
+}
+
+void fields(Codec& codec, SiteFailover& failover) {
+    codec.always("term", failover.term);
+    codec.field("overrules", failover.overrules);
 }
 
 void fields(Codec& codec, SiteAddition& addition) {

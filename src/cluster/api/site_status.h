@@ -16,6 +16,7 @@ struct SiteStatus {
     std::string primary;
     std::int64_t term = 0;
     std::int64_t failover_term = 0;  // that a failover to this site would begin
+    std::optional<std::int64_t> overrules = {};  // the other site's last term that it would overrule
     bool takes_writes = false;
     bool contested = false;  // both sites were promoted, and neither takes writes
 
@@ -38,6 +39,12 @@ struct SiteStatus {
     bool is_primary() const { return primary == name; }
 };
 
+// The body of POST /site/failover: what the status said when the administrator consented.
+struct SiteFailover {
+    std::int64_t term = 0;
+    std::optional<std::int64_t> overrules = {};
+};
+
 // The body of POST /site, which answers with the link.
 struct SiteAddition {
     std::string name;
@@ -45,6 +52,7 @@ struct SiteAddition {
 };
 
 void fields(Codec& codec, SiteStatus& status);
+void fields(Codec& codec, SiteFailover& failover);
 void fields(Codec& codec, SiteAddition& addition);
 
 }  // namespace pgherd::api

@@ -76,6 +76,7 @@ struct SiteState {
     // Whether an administrator has promoted each site without knowing that the other one was promoted too.
     bool conflicts_with(const SiteTerm& theirs) const {
         if (!is_primary() || theirs.primary != other || !term.forced || !theirs.forced) return false;
+        if (term_is_shared && theirs.number < term.number) return false;
         const SiteTerm& higher = term.number > theirs.number ? term : theirs;
         const std::int64_t lower = std::min(term.number, theirs.number);
         return higher.overrules.value_or(lower) < lower;

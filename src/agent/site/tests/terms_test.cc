@@ -62,6 +62,21 @@ TEST(Terms, OfVersion03AreDecidedByTheirNumbers) {
     EXPECT_FALSE(hears(failed_over(site_named("lyon")), paris).is_primary());
 }
 
+TEST(Terms, AConflictEndsWhenTheOtherSiteHasFollowedAnyway) {
+    const SiteState lyon = failed_over(site_named("lyon"));
+    SiteState paris = hears(failed_over(site_named("paris")), lyon);
+    ASSERT_TRUE(paris.rival);
+    paris = note_other_site(paris, {.term = paris.term});
+    EXPECT_FALSE(paris.rival);
+    EXPECT_FALSE(follow_term(paris, lyon.term, {}, kData).rival);
+}
+
+TEST(Terms, NewsOfAFailoverChangesWhatIsOverruledButNotTheNextNumber) {
+    const SiteState before = site_named("paris"), after = hears(before, failed_over(site_named("lyon")));
+    EXPECT_EQ(after.next_own_term(), before.next_own_term());
+    EXPECT_GT(latest_known_term_of_other(after), latest_known_term_of_other(before));
+}
+
 TEST(Terms, NeverMakeASiteWithOtherDataThePrimary) {
     const SiteTerm handed{.number = 2, .primary = "lyon", .system_id = kData};
     EXPECT_TRUE(follow_term(site_named("lyon"), handed, {}, kData).is_primary());
