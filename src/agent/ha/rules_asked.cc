@@ -193,6 +193,15 @@ constexpr Rule kUser[] = {
                                "Cannot restart the primary: this member does not hold the leader lock.");
      }},
 
+    {"restart-refused-for-another-site",
+     "A restart was requested that would start PostgreSQL as a primary, but the other site has been "
+     "promoted. It is refused, even if the cluster is paused.",
+     "Two sites", false,
+     [](const Facts& f) { return f.seen.asked.to_restart && restarts_as_primary(f) && f.site.superseded; },
+     [](const Facts& f, Decision& d) {
+         refuse<RefuseRestart>(f, d, "Cannot restart the primary: the other site has been promoted.");
+     }},
+
     {"restart-refused-while-recovering",
      "A restart was requested, but PostgreSQL is down, and is the primary or is missing WAL. The agent "
      "starts it automatically once its WAL allows that.",

@@ -48,7 +48,7 @@ constexpr Rule kAuthority[] = {
      "cluster is paused.",
      "Two sites", false,
      [](const Facts& f) {
-         return f.site.superseded && (writes_or_comes_back(f) || (f.primary && !f.stopping));
+         return f.site.superseded && (f.makes_a_primary || (f.may_write && !f.stopping));
      },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
