@@ -39,15 +39,7 @@ std::string_view way_to_end(OperationKind running) {
 // What a dead steward has reported last must not block anything for good.
 std::vector<std::string> exclusive_operations(const AgentState& state) {
     if (state.steward_is_silent() || !state.leads()) return {};
-    std::set<std::string> names;
-    const auto add = [&](const api::Operation& operation) {
-        if (operation.open() && api::forbids_others(operation.kind)) names.emplace(to_string(operation.kind));
-    };
-    for (const api::DutyReport& duty : state.steward.report.duties) {
-        for (const auto& [id, operation] : duty.orders) add(operation);
-        if (duty.automatic) add(*duty.automatic);
-    }
-    return {names.begin(), names.end()};
+    return state.steward.report.exclusive_operations();
 }
 
 std::optional<OperationKind> forbidding_operation(const AgentState& state, OperationKind wanted) {

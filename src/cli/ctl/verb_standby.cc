@@ -5,6 +5,7 @@
 #include "lib/eventloop/complete.h"
 #include "lib/json/json.h"
 #include "postgres/sql/connection.h"
+#include "cluster/api/operation.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -64,6 +65,8 @@ Status demote(Context& context, const RemotePrimary& remote) {
         return fail("the cluster is already a standby cluster");
     if (loaded.view.config && loaded.view.config->site)
         return fail("this cluster has a second site; use `pgherd ctl site switchover`");
+    if (const Member* leader = loaded.view.leader_member())
+        PGHERD_CHECK(api::check_overlap(leader->operations, api::OperationKind::site_switchover));
     if (!remote.force)
         PGHERD_CHECK(confirm(
             context.terminal,

@@ -8,6 +8,7 @@
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
+#include "cluster/api/operation.h"
 
 namespace pgherd::ctl {
 namespace {
@@ -122,6 +123,8 @@ Duration patience(const ClusterView& view) {
 // no leader.
 Status write_request(Context& context, const Loaded& loaded, const SwitchoverOptions& options,
                      const std::optional<WallTime>& at) {
+    if (const Member* leader = loaded.view.leader_member(); leader && !options.failover && !at)
+        PGHERD_CHECK(api::check_overlap(leader->operations, api::OperationKind::switchover));
     FailoverRequest request{.leader = MemberName(options.failover ? "" : options.leader),
                             .candidate = MemberName(options.candidate),
                             .scheduled_at = at};

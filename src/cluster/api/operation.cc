@@ -93,6 +93,13 @@ bool forbids_others(OperationKind running) {
     return row_of(running).others.contains('R');
 }
 
+Status check_overlap(const std::vector<std::string>& running, OperationKind wanted) {
+    for (const std::string& name : running)
+        if (const auto kind = parse_operation_kind(name); kind && conflict(*kind, wanted) == Conflict::refused)
+            return fail(ErrorCode::conflict, std::string(in_words(*kind)) + " is in progress");
+    return {};
+}
+
 std::string_view to_string(OperationState state) {
     return enum_name(kStates, state);
 }

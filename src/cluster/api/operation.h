@@ -12,6 +12,7 @@
 
 #include "cluster/api/import.h"
 #include "lib/json/codec.h"
+#include "lib/base/result.h"
 
 namespace pgherd::api {
 
@@ -47,6 +48,8 @@ enum class Conflict : std::uint8_t {
 };
 Conflict conflict(OperationKind running, OperationKind wanted);
 bool forbids_others(OperationKind running);
+// For those who act without asking the leader. `running` is its Member::operations.
+Status check_overlap(const std::vector<std::string>& running, OperationKind wanted);
 
 enum class OperationState : std::uint8_t { waiting, running, done, failed };
 std::string_view to_string(OperationState state);

@@ -1,5 +1,7 @@
 #include "cluster/api/steward_report.h"
 
+#include <set>
+
 #include <algorithm>
 #include <array>
 
@@ -52,6 +54,13 @@ const DutyReport& StewardReport::duty(std::string_view name) const {
     static const DutyReport none;
     const auto found = std::ranges::find(duties, name, &DutyReport::name);
     return found == duties.end() ? none : *found;
+}
+
+std::vector<std::string> StewardReport::exclusive_operations() const {
+    std::set<std::string> kinds;
+    for (const Operation& operation : operations(""))
+        if (operation.open() && forbids_others(operation.kind)) kinds.emplace(to_string(operation.kind));
+    return {kinds.begin(), kinds.end()};
 }
 
 std::vector<Operation> StewardReport::operations(const std::string& member) const {

@@ -110,6 +110,8 @@ struct StewardReport {
     const DutyReport& duty(std::string_view name) const;
     // Those of all duties, with their ids and this member's name.
     std::vector<Operation> operations(const std::string& member) const;
+    // The kinds of those that are open and forbid others.
+    std::vector<std::string> exclusive_operations() const;
 };
 
 // The body of PUT /steward.

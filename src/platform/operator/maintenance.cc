@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cluster/rolling/planner.h"
+#include "cluster/api/operation.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -37,6 +38,10 @@ void plan_upgrade(const Observed& observed, int postgres, Plan& plan) {
     if (noted && began != text_in(order, "after") && observed.upgrade &&
         observed.upgrade->phase == UpgradePhase::failed)
         return plan.wait("UpgradeFailed", observed.upgrade->text + " Change the spec in any way to retry.");
+    // A pending upgrade would hold up the cut-over that ends an import.
+    const auto running = observed.answers_of(observed.leader()).steward.exclusive_operations();
+    if (const Status allowed = api::check_overlap(running, api::OperationKind::major_upgrade); !allowed)
+        return plan.warnings.push_back(fmt::format("The upgrade to PostgreSQL {} is waiting because {}.", postgres, allowed.error().message));
     if (observed.cluster.pause || !observed.is_whole())
         return plan.wait(
             "Upgrading",

@@ -55,6 +55,15 @@ TEST(Import, IsOrderedWithThePasswordAndCutOverOnlyWhenTheSpecSaysSo) {
     EXPECT_EQ(cluster.reason(), "");
 }
 
+TEST(Import, IsCutOverBeforeAMajorUpgradeThatWasRequestedMeanwhile) {
+    Importing cluster;
+    cluster.begin("{kind: import, state: running, ready: true}");
+    cluster.change("{postgres: 17, allowUpgradeTo: 17}");
+    cluster.settle();
+    cluster.change("import: {cutover: true}");
+    EXPECT_EQ(cluster.orders().at(0).kind, api::OperationKind::cutover);
+}
+
 TEST(Import, IsNotOrderedFromAStewardThatHasNotReadItsRecord) {
     Importing cluster;
     cluster.duty().import.reset();
