@@ -51,7 +51,8 @@ void post_site_failover(WriteCall call) {
     const JsonObject body = body_of(call);
     api::SiteFailover consent{.term = number_in(body, "term")};
     if (body.contains("overrules")) consent.overrules = number_in(body, "overrules");
-    if (consent.term <= 0) return call.reply(text_answer(400, R"("term" must be the "failover_term" of GET /site)"));
+    if (consent.term <= 0)
+        return call.reply(text_answer(400, R"("term" must be the "failover_term" of GET /site)"));
     call.sites.fail_over(consent, as_answer(std::move(call.reply)));
 }
 

@@ -151,7 +151,8 @@ void Sites::fail_over(api::SiteFailover consent, Commands::Answer answer) {
                               site()->next_own_term())});
     if (consent.overrules && *consent.overrules < site::latest_known_term_of_other(*site()))
         return answer({409, fmt::format("The sites have changed meanwhile: {} was promoted, and a failover "
-                                        "would set its commits aside.", site()->other)});
+                                        "would set its commits aside.",
+                                        site()->other)});
     const Member* leader = state_.seen.cluster->leader_member();
     if (site()->is_primary() && leader && leader->takes_writes() && !leader->replay_lsn)
         return answer({409, "This site already accepts writes."});

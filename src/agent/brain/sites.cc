@@ -10,8 +10,8 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
-#include "cluster/spec/site_accounts.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/site_accounts.h"
 
 namespace pgherd::agent {
 
@@ -247,7 +247,8 @@ void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
     if (site && !site->is_primary() && !site->other_sends_accounts && !state_.seen.config.site)
         forget_users_passwords(document);
     const bool was_primary = state_.seen.config.site && state_.seen.config.site->is_primary();
-    if (was_primary && site && !site->is_primary() && site->other_sends_accounts) hand_over_accounts(document);
+    if (was_primary && site && !site->is_primary() && site->other_sends_accounts)
+        hand_over_accounts(document);
     write_site_state(document, site,
                      {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});
     store(with_inheritance(std::move(document), site), std::move(answer));

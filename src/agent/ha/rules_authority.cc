@@ -47,9 +47,7 @@ constexpr Rule kAuthority[] = {
      "PostgreSQL is running as a primary, but the other site has been promoted. It is stopped, even if the "
      "cluster is paused.",
      "Two sites", false,
-     [](const Facts& f) {
-         return f.site.superseded && (f.makes_a_primary || (f.may_write && !f.stopping));
-     },
+     [](const Facts& f) { return f.site.superseded && (f.makes_a_primary || (f.may_write && !f.stopping)); },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          act(d, Stop{f.busy || !f.primary ? StopKind::immediate : StopKind::offline});

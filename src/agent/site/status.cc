@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "cluster/api/site_loss.h"
 #include "agent/site/terms.h"
+#include "cluster/api/site_loss.h"
 
 namespace pgherd::site {
 namespace {
@@ -149,7 +149,7 @@ api::SiteStatus describe(const Picture& p) {
                            .primary = state.term.primary,
                            .term = state.term.number,
                            .failover_term = state.next_own_term(),
-.overrules = latest_known_term_of_other(state),
+                           .overrules = latest_known_term_of_other(state),
                            .takes_writes = p.own.takes_writes,
                            .contested = state.rival.has_value(),
                            .reachable = is_reachable(p)};

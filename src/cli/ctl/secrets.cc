@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "lib/base/text.h"
 #include "cluster/spec/cluster_document.h"
+#include "lib/base/text.h"
 
 namespace pgherd::ctl {
 namespace {

@@ -132,7 +132,8 @@ Status fail_over_to_this_site(Context& context, bool accepts_loss) {
             fmt::format("Are you sure you want to accept that, and make {} the primary site?", before.name),
             "failover"));
     PGHERD_CHECK(
-        call_site(context, {"POST", "site/failover", to_text(to_object(api::SiteFailover{before.failover_term, before.overrules}))}));
+        call_site(context, {"POST", "site/failover",
+                            to_text(to_object(api::SiteFailover{before.failover_term, before.overrules}))}));
     PGHERD_TRY(const api::SiteStatus after, await_sites(context, [&](const api::SiteStatus& now) {
                    return serves_at(now, now.name) || (now.contested && now.term >= before.failover_term);
                }));

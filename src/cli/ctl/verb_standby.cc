@@ -1,11 +1,11 @@
 // demote-cluster, promote-cluster: the whole cluster follows another one, or leads itself again.
 
 #include "cli/ctl/site_change.h"
+#include "cluster/api/operation.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
 #include "lib/json/json.h"
 #include "postgres/sql/connection.h"
-#include "cluster/api/operation.h"
 
 namespace pgherd::ctl {
 namespace {

@@ -4,11 +4,11 @@
 #include "agent/health/judgement.h"
 #include "agent/health/risky_steps.h"
 #include "cli/ctl/verb.h"
+#include "cluster/api/operation.h"
 #include "cluster/model/apply_delay.h"
 #include "cluster/patroni/records.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
-#include "cluster/api/operation.h"
 
 namespace pgherd::ctl {
 namespace {

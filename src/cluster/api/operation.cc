@@ -95,7 +95,8 @@ bool forbids_others(OperationKind running) {
 
 Status check_overlap(const std::vector<std::string>& running, OperationKind wanted) {
     for (const std::string& name : running)
-        if (const auto kind = parse_operation_kind(name); kind && conflict(*kind, wanted) == Conflict::refused)
+        if (const auto kind = parse_operation_kind(name);
+            kind && conflict(*kind, wanted) == Conflict::refused)
             return fail(ErrorCode::conflict, std::string(in_words(*kind)) + " is in progress");
     return {};
 }

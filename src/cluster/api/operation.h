@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "cluster/api/import.h"
-#include "lib/json/codec.h"
 #include "lib/base/result.h"
+#include "lib/json/codec.h"
 
 namespace pgherd::api {
 

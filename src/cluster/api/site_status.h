@@ -15,7 +15,7 @@ struct SiteStatus {
     std::string other;
     std::string primary;
     std::int64_t term = 0;
-    std::int64_t failover_term = 0;  // that a failover to this site would begin
+    std::int64_t failover_term = 0;              // that a failover to this site would begin
     std::optional<std::int64_t> overrules = {};  // the other site's last term that it would overrule
     bool takes_writes = false;
     bool contested = false;  // both sites were promoted, and neither takes writes

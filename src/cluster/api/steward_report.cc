@@ -1,9 +1,8 @@
 #include "cluster/api/steward_report.h"
 
-#include <set>
-
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "cluster/api/earlier_releases.h"
 #include "lib/base/enum_names.h"

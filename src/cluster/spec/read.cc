@@ -14,11 +14,11 @@
 #include "cluster/spec/new_input.h"
 #include "cluster/spec/pooler_settings.h"
 #include "cluster/spec/quantities.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/endpoint.h"
 #include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
-#include "cluster/spec/site_accounts.h"
 
 namespace pgherd {
 namespace {

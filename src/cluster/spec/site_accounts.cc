@@ -121,7 +121,7 @@ bool is_wanted(const Json& entry) {
 // itself.
 bool is_for_a_relation(const std::string& name, const Json& entry) {
     return entry.is_object() && (name.starts_with(kRelationUserPrefix) ||
-                                text_in(entry.get_object(), "owner").starts_with(kRelationUserPrefix));
+                                 text_in(entry.get_object(), "owner").starts_with(kRelationUserPrefix));
 }
 
 bool is_entry(const KeyPath& path) {

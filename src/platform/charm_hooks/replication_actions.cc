@@ -97,8 +97,9 @@ Result<Results> promote_cluster(Call& call, bool force) {
                                 api::possible_loss(status)));
     }
     if (force)
-        PGHERD_CHECK(
-            ask_leader(call, {"POST", "site/failover", to_text(to_object(api::SiteFailover{status.failover_term, status.overrules}))}));
+        PGHERD_CHECK(ask_leader(
+            call, {"POST", "site/failover",
+                   to_text(to_object(api::SiteFailover{status.failover_term, status.overrules}))}));
     PGHERD_CHECK(await_writes(call));
     call.world.look_again();
     return Results{};

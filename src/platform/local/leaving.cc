@@ -35,7 +35,8 @@ Handover next_handover(const ClusterView& cluster, std::vector<MemberView> membe
                   [&](const MemberView& member) { return leaves(leaving, MemberName(member.name)); });
     const Member* leader = cluster.leader_member();
     if (!leader || !leaves(leaving, leader->name)) return {.missing = what_is_missing(members)};
-    if (const Status allowed = api::check_overlap(leader->operations, api::OperationKind::switchover); !allowed)
+    if (const Status allowed = api::check_overlap(leader->operations, api::OperationKind::switchover);
+        !allowed)
         return {.missing = allowed.error().message};
     Handover next{.missing = fmt::format("{} is the leader, and none of the remaining members has taken over",
                                          leader->name.text())};

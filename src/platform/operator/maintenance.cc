@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "cluster/rolling/planner.h"
 #include "cluster/api/operation.h"
+#include "cluster/rolling/planner.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -41,7 +41,8 @@ void plan_upgrade(const Observed& observed, int postgres, Plan& plan) {
     // A pending upgrade would hold up the cut-over that ends an import.
     const auto running = observed.answers_of(observed.leader()).steward.exclusive_operations();
     if (const Status allowed = api::check_overlap(running, api::OperationKind::major_upgrade); !allowed)
-        return plan.warnings.push_back(fmt::format("The upgrade to PostgreSQL {} is waiting because {}.", postgres, allowed.error().message));
+        return plan.warnings.push_back(fmt::format("The upgrade to PostgreSQL {} is waiting because {}.",
+                                                   postgres, allowed.error().message));
     if (observed.cluster.pause || !observed.is_whole())
         return plan.wait(
             "Upgrading",

@@ -48,7 +48,8 @@ UserSettings with_loaded_rules(UserSettings wanted, const KeptSettings& kept) {
     wanted.hba = loaded.hba;
     wanted.rules = loaded.rules;
     // The rejected rules may have been meant to replace a restriction that is gone now.
-    if (!std::ranges::all_of(loaded.access, [&](const std::string& line) { return lists(wanted.access, line); }))
+    if (!std::ranges::all_of(loaded.access,
+                             [&](const std::string& line) { return lists(wanted.access, line); }))
         wanted.access = loaded.access;
     return wanted;
 }

@@ -173,8 +173,7 @@ Async<std::vector<UserSettings>> Settings::find_fallbacks() const {
                             .on_output = [&description](std::string_view piece) { description += piece; }},
                            after(std::chrono::seconds(10))));
     if (!result.succeeded()) co_return fail("postgres --describe-config " + result.describe());
-    co_return fallbacks(wanted_settings(), former,
-                            {read_at_start(description), lacks_certificate()});
+    co_return fallbacks(wanted_settings(), former, {read_at_start(description), lacks_certificate()});
 }
 
 void Settings::fall_back(UserSettings instead, std::string why) {

@@ -4,10 +4,10 @@
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/client_rules.h"
+#include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
-#include "cluster/spec/cluster_document.h"
 
 namespace pgherd {
 namespace {

@@ -16,7 +16,8 @@ const FallbackFacts kFacts{.read_at_start = {{"shared_buffers", ""}, {"archive_m
 std::vector<Names> steps(const UserSettings& wanted, const KeptSettings& kept,
                          const FallbackFacts& facts = kFacts) {
     std::vector<Names> result;
-    for (const UserSettings& tried : fallbacks(wanted, kept, facts)) result.push_back(differences(wanted, tried));
+    for (const UserSettings& tried : fallbacks(wanted, kept, facts))
+        result.push_back(differences(wanted, tried));
     return result;
 }
 
