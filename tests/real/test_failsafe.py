@@ -69,6 +69,18 @@ def test_the_slots_of_a_cascading_standby_advance_while_the_store_is_away():
             cascade.etcd.thaw()
 
 
+def test_a_planned_stop_waits_out_no_lease_just_after_the_standbys_have_restarted():
+    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum", "failsafe_mode": True})) as drained:
+        leader = drained.start().wait_healthy()
+        for standby in drained.standbys():
+            standby.stop()
+            standby.start()
+            wait_for("a ready standby", lambda standby=standby: standby.request("GET", "/readiness")[0] == 200)
+        processes.send(leader.process.pid, signal.SIGTERM)
+        successor = drained.wait_leader(other_than=leader)
+        assert any(member.status().get("failsafe_mode_unknown") for member in drained.members if member not in (leader, successor))
+
+
 def test_store_away_and_a_replica_dead(cluster):
     leader = cluster.wait_healthy()
     wait_synchronous(cluster)

@@ -141,6 +141,7 @@ void Agent::publish_final_position() {
 void Agent::release_lock() {
     if (!slots_.hand_on()) return;
     publish_final_position();
+    if (memory_.led_until_the_end) publisher_.leave_failsafe_list();
     lease_.release();
 }
 
@@ -301,8 +302,9 @@ void Agent::give_up_lease() {
     if (lease_.holds()) {
         if (!slots_.hand_on()) return;
         publish_final_position();
-        publisher_.leave_failsafe_list();
     }
+    if (lease_.holds() || (memory_.led_until_the_end && state_.seen.cluster->unlocked()))
+        publisher_.leave_failsafe_list();
     lease_.give_up();
 }
 

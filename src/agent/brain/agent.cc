@@ -216,6 +216,9 @@ void Agent::observe_leader() {
     const Member* leader = another_leads ? seen.cluster->leader_member() : nullptr;
     leader_watch_.attend(leader ? leader->api_url : std::string());
     seen.leader_heard = leader_watch_.heard_at();
+    seen.settled_leader = questions_.settled_leader();
+    if (leader && seen.settled_leader == Revision() && seen.now < state_.started + seen.config.ttl)
+        questions_.ask_if_settled(*seen.cluster, question_limit());
     seen.pulse = leader_watch_.pulse(seen.pg.streaming());
     lease_.note_former_leader();
     if (seen.cluster && seen.cluster->sync.leader == state_.config.name) lease_.forget_former_leader();
@@ -253,7 +256,8 @@ void Agent::observe_failsafe() {
     seen.failsafe_list_certain = publisher_.failsafe_list_certain();
     seen.failsafe_leader = requests_.failsafe_leader();
     seen.failsafe_leader_until = requests_.failsafe_leader_until();
-    seen.failsafe_unsure_until = state_.started + seen.config.ttl;
+    seen.failsafe_unsure_until =
+        seen.settled_leader == Revision() ? state_.started + seen.config.ttl : Instant{};
     const Instant confirmed = ha::failsafe_until(seen);
     state_.failsafe_active = !seen.store_ok && seen.now < confirmed;
     // Confirmations are forgotten once the store answers again and the renewed lease lasts as long as they
@@ -266,6 +270,10 @@ void Agent::observe_failsafe() {
         seen.failsafe_round_until = Instant{};
         lease_.retract();
     }
+    const bool settled = state_.leads() && seen.pg.primary() && !seen.doubt &&
+                         seen.failsafe_round_until == Instant{} &&
+                         seen.now - memory_.leader_since >= seen.config.ttl;
+    state_.settled = settled ? memory_.leadership : Revision();
 }
 
 // A store that answers but does not renew the lease is lost to a primary like one that is silent: the members

@@ -69,6 +69,7 @@ void Questions::forget_answers() {
     ++round_number_;
     outstanding_ = 0;
     round_ = {};
+    settled_leader_ = Revision();
     upstream_.reset();
 }
 
@@ -168,6 +169,20 @@ void Questions::forget_failsafe() {
     vetoes_.clear();
     failsafe_positions_.clear();
     failsafe_round_until_ = Instant{};
+}
+
+void Questions::ask_if_settled(const ClusterView& view, Duration limit) {
+    const Member* leader = view.leader_member();
+    if (!leader || clock_.now() < ask_if_settled_at_) return;
+    ask_if_settled_at_ = clock_.now() + std::chrono::seconds(1);
+    peers_.ask(leader->api_url, clock_.now() + limit,
+               scope_.bind([this, asked = whom(leader->name, view), era = view.era.number,
+                            leadership = view.leader->modified](Result<PeerStatus> result) {
+                   result = from_whom_was_asked(asked, std::move(result));
+                   if (!result || result->era != era || result->settled != leadership) return;
+                   settled_leader_ = leadership;
+                   changed_();
+               }));
 }
 
 void Questions::ask_upstream(const MemberName& member, const Upstream& upstream, Revision leadership,

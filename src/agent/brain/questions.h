@@ -54,6 +54,10 @@ class Questions {
     const std::map<MemberName, Lsn>& failsafe_positions() const { return failsafe_positions_; }
     void forget_failsafe();
 
+    // Asks the leader whether it is settled (see PeerStatus), at most once a second.
+    void ask_if_settled(const ClusterView& view, Duration limit);
+    Revision settled_leader() const { return settled_leader_; }
+
     // Asks the server of `member` for its history.
     void ask_upstream(const MemberName& member, const Upstream& upstream, Revision leadership,
                       Duration limit);
@@ -81,6 +85,8 @@ class Questions {
     std::set<MemberName> vetoes_;
     std::map<MemberName, Lsn> failsafe_positions_;
     Instant failsafe_round_until_;
+    Instant ask_if_settled_at_;
+    Revision settled_leader_;
     std::optional<ha::UpstreamAnswer> upstream_;
     bool asking_upstream_ = false;
     Scope scope_;

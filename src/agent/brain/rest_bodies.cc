@@ -67,6 +67,7 @@ void add_cluster_state(api::MemberStatus& status, const AgentState& state) {
     status.failsafe_mode_unknown = state.unsure_in_failsafe() && !state.leads();
     if (misses_leader(state)) status.leader_missed = state.seen.cluster->leader->modified.value();
     status.former_leaders_left = state.decision.memory.left.value();
+    if (state.leads()) status.leader_settled = state.settled.value();
     status.era = state.published.era;
     if (!state.recalls.empty()) status.recalls = write_recollection(state.recalls);
     status.dcs_last_seen = epoch_seconds(state.store_last_seen);

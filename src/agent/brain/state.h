@@ -35,6 +35,7 @@ struct AgentState {
     WallTime store_last_seen;  // for dcs_last_seen
     std::string progress;      // of the running operation; empty: none
     bool failsafe_active = false;
+    Revision settled;             // see PeerStatus
     bool settings_due = false;    // PostgreSQL has not read the newest ones yet, or has not told since
     std::string request_refusal;  // why this leader last refused a switchover
     std::optional<ScheduledRestart> scheduled_restart;

@@ -92,7 +92,7 @@ std::int64_t question_to_leader(const Memory& memory) {
 }
 
 // A leader is left alone for the length of a lease: so the cluster changes its leader at most that often
-// before leases end, and an agent that was just started knows whom it hears.
+// before leases end. An agent that was just started goes by the leader's word, or counts from its own start.
 void derive_silence(Facts& f) {
     Memory& m = f.memory;
     const Revision leadership = f.view.leader ? f.view.leader->modified : Revision();
@@ -104,10 +104,10 @@ void derive_silence(Facts& f) {
     // A member of Patroni does not leave its leader, and does not say whether it hears it.
     const bool all_leave = std::ranges::all_of(
         f.view.members, [](const auto& entry) { return entry.second.leaves_former_leaders; });
-    const bool replaceable = f.seen.replaces_silent_leaders && all_leave && f.another_leads &&
-                             f.synchronous && sync.leader == f.leader && sync.contains(f.self()) &&
-                             !f.before_restore && !f.seen.doubt &&
-                             f.now - m.leader_since >= f.seen.config.ttl;
+    const bool replaceable =
+        f.seen.replaces_silent_leaders && all_leave && f.another_leads && f.synchronous &&
+        sync.leader == f.leader && sync.contains(f.self()) && !f.before_restore && !f.seen.doubt &&
+        (f.now - m.leader_since >= f.seen.config.ttl || f.seen.settled_leader == leadership);
     f.takeover.misses_leader =
         replaceable && f.standby && !f.busy && !f.paused && f.seen.store_ok && f.seen.pulse != Pulse::heard;
     if (f.takeover.misses_leader && !m.missed_since) m.missed_since = f.now;

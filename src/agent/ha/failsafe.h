@@ -23,7 +23,8 @@
 // as the lock is the candidate's. A leader that has lost its right does not get it back without the lock.
 //
 // An agent that was just started has forgotten whom it has confirmed. It calls itself unsure for ttl, which
-// counts as bound, and says "voted" for kVoteIsKept.
+// counts as bound, and says "voted" for kVoteIsKept. It is sure as soon as the primary that holds the lock
+// has told it that it neither counts nor awaits any confirmation: earlier leaders have lost their right.
 //
 // Both sides must mean the same record. L has written it, and counts by every form that a late write of its
 // own could still give it. It writes the record only while its lease holds, and then forgets all

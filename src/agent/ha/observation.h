@@ -240,7 +240,8 @@ struct Observation {
     // --- the leader, if another member leads
     bool replaces_silent_leaders = false;  // `pgherd.failover` is `quorum`
     Pulse pulse = Pulse::heard;
-    Instant leader_heard;  // its last heartbeat
+    Instant leader_heard;     // its last heartbeat
+    Revision settled_leader;  // PeerStatus::settled, as this agent has heard it
 
     // --- failsafe mode, for a leader that cannot reach the store (failsafe.h)
     std::map<MemberName, Confirmation> confirmations;

@@ -61,6 +61,7 @@ void cluster_fields(Codec& codec, MemberStatus& status) {
     codec.field("failsafe_mode_unknown", status.failsafe_mode_unknown);
     codec.field("leader_missed", status.leader_missed);
     codec.field("former_leaders_left", status.former_leaders_left);
+    codec.field("leader_settled", status.leader_settled);
     codec.field("era", status.era);
     codec.field("recalls", status.recalls);
     codec.always("dcs_last_seen", status.dcs_last_seen);
@@ -179,6 +180,7 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     peer.pause = status.pause;
     peer.misses = Revision(status.leader_missed.value_or(0));
     peer.left = Revision(status.former_leaders_left);
+    peer.settled = Revision(status.leader_settled);
     peer.era = status.era;
     peer.recalls = parse_recollection(status.recalls);
     return peer;

@@ -94,6 +94,7 @@ struct MemberStatus {
     bool failsafe_mode_unknown = false;
     std::optional<std::int64_t> leader_missed;
     std::int64_t former_leaders_left = 0;
+    std::int64_t leader_settled = 0;
     std::optional<std::int64_t> era;
     JsonObject recalls;
     std::int64_t dcs_last_seen = 0;

@@ -47,11 +47,12 @@ struct PeerStatus {
     bool failsafe_bound = false;   // it has confirmed a leader that lost the store, and that still counts
     bool failsafe_unsure = false;  // it was started so recently that it may have, and not know
     std::optional<std::uint64_t> room;  // bytes that are left for its data and WAL; Patroni does not say it
-    // Both are revisions of the leader record; 0: it does not say so.
-    Revision misses;  // it hears nothing from the agent of this leader
-    Revision left;    // it gets no WAL any more from those who led before this leader
+    // These are revisions of the leader record; 0: it does not say so.
+    Revision settled;  // it has led for ttl, is the primary, and relies on no failsafe confirmation
+    Revision misses;   // it hears nothing from the agent of this leader
+    Revision left;     // it gets no WAL any more from those who led before this leader
     bool pause = false;
-    std::optional<std::int64_t> era;  // see Member; the two revisions above are of this era
+    std::optional<std::int64_t> era;  // see Member; the revisions above are of this era
     Recollection recalls;
 };
 

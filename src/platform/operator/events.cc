@@ -12,7 +12,9 @@ Write event_of_change(const Observed& observed, const JsonObject& change) {
                                       text_in(change, "from"), text_in(change, "text"));
     if (const Json* seconds = change.if_contains("seconds_without_primary"); seconds && seconds->is_number())
         message += fmt::format(" Writes were unavailable for {:.2f} s.", seconds->to_number<double>());
-    const bool planned = text_in(change, "cause") == "switchover";
+    const std::string cause = text_in(change, "cause");
+    // A drain or a deletion of the primary's pod stops its agent, which hands over in order.
+    const bool planned = cause == "switchover" || cause == "agent-stopped" || cause == "stopped-in-order";
     return event(observed, planned ? "Normal" : "Warning", planned ? "Switchover" : "Failover",
                  text_in(change, "time"), message);
 }

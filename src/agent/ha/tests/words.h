@@ -180,6 +180,7 @@ inline void set_pulse(World& w, const std::vector<std::string>& words) {
             [&](auto&) {
                 w.view.members[w.view.leader->name].answered[w.seen.self.name] = question_to_leader(w.memory);
             }},
+           {"settled", [&](auto&) { w.seen.settled_leader = w.view.leader->modified; }},
            {"new", [&](auto&) { w.memory.leader_since = at(99); }}})
         .apply(words);
 }

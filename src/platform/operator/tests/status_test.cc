@@ -81,6 +81,7 @@ TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
     cluster.history = yaml(R"(changes: [
         {time: "2030-01-01T00:00:00Z", from: shop-1, to: shop-0, cause: switchover, text: Known.},
         {time: "2030-01-03T00:00:00Z", from: shop-0, to: shop-1, cause: switchover, text: Planned.},
+        {time: "2030-01-03T12:00:00Z", from: shop-1, to: shop-0, cause: agent-stopped, text: Drained.},
         {time: "2030-01-04T00:00:00Z", from: shop-1, to: shop-2, cause: lost, text: Lost., seconds_without_primary: 0.5}])");
     Texts told;
     const PrimaryNews news = primary_news(cluster);
@@ -89,6 +90,7 @@ TEST(Events, TellOfEachChangeOfThePrimarySinceTheLastStatus) {
     EXPECT_EQ(
         told,
         (Texts{"Switchover: shop-1 has taken over from shop-0. Planned.",
+               "Switchover: shop-0 has taken over from shop-1. Drained.",
                "Failover: shop-2 has taken over from shop-1. Lost. Writes were unavailable for 0.50 s."}));
     write_status(cluster);
     EXPECT_TRUE(primary_news(cluster).events.empty());
