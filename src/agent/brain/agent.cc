@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/upgrade_recollection.h"
 #include "agent/ha/failsafe.h"
 #include "cluster/patroni/dynamic_config.h"
@@ -166,6 +167,10 @@ void Agent::observe() {
     seen.asked = requests_.asked();
     seen.asked.to_end = ending_;
     seen.asked.to_reload = reload_.due(seen.now);
+    const bool switches = seen.cluster && seen.cluster->failover && !seen.cluster->failover->empty();
+    const auto forbidding =
+        switches ? forbidding_operation(state_, api::OperationKind::switchover) : std::nullopt;
+    seen.forbids_switchover = forbidding.transform(api::in_words).value_or("");
     seen.lease_given_up = lease_.given_up();
     seen.rehearsal = upgrades_.rehearsal();
     if (seen.cluster)

@@ -302,6 +302,7 @@ void Requests::refuse_restart(const std::string& why) {
 void Requests::look_at_schedule() {
     auto& scheduled = state_.scheduled_restart;
     if (!scheduled || state_.paused() || clock_.wall() < scheduled->at) return;
+    if (state_.leads() && forbidding_operation(state_, api::OperationKind::restart)) return;
     ScheduledRestart due = *std::exchange(scheduled, std::nullopt);
     // PostgreSQL has been restarted meanwhile, so this restart is no longer needed.
     const auto& started = instance_.state().postmaster_start_time;
@@ -377,6 +378,7 @@ Result<FailsafeAnswer> Requests::failsafe(const FailsafeMessage& message) {
 }
 
 void Requests::take_steward_report(api::StewardUpdate update) {
+    note_report(state_, update.report);
     state_.steward = std::move(update);
     state_.steward_reported = clock_.now();
     steward_has_left_ = false;
@@ -396,6 +398,7 @@ void Requests::order(JsonObject order, Answer answer) {
     const auto wanted = from_json_as<api::Order>(order);
     if (!state_.steward.report.duty(wanted.duty).orders.contains(wanted.id))
         if (auto refused = refuse_overlap(state_, wanted.kind)) return answer(std::move(*refused));
+    note_order(state_, wanted);
     // Everybody may read the events.
     if (const Json* secret = order.if_contains(api::kOrderSecret)) {
         constexpr std::size_t kMostSecrets = 16;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/gate.h"
 #include "agent/brain/site_report.h"
 #include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
@@ -164,7 +165,8 @@ void Sites::observe() {
     seen.switchover_wanted = wants_switchover(*site(), site::wish_in_force(*site(), wish_), *other);
     if (!seen.switchover_wanted) return;
     const SiteReport own = own_report(*site());
-    seen.switchover_due = site::switchover_obstacle(picture(own)).empty();
+    seen.switchover_due =
+        site::switchover_obstacle(picture(own)).empty() && !steward_has_yet_to_report(state_);
 }
 
 // --- what is done

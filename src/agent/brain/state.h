@@ -55,6 +55,13 @@ struct AgentState {
     // What the steward beside this agent has last told of itself. No rule depends on it.
     api::StewardUpdate steward;
     std::optional<Instant> steward_reported;
+    // It counts as running until the steward lists it (gate.h).
+    struct UnlistedOperation {
+        std::string id;
+        api::OperationKind kind;
+        Instant until;
+    };
+    std::optional<UnlistedOperation> unlisted_operation;
     Gateways gateways;
     std::optional<api::SiteStatus> site;
 

@@ -33,6 +33,9 @@ void judge_sense(Facts& f) {
     if (wanted.candidate == f.self()) clear("the candidate is already the leader");
     if (f.paused && wanted.candidate.empty()) clear("a paused cluster requires a candidate");
     if (request.too_late) clear("its scheduled time has passed");
+    // It was scheduled, or written to the store directly.
+    if (request.due && !wanted.leader.empty() && !f.seen.forbids_switchover.empty())
+        clear(fmt::format("{} is in progress", f.seen.forbids_switchover));
     if (wanted.candidate.empty() || !request.due) return;
     if (!candidate)
         clear("the candidate is not a member");

@@ -287,6 +287,7 @@ struct Observation {
 
     // --- what is asked of this member
     Asked asked;
+    std::string_view forbids_switchover;    // the running operation that does, such as "a restore"
     std::optional<Instant> lease_given_up;  // when the store was told that this agent ends
 
     std::optional<Rehearsal> rehearsal;

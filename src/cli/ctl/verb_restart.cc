@@ -68,7 +68,7 @@ bool restart_member(Context& context, const Member& member, const JsonObject& bo
         context.say("Success: restart on member {}", name);
     else if (answer->status == 202)
         context.say("Success: restart scheduled on member {}", name);
-    else if (answer->status == 409)
+    else if (answer->status == 409 && body.contains("schedule"))
         context.terminal.complain(
             fmt::format("Failed: another restart is already scheduled on member {}; `flush` it first", name));
     else

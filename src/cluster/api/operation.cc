@@ -34,7 +34,7 @@ constexpr auto kKinds = std::to_array<KindRow>({
     {OperationKind::import,          "import",          "an import",           kImportDuty, "..R...RR....R"},
     {OperationKind::import_check,    "import-check",    "an import check",     kImportDuty, "........w...."},
     {OperationKind::cutover,         "cutover",         "a cut-over",          kImportDuty, "..R.wwRR.wRRR"},
-    {OperationKind::switchover,      "switchover",      "a switchover",        "",          "..........R.R"},
+    {OperationKind::switchover,      "switchover",      "a switchover",        "",          "..R...R..RR.R"},
     {OperationKind::restart,         "restart",         "a restart",           "",          "...........R."},
     {OperationKind::site_switchover, "site-switchover", "a change of sites",   "",          "..R...RR.R..."},
 });

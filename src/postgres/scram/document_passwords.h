@@ -5,9 +5,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/password_plan.h"
 #include "lib/base/result.h"
 
 namespace pgherd {
@@ -19,12 +21,14 @@ struct PasswordFolders {
     // For the passwords that are made for users without any: a file DIR/<user>, mode 0600. It must exist.
     // Empty = none are made, and such a user keeps what the server has.
     std::string made;
+    std::set<std::string> outdated = {};  // users whose password was changed after their file was applied
 };
 
 // Afterwards each user who is to have a password has a verifier in `password`, and `password_file` is empty.
 // A verifier of `live` (the users in the record of the running cluster) is kept as long as it accepts the
 // password, so that nothing changes that need not. An error names the user and the file.
-Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders);
+Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders,
+                        const PasswordPlan& plan = {}, PasswordPolicy policy = {});
 
 // Prints the warnings of the document at `path` to standard error, with those about its password files.
 void print_warnings(ClusterDocument document, const std::string& path);

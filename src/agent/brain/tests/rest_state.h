@@ -117,8 +117,8 @@ class NotedCommands : public Commands, public UpgradeCommands, public SiteComman
     void request_switchover(bool requested, Answer answer) override {
         note(fmt::format("site switchover {}", requested), answer);
     }
-    void fail_over(std::int64_t term, Answer answer) override {
-        note(fmt::format("site failover {}", term), answer);
+    void fail_over(api::SiteFailover consent, Answer answer) override {
+        note(fmt::format("site failover {}", consent.term), answer);
     }
     void exchange(std::string message, Answer answer) override { note("exchange " + message, answer); }
     void piece(const std::string& secret, std::size_t number, Answer answer) override {

@@ -216,6 +216,7 @@ inline void set_request(World& w, const std::vector<std::string>& words) {
     Words(
         {{"leader", [&](auto& v) { request.leader = MemberName(v); }},
          {"candidate", [&](auto& v) { request.candidate = MemberName(v); }},
+         {"during_a_restore", [&](auto&) { w.seen.forbids_switchover = "a restore"; }},
          {"in", [&](auto& v) { request.scheduled_at = w.seen.wall + std::chrono::seconds(std::stoll(v)); }}})
         .apply(words);
     w.view.failover = request;

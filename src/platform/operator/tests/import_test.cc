@@ -57,7 +57,7 @@ TEST(Import, IsOrderedWithThePasswordAndCutOverOnlyWhenTheSpecSaysSo) {
 
 TEST(Import, IsCutOverBeforeAMajorUpgradeThatWasRequestedMeanwhile) {
     Importing cluster;
-    cluster.begin("{kind: import, state: running, ready: true}");
+    cluster.begin("{do: import, state: running, ready: true}");
     cluster.change("{postgres: 17, allowUpgradeTo: 17}");
     cluster.settle();
     cluster.change("import: {cutover: true}");
