@@ -157,6 +157,13 @@ void Sites::fail_over(api::SiteFailover consent, Commands::Answer answer) {
     if (site()->is_primary() && leader && leader->takes_writes() && !leader->replay_lsn)
         return answer({409, "This site already accepts writes."});
     if (state_.paused()) return answer({409, "The cluster is paused. Run `pgherd ctl resume` first."});
+    // An interrupted rewind or copy may have left no data, and then neither site would accept writes.
+    if (std::ranges::none_of(state_.seen.cluster->members,
+                             [](const auto& entry) { return entry.second.running(); }))
+        return answer({409,
+                       "PostgreSQL is running on no member of this site, so none can be promoted. See "
+                       "`pgherd ctl status`.",
+                       api::Reason::busy});
     const site::OwnData data = own_data();
     if (const SiteReport* other = recent_report();
         other && other->takes_writes && other->system_id != data.system_id)

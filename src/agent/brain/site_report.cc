@@ -73,6 +73,7 @@ SiteReport describe_site(const AgentState& state, const SiteState& site, const S
     report.from_leader = speaks_for_site(state);
     if (!report.from_leader) return report;
     report.system_id = state.seen.cluster->initialize.value_or(SystemId());
+    report.restored = state.seen.cluster->claim.restored;
     add_server(report, state);
     report.streams = wish.source != SiteSource::repository;
     report.delay = wish.delay;

@@ -93,7 +93,9 @@ site::Picture Sites::picture(const SiteReport& own) const {
             .silent = now - (leader ? contact_.rounds().heard : speaks_since_.value_or(now)),
             .error = contact_.error(),
             .local_trouble = keyring_.trouble().empty() ? lacking_binaries_ : keyring_.trouble(),
-            .highest_term_heard = contact_.rounds().term};
+            .highest_term_heard = contact_.rounds().term,
+            .since_complete = lag_.since_complete(now),
+            .last_position = lag_.last_position()};
 }
 
 site::OwnData Sites::own_data() const {
@@ -213,9 +215,10 @@ void Sites::settle() {
 void Sites::keep_in_contact() {
     const ha::OtherSite& rounds = contact_.rounds();
     const SiteReport own = own_report(*site());
-    const std::string news = fmt::format("{} {} {} {} {} {} {} {}", own.term.number, own.takes_writes,
-                                         own.checkpointed, own.requests, own.wish, own.obstacle,
-                                         own.accounts.value_or(""), state_.seen.other_site.lacks_accounts);
+    const std::string news =
+        fmt::format("{} {} {} {} {} {} {} {} {}", own.term.number, own.restored.value, own.takes_writes,
+                    own.checkpointed, own.requests, own.wish, own.obstacle, own.accounts.value_or(""),
+                    state_.seen.other_site.lacks_accounts);
     const Instant last =
         std::max(rounds.asked.value_or(Instant{}), site()->is_primary() ? rounds.heard : Instant{});
     const Instant due = last + (site()->is_primary() ? kPrimaryAsks : kReplicaAsks);

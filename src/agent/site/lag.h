@@ -19,6 +19,10 @@ class Lag {
     // `in_contact`: the last position is recent. `commit_age`: of the last replayed commit, which the lag
     // cannot exceed.
     Duration at(Instant now, bool in_contact, std::optional<Duration> commit_age) const;
+    // How long ago the primary had nothing but what has been replayed. Absent if that was never seen.
+    std::optional<Duration> since_complete(Instant now) const;
+    // The latest position of the primary, unless it has been replayed.
+    Lsn last_position() const { return waiting_.empty() ? Lsn{} : waiting_.back().position; }
 
   private:
     struct Sample {
@@ -27,7 +31,8 @@ class Lag {
     };
     std::vector<Sample> waiting_;
     std::optional<Instant> heard_;
-    bool has_caught_up_ = false;  // with any sample; until then the lag began before the first one
+    std::optional<Instant>
+        complete_;  // of the latest replayed sample; without one, the lag began before the first
 };
 
 }  // namespace pgherd::site

@@ -27,6 +27,18 @@ const std::string& replica_name(const SiteState& state) {
     return state.is_primary() ? state.other : state.name;
 }
 
+// Positions say something only about a history that both sites share. Commit times depend on two clocks.
+void add_loss(const Picture& p, api::SiteStatus& status) {
+    const WalPosition own = p.own.position, theirs = p.other->position;
+    const bool went_back = theirs.lsn.valid() && theirs.timeline > own.timeline && theirs.lsn < own.lsn;
+    status.diverged = p.other->system_id != p.own.system_id ||
+                      (own.lsn.valid() && (p.other->restored > own.timeline || went_back));
+    if (status.diverged || !own.lsn.valid()) return;
+    status.missing_bytes = bytes_between(own.lsn, theirs.lsn.valid() ? theirs.lsn : p.last_position);
+    // The last report was on its way for a moment.
+    if (p.since_complete) status.loss_seconds = whole_seconds(*p.since_complete) + 2;
+}
+
 void add_figures(const Picture& p, api::SiteStatus& status) {
     const SiteReport* replica = p.state.is_primary() ? p.other : &p.own;
     Duration lag = replica ? replica->lag : Duration::zero();
@@ -42,8 +54,7 @@ void add_figures(const Picture& p, api::SiteStatus& status) {
     status.in_step = status.reachable && same_data && p.other->term.number == p.state.term.number &&
                      p.other->position.timeline == p.own.position.timeline &&
                      p.own.position.timeline.known() && (p.own.takes_writes || p.other->takes_writes);
-    if (same_data && !p.state.is_primary() && p.own.position.lsn.valid())
-        status.missing_bytes = bytes_between(p.own.position.lsn, p.other->position.lsn);
+    if (!p.state.is_primary()) add_loss(p, status);
 }
 
 Finding silence(const Picture& p, const api::SiteStatus& status) {
@@ -72,7 +83,7 @@ std::optional<Finding> failure(const Picture& p, const api::SiteStatus& status) 
             fmt::format("both {} and {} were promoted, so each may have commits that the other lacks",
                         state.name, state.other),
             fmt::format(
-                "Both are read-only. Run `pgherd ctl site failover` on the site whose data you want to "
+                "Neither accepts writes. Run `pgherd ctl site failover` on the site whose data you want to "
                 "keep; for {}, you can also set site.failover_term to {}.",
                 state.name, status.failover_term)};
     if (!p.local_trouble.empty()) return Finding{p.local_trouble, ""};

@@ -17,11 +17,13 @@ struct Picture {
     const SiteState& state;
     const SiteWish& wish;
     const SiteReport& own;
-    const SiteReport* other = nullptr;    // the last one from its leader
-    Duration silent = {};                 // since then, or since this member began to listen
-    std::string error = {};               // of the last attempt to reach it
-    std::string local_trouble = {};       // with the secrets or the binaries
-    std::int64_t highest_term_heard = 0;  // from any of its members
+    const SiteReport* other = nullptr;            // the last one from its leader
+    Duration silent = {};                         // since then, or since this member began to listen
+    std::string error = {};                       // of the last attempt to reach it
+    std::string local_trouble = {};               // with the secrets or the binaries
+    std::int64_t highest_term_heard = 0;          // from any of its members
+    std::optional<Duration> since_complete = {};  // see Lag
+    Lsn last_position = {};                       // the same
 };
 
 // A text that `fails` has no number that changes by itself, as a change of it wakes the charm.

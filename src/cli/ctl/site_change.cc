@@ -56,7 +56,7 @@ void describe_loss(Context& context, const api::SiteStatus& status) {
         context.say(
             "{} is unreachable. If it is still running, it accepts writes until the sites can connect again.",
             status.other);
-    if (status.silent_seconds)
+    if (status.silent_seconds && status.loss_seconds)
         context.say("{} was last heard {} s ago, and had {} bytes of WAL that are missing here.",
                     status.other, *status.silent_seconds, status.missing_bytes);
     context.say("{} They stay on the disks of {}, if those survive.", api::possible_loss(status),

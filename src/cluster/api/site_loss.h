@@ -16,7 +16,18 @@ inline std::string possible_loss(const SiteStatus& status) {
             "It is unknown how many commits may be lost, as {} has not been heard since this site's leader "
             "started.",
             status.other);
-    return fmt::format("Commits of the last {} s may be lost.", status.lag_seconds + 1);
+    if (!status.overrules)  // from version 0.3
+        return fmt::format("Commits of at least the last {} s may be lost.", status.lag_seconds + 1);
+    if (status.diverged)
+        return fmt::format(
+            "This site has not followed a restore, an upgrade or a failover at {}. A failover undoes that, "
+            "and loses all commits since.",
+            status.other);
+    if (!status.loss_seconds)
+        return fmt::format(
+            "It is unknown how many commits may be lost, as this site has not caught up with {} yet.",
+            status.other);
+    return fmt::format("Commits of the last {} s may be lost.", *status.loss_seconds);
 }
 
 // Empty if there are none.

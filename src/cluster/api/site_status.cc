@@ -18,6 +18,8 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.always("lag_seconds", status.lag_seconds);
     codec.always("delay_seconds", status.delay_seconds);
     codec.always("missing_bytes", status.missing_bytes);
+    codec.field("loss_seconds", status.loss_seconds);
+    codec.field("diverged", status.diverged);
     codec.always("switchover", status.switchover);
     codec.field("logical_slots", status.logical_slots);
     codec.always("fails", status.fails);

@@ -27,7 +27,10 @@ struct SiteStatus {
     bool in_step = false;  // the replica site has reached this term, and replays the primary's timeline
     std::int64_t lag_seconds = 0;
     std::int64_t delay_seconds = 0;
-    std::uint64_t missing_bytes = 0;              // of WAL that the other site had when it was last heard
+    std::uint64_t missing_bytes = 0;                // of WAL that the other site had when it was last heard
+    std::optional<std::int64_t> loss_seconds = {};  // a failover loses no older commit; absent if unknown
+    bool diverged =
+        false;  // the other site's data has gone back or was replaced, and this site has not followed
     bool switchover = false;                      // is requested or under way
     std::vector<std::string> logical_slots = {};  // on the primary site; the replica site has no copies
 

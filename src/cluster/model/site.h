@@ -100,7 +100,8 @@ struct SiteReport {
     int major = 0;
     WalPosition position = {};
     Lsn replayed = {};
-    Lsn slot = {};  // from where the primary site keeps WAL for the other
+    Timeline restored = {};  // on which the data of the latest restore begins
+    Lsn slot = {};           // from where the primary site keeps WAL for the other
     bool streams = false;
     Duration lag = {};
     Duration delay = {};

@@ -102,6 +102,7 @@ void fields(Codec& codec, SiteReport& report) {
     codec.field("timeline", report.position.timeline.value);
     lsn_field(codec, "lsn", report.position.lsn);
     lsn_field(codec, "replayed", report.replayed);
+    codec.field("restored", report.restored.value);
     lsn_field(codec, "slot", report.slot);
     codec.field("streams", report.streams);
     milliseconds_field(codec, "lag_ms", report.lag);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/api/site_loss.h"
+
 namespace pgherd::site {
 namespace {
 
@@ -73,6 +75,57 @@ TEST(SiteStatus, SaysWhatASwitchoverWaitsFor) {
     EXPECT_EQ(sites.said(), "WARNING the switchover to lyon is waiting: lyon is paused");
     sites.wish.primary = "lion";
     EXPECT_EQ(sites.said(), R"(FAILED site.primary is "lion", but the sites are paris and lyon)");
+}
+
+// As paris sees them after a change of sites.
+TwoSites with_paris_as_the_replica() {
+    TwoSites sites;
+    sites.state.term.primary = "lyon";
+    sites.paris.takes_writes = false;
+    sites.lyon.takes_writes = true;
+    return sites;
+}
+
+std::string loss(const TwoSites& sites, std::optional<Duration> since_complete) {
+    Picture picture = sites.picture();
+    picture.since_complete = since_complete;
+    return api::possible_loss(describe(picture));
+}
+
+TEST(PossibleLoss, CountsTheFirstSecondsOfASilence) {
+    TwoSites sites = with_paris_as_the_replica();
+    sites.silent = 6s;
+    EXPECT_EQ(loss(sites, 6s), "Commits of the last 8 s may be lost.");
+}
+
+TEST(PossibleLoss, IsUnknownUntilAFormerPrimarySiteHasFollowed) {
+    TwoSites sites = with_paris_as_the_replica();
+    sites.lyon.position = {{18}, {200}};
+    EXPECT_TRUE(loss(sites, std::nullopt).starts_with("It is unknown"));
+}
+
+TEST(PossibleLoss, CountsTheWalOfAPrimaryThatHasDiedBeforeItsAgent) {
+    TwoSites sites = with_paris_as_the_replica();
+    sites.lyon.position = {};
+    Picture picture = sites.picture();
+    picture.last_position = {130};
+    EXPECT_EQ(describe(picture).missing_bytes, 30U);
+}
+
+TEST(PossibleLoss, IncludesARestoreOrAnUpgradeThatThisSiteHasNotFollowed) {
+    const auto undoes = [](const TwoSites& sites) {
+        return loss(sites, 1s).contains("A failover undoes that");
+    };
+    TwoSites sites = with_paris_as_the_replica();
+    sites.lyon.position = {{2}, {200}};
+    EXPECT_FALSE(undoes(sites));
+    sites.lyon.restored = {2};
+    EXPECT_TRUE(undoes(sites));
+    sites.lyon = {.position = {{2}, {50}}};  // version 0.3 does not name its restores
+    EXPECT_TRUE(undoes(sites));
+    sites.lyon = {.system_id = SystemId(7), .position = sites.paris.position};
+    sites.paris.position = {};  // it is being copied again
+    EXPECT_TRUE(undoes(sites));
 }
 
 }  // namespace
