@@ -119,8 +119,8 @@ pgherd_module(NAME platform/adopt DEPS lib/json lib/process cluster/model cluste
 pgherd_module(NAME platform/container DEPS lib/command_line lib/json lib/eventloop lib/process lib/x509 cluster/model cluster/patroni
   cluster/spec cluster/client cluster/kube_api supervisor/plan supervisor/daemon platform/member platform/rollout
   platform/kubernetes platform/operator platform/operator_loop)
-pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/patroni cluster/kube_api supervisor/client
-  platform/kubernetes platform/rollout platform/charm)
+pgherd_module(NAME platform/charm_hooks DEPS lib/json lib/eventloop lib/http lib/process lib/x509 cluster/patroni cluster/spec cluster/kube_api postgres/scram
+  supervisor/client platform/kubernetes platform/rollout platform/charm)
 
 pgherd_wing(cli USES lib cluster postgres supervisor agent steward gateway platform)
 pgherd_module(NAME cli/ctl DEPS lib/version lib/command_line lib/json lib/ports lib/eventloop cluster/model cluster/patroni cluster/spec

@@ -63,6 +63,15 @@ def ask(charm, statement):
     return charm.psql(f"postgresql://operator:{password}@x/postgres", statement).stdout.strip()
 
 
+def assert_keeps_the_other_sites_password(models):
+    """Also when another password changes, after which the charm looks at all of them."""
+    password = models.paris.juju.action(UNIT, "get-password", username="monitoring")[0]["password"]
+    assert models.lyon.juju.action(UNIT, "set-password", username="patroni")[1] is None
+    models.until("the check of the passwords", lambda: "checked-logins" in models.lyon.juju.data("database-peers:0"))
+    assert "from the other site" in models.lyon.juju.action(UNIT, "get-password", username="monitoring")[1]
+    assert models.lyon.psql(f"postgresql://monitoring:{password}@x/postgres", "select 1").stdout.strip() == "1"
+
+
 def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
     with contextlib.ExitStack() as stack:
         paris, lyon = (stack.enter_context(contextlib.closing(Together(1, net=functools.partial(Net, subnet="10.78.0", first=first))))
@@ -85,6 +94,8 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
             assert new.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] is None
             ask(new, "insert into t values (2)")
             models.wait_roles(new, old)
+            if new is lyon:
+                assert_keeps_the_other_sites_password(models)
         models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
 
         models.remove_by_force()

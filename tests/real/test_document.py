@@ -9,7 +9,7 @@ import tempfile
 import pytest
 import yaml
 
-from herdtest import paths
+from herdtest import backed_up, paths
 from herdtest.local import pgherd
 from herdtest.waiting import wait_for
 
@@ -116,6 +116,25 @@ def test_up_brings_a_changed_document_into_the_cluster_that_exists(place, herd):
     assert '-    work_mem: "32MB"\n+    work_mem: "64MB"\n' in shown
     assert {name: user["password"] for name, user in config(place)["pgherd"]["users"].items()} == passwords
     assert len(json.loads(run(place, "ctl", "--dir", "herd", "list", "--format", "json").stdout)) == 3
+
+
+def test_up_applies_the_file_of_a_generated_password_again_only_if_it_has_changed(tmp_path):
+    with backed_up.cluster(users={"shop": {}}) as shop:
+        def verifier_after_a_restart():
+            shop.stop()
+            shop.write_document(users={"shop": {}})
+            shop.start(shop.document)
+            return verifier()
+
+        def verifier():
+            return json.loads(shop.get("config"))["pgherd"]["users"]["shop"]["password"]
+        (tmp_path / "new").write_text("rotated")
+        shop.write_document(users={"shop": {"password_file": str(tmp_path / "new")}})
+        shop.ctl("apply", "--force", shop.document)
+        rotated = verifier()
+        assert verifier_after_a_restart() == verifier_after_a_restart() == rotated
+        write(shop.directory, "passwords/shop", "edited")
+        assert verifier_after_a_restart() != rotated
 
 
 def test_a_key_that_may_be_a_misplaced_setting_is_stored_with_a_warning(place, herd):

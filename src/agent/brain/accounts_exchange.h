@@ -30,8 +30,7 @@ class AccountsExchange {
     JsonObject received_;
     std::string received_digest_;
     Lsn position_;  // in the latest report
-    // What update() has yet to see stored. An edit on a replica site is overridden only if the primary site
-    // is heard after it, so what is changed after the loss of that site applies at the failover.
+    // What update() has yet to see stored.
     bool to_inherit_ = false;
     bool to_prune_ = false;
 };

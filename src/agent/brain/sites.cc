@@ -249,10 +249,10 @@ void Sites::hand_over(const SiteTerm& term) {
 
 void Sites::write(std::optional<SiteState> site, Commands::Answer answer) {
     JsonObject document = state_.seen.config.document;
-    if (site && !site->is_primary() && !site->other_sends_accounts && !state_.seen.config.site)
-        forget_users_passwords(document);
-    const bool was_primary = state_.seen.config.site && state_.seen.config.site->is_primary();
-    if (was_primary && site && !site->is_primary() && site->other_sends_accounts)
+    const bool follows = site && !site->is_primary();
+    if (follows && !state_.seen.config.site && !site->other_sends_accounts) forget_users_passwords(document);
+    if (follows && state_.seen.config.site && state_.seen.config.site->is_primary() &&
+        site->other_sends_accounts)
         hand_over_accounts(document);
     write_site_state(document, site,
                      {.streams = wish_.source != SiteSource::repository, .delay = wish_.delay});

@@ -97,6 +97,24 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
     return ask_a_member(context, live.view, wanted);
 }
 
+// What agents write about the other site is no conflict.
+Status write_config(Context& context, LiveConfig live, JsonObject wanted) {
+    constexpr int kAttempts = 5;
+    for (int attempt = 1;; ++attempt) {
+        const auto written = context.remote.swap(
+            {.key = "config", .expect = IfRevision{live.modified}, .value = to_text(wanted)});
+        if (written) return {};
+        if (written.error().code != ErrorCode::conflict || attempt == kAttempts)
+            return std::unexpected(written.error());
+        PGHERD_TRY(LiveConfig now, load_config(context));
+        keep_site_state(now.document, live.document);
+        if (live.document != now.document) return std::unexpected(written.error());
+        live = std::move(now);
+        keep_site_state(live.document, wanted);
+        keep_restrictions(live.document, wanted);
+    }
+}
+
 }  // namespace
 
 Result<LiveConfig> load_config(Context& context) {
@@ -129,8 +147,7 @@ Result<bool> change_config(Context& context, const LiveConfig& live, JsonObject 
             "nothing was changed: --force is required when the configuration is read from standard input");
     if (!options.force) PGHERD_CHECK(confirm(context.terminal, "Apply these changes?", "the change"));
     if (options.before_write) PGHERD_CHECK(options.before_write());
-    auto written =
-        context.remote.swap({.key = "config", .expect = IfRevision{live.modified}, .value = to_text(wanted)});
+    const auto written = write_config(context, live, std::move(wanted));
     if (!written && written.error().code == ErrorCode::conflict)
         return fail(
             "nothing was changed: the configuration was modified concurrently; review it and try again");

@@ -169,13 +169,11 @@ class Founding {
                        preset ? read_secret_file(path, "password file") : SecretFile{fresh});
             setup_.secrets[path] = password.secret + "\n";
         }
-        // The users of an adopted, restored or replicated database may have passwords already.
-        if (!options_.adopt.empty() || !document_.care.backup.origin.to.empty() ||
-            !document_.care.site.link_file.empty())
-            return {};
         PGHERD_TRY(const local::User user, local::cluster_user());
         const local::ActingAs acting(user);
-        return settle_passwords(document_.care.users, {}, {.made = kPasswordsDir});
+        const bool has_users = !options_.adopt.empty() || !document_.care.backup.origin.to.empty();
+        return settle_passwords(document_.care.users, {}, {.made = kPasswordsDir},
+                                PasswordPlan(document_.care, {}), {.keeps_existing = has_users});
     }
 
     const InitOptions& options_;

@@ -79,13 +79,13 @@ Result<ClusterDocument> load_document(const RenderOptions& options) {
     PGHERD_TRY(const std::string text, read_file(path));
     PGHERD_TRY(ClusterDocument document, read_cluster_document(text, path));
     print_warnings(document, path);
-    // The users of a replica site have the primary site's passwords.
-    const bool replica = !document.care.site.link_file.empty();
-    PGHERD_TRY(const std::string made, replica ? std::string() : folder_for_passwords(options));
-    PGHERD_CHECK(
-        settle_passwords(document.care.users, {}, {.document = fs::path(path).parent_path(), .made = made}));
+    PGHERD_TRY(const std::string made, folder_for_passwords(options));
+    const PasswordPlan plan(document.care, {});
+    PGHERD_CHECK(settle_passwords(document.care.users, {},
+                                  {.document = fs::path(path).parent_path(), .made = made}, plan));
     for (const auto& [name, user] : document.care.users)
-        if (!user.absent && user.password.empty() && options.habitat == Habitat::systemd && !replica)
+        if (!user.absent && user.password.empty() && options.habitat == Habitat::systemd &&
+            plan.of(name) == MissingPassword::generate)
             fmt::print(stderr,
                        "user \"{}\" will have no password because {} specifies no password_file for it\n",
                        name, path);

@@ -20,7 +20,8 @@ namespace pgherd {
 // On the primary site, for the other one.
 inline constexpr const char* kSiteSlot = "pgherd_site";
 
-// Keys of the configuration that outlast the link. Only agents write them.
+// Keys of the configuration that only agents write. The last two outlast the link.
+inline constexpr const char* kSiteStateKey = "site_state";
 inline constexpr const char* kSiteAccountsKey = "site_accounts";    // see cluster/spec/site_accounts.h
 inline constexpr const char* kSitePasswordsKey = "site_passwords";  // SiteState::secrets, without the link
 

@@ -11,8 +11,6 @@
 
 namespace pgherd {
 
-inline constexpr const char* kSiteStateKey = "site_state";
-
 void fields(Codec& codec, SiteTerm& term);
 void fields(Codec& codec, SiteState& state);
 void fields(Codec& codec, SiteReport& report);

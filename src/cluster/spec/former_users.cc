@@ -25,6 +25,7 @@ bool decides_its_restriction(const JsonObject& users, std::string_view name) {
 }  // namespace
 
 std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject& wanted) {
+    keep_inherited_accounts(before, wanted);
     const JsonObject listed = listed_users(wanted);
     const JsonObject& named = object_or_empty(wanted, kFormerUsers);
     JsonObject former;

@@ -22,29 +22,27 @@ constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
 
 struct AccountOverride {
     KeyPath path;
-    Json value;               // null: the primary site has none
-    std::string replaces;     // the digest of this site's own value
-    bool only_shown = false;  // this site's own value stays in force
+    Json value;            // null: the primary site has none
+    std::string replaces;  // the digest of this site's own value
+    bool edited = false;   // this site's own value was changed after the primary site was last heard
 };
 
 struct InheritedAccounts {
     std::vector<AccountOverride> overrides;
-    std::vector<KeyPath> shared;  // the users and databases that both sites have listed
-    std::string digest;           // of the accounts that were received last
-    Lsn since;                    // the primary had them from this position on
-    bool unconfirmed = false;     // the database may have later accounts than those
+    std::string digest;        // of the accounts that were received last
+    Lsn since;                 // the primary had them from this position on
+    bool unconfirmed = false;  // the database may have later accounts than those
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
     codec.always("path", entry.path);
     codec.always("value", entry.value);
     codec.always("replaces", entry.replaces);
-    codec.field("only_shown", entry.only_shown);
+    codec.field("edited", entry.edited);
 }
 
 void fields(Codec& codec, InheritedAccounts& inherited) {
     codec.field("overrides", inherited.overrides);
-    codec.field("shared", inherited.shared);
     codec.field("digest", inherited.digest);
     codec.field("since", inherited.since.value);
     codec.field("unconfirmed", inherited.unconfirmed);
@@ -128,11 +126,10 @@ bool is_entry(const KeyPath& path) {
     return std::ranges::count(account_lists(), KeyPath(path.begin(), path.end() - 1)) > 0;
 }
 
-// What must change to end an override. An edit of some other field does not revive a withdrawn user.
+// What must change to end an override. An edit of a field does not revive a withdrawn user.
 std::string own_digest(const JsonObject& config, const KeyPath& path) {
     const Json own = value_at(config, path);
-    if (!is_entry(path) || !own.is_object()) return digest_of(own);
-    return digest_of(boost::json::array{is_wanted(own), text_in(own.get_object(), "password")});
+    return digest_of(is_entry(path) && own.is_object() ? Json(is_wanted(own)) : own);
 }
 
 bool has_ended(const AccountOverride& entry, const JsonObject& config) {
@@ -156,13 +153,58 @@ std::set<std::string> keys_of_both(const JsonObject& one, const JsonObject& othe
     return keys;
 }
 
+std::optional<Json> override_of_user(const JsonObject& config, const std::string& name) {
+    const auto overrides = inherited_in(config).overrides;
+    const auto found =
+        std::ranges::find(overrides, below(account_lists().front(), name), &AccountOverride::path);
+    return found == overrides.end() ? std::nullopt : std::optional(found->value);
+}
+
+bool is_only_shown(const AccountOverride& entry) {
+    return entry.path == access_rules().back();
+}
+
+std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonObject& accounts) {
+    std::vector<AccountOverride> overrides;
+    const auto compare = [&](const KeyPath& path, const Json& theirs) {
+        if (theirs != value_at(config, path)) overrides.push_back({path, theirs, own_digest(config, path)});
+    };
+    for (const KeyPath& list : account_lists())
+        for (const std::string& name : keys_of_both(config, accounts, list)) {
+            const KeyPath path = below(list, name);
+            const Json own = value_at(config, path), theirs = value_at(accounts, path);
+            if (is_for_a_relation(name, own) || own == theirs) continue;
+            if (is_wanted(own) && is_wanted(theirs))
+                for (const std::string& field : keys_of_both(config, accounts, path))
+                    compare(below(path, field), value_at(accounts, below(path, field)));
+            else  // an order to drop a database must not linger where no spec has it
+                compare(path, is_wanted(theirs) || list == account_lists().front() ? theirs : Json());
+        }
+    for (const KeyPath& path : access_rules()) compare(path, value_at(accounts, path));
+    return overrides;
+}
+
+// On the replica site: the primary site's accounts, as far as they have a bearing here.
+JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inherited) {
+    for (const KeyPath& list : account_lists())
+        for (const std::string& name : keys_of_both(config, {}, list))
+            if (is_for_a_relation(name, value_at(config, below(list, name))))
+                put_at(config, below(list, name), nullptr);
+    for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
+    return accounts_of(config);
+}
+
 }  // namespace
+
+bool is_replica_site(const JsonObject& config) {
+    return config.contains(kSiteStateKey) && config.contains("standby_cluster");
+}
 
 JsonObject with_site_accounts(JsonObject config) {
     std::vector<AccountOverride> overrides = inherited_in(config).overrides;
-    const bool is_replica = config.contains("standby_cluster");
+    const bool is_replica = is_replica_site(config);
     std::erase_if(overrides, [&](const AccountOverride& entry) {
-        return entry.only_shown || (!is_replica && has_ended(entry, config));
+        return is_only_shown(entry) || (!is_replica && has_ended(entry, config));
     });
     for (const AccountOverride& entry : overrides) put_at(config, entry.path, entry.value);
     config.erase(kSiteAccountsKey);
@@ -181,37 +223,31 @@ std::string accounts_digest(const JsonObject& accounts) {
 
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position) {
     const InheritedAccounts before = inherited_in(config);
-    std::set<KeyPath> shared(before.shared.begin(), before.shared.end());
-    InheritedAccounts next{.digest = accounts_digest(accounts), .since = position, .unconfirmed = true};
+    InheritedAccounts next{.overrides = overrides_for(config, accounts),
+                           .digest = accounts_digest(accounts),
+                           .since = position,
+                           .unconfirmed = true};
     // A restore sets the position back.
     if (next.digest == before.digest && (!position.valid() || before.since < position))
         next.since = before.since;
-    const auto compare = [&](const KeyPath& path, bool only_shown) {
-        if (const Json theirs = value_at(accounts, path); theirs != value_at(config, path))
-            next.overrides.push_back({path, theirs, own_digest(config, path), only_shown});
-    };
-    for (const KeyPath& list : account_lists())
-        for (const std::string& name : keys_of_both(config, accounts, list)) {
-            const KeyPath path = below(list, name);
-            const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            if (is_for_a_relation(name, own)) continue;
-            // An order to drop a database must not linger where no spec has it.
-            if (own.is_null() && !is_wanted(theirs) && list == account_lists().back()) continue;
-            if (!own.is_null() && !theirs.is_null()) shared.insert(path);
-            // What only this site has ever listed is for its own applications, and is created after a
-            // promotion.
-            if (!is_wanted(own) || !is_wanted(theirs))
-                compare(path, is_wanted(own) && !shared.contains(path));
-            else
-                for (const std::string& field : keys_of_both(config, accounts, path))
-                    compare(below(path, field), false);
-        }
-    for (const KeyPath& path : access_rules()) compare(path, path == access_rules().back());
-    next.shared.assign(shared.begin(), shared.end());
     config[kSiteAccountsKey] = to_object(next);
     // No spec has this key, so it needs no override.
     const KeyPath former{std::string(kFormerUsers)};
     put_at(config, former, value_at(accounts, former));
+}
+
+void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
+    InheritedAccounts inherited = inherited_in(wanted);
+    if (inherited.digest.empty() || !is_replica_site(before) || accounts_of(before) == accounts_of(wanted))
+        return;
+    std::vector<AccountOverride> overrides = overrides_for(wanted, inherited_accounts(before, inherited));
+    for (AccountOverride& entry : overrides) {
+        const auto earlier = std::ranges::find(inherited.overrides, entry.path, &AccountOverride::path);
+        entry.edited =
+            earlier == inherited.overrides.end() || earlier->edited || earlier->replaces != entry.replaces;
+    }
+    inherited.overrides = std::move(overrides);
+    wanted[kSiteAccountsKey] = to_object(inherited);
 }
 
 void hand_over_accounts(JsonObject& config) {
@@ -225,26 +261,29 @@ std::string inherited_digest(const JsonObject& config) {
 void drop_ended_overrides(JsonObject& config, bool confirmed) {
     if (!config.contains(kSiteAccountsKey)) return;
     InheritedAccounts inherited = inherited_in(config);
-    std::erase_if(inherited.overrides,
-                  [&](const AccountOverride& entry) { return entry.only_shown || has_ended(entry, config); });
+    std::erase_if(inherited.overrides, [&](const AccountOverride& entry) {
+        return is_only_shown(entry) || has_ended(entry, config);
+    });
     if (confirmed) inherited.unconfirmed = false;
     config[kSiteAccountsKey] = to_object(inherited);
 }
 
 bool is_inherited_user(const JsonObject& config, const std::string& name) {
-    const KeyPath path = below(account_lists().front(), name);
-    return std::ranges::any_of(inherited_in(config).overrides, [&](const AccountOverride& entry) {
-        return entry.path == path && is_wanted(entry.value);
-    });
+    return is_wanted(override_of_user(config, name).value_or(Json()));
+}
+
+bool is_withheld_user(const JsonObject& config, const std::string& name) {
+    const auto value = override_of_user(config, name);
+    return value && !is_wanted(*value);
 }
 
 std::vector<std::string> account_differences(const JsonObject& config) {
     std::vector<std::string> keys;
-    for (const auto& [path, value, replaces, only_shown] : inherited_in(config).overrides) {
+    for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password";
         const bool is_addition = is_entry(path) && value_at(config, path).is_null() &&
                                  (is_wanted(value) || is_for_a_relation(path.back(), value));
-        if (!is_password && !is_addition)
+        if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));
     }

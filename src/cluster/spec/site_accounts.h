@@ -2,7 +2,7 @@
 //
 // Each site's section `pgherd` stays as its own spec has it, so whoever applies a spec needs to know nothing
 // of this. The key `site_accounts` lists where the primary site differs. Such an override outlasts a
-// promotion and the removal of the link, and ends when this site's own value changes.
+// promotion and the removal of the link, and ends when this site's own value changes after the promotion.
 #pragma once
 
 #include <string>
@@ -16,6 +16,8 @@ namespace pgherd {
 
 inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
 
+bool is_replica_site(const JsonObject& config);
+
 // The configuration with the overrides applied.
 JsonObject with_site_accounts(JsonObject config);
 
@@ -25,6 +27,9 @@ std::string accounts_digest(const JsonObject& accounts);
 
 // On the replica site: makes these the accounts in force. The primary has reported them at `position`.
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position);
+// On the replica site: keeps an edit of its spec from taking effect, also if the primary site is never heard
+// again.
+void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted);
 // On the primary site, as it becomes the replica site: notes that the other site has all its accounts.
 void hand_over_accounts(JsonObject& config);
 // The digest of the accounts that were inherited last. Empty if there are none.
@@ -36,8 +41,11 @@ void drop_ended_overrides(JsonObject& config, bool confirmed);
 // Whether this user is in force only because the other site lists it. It must not get a generated password.
 bool is_inherited_user(const JsonObject& config, const std::string& name);
 
+// Whether this site lists the user in vain, because the other site has dropped it or never had it.
+bool is_withheld_user(const JsonObject& config, const std::string& name);
+
 // The keys in which this site's spec contradicts the other's, such as "users.bob.from". Passwords are left
-// out, because two verifiers of one password differ.
+// out unless they were edited since the last contact, because two verifiers of one password differ.
 std::vector<std::string> account_differences(const JsonObject& config);
 
 // WAL can arrive while the sites cannot exchange reports. So after a failover, the accounts are neither

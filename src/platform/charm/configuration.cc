@@ -117,6 +117,22 @@ void choose_backups(const Facts& facts, BackupWish& backup) {
 }
 
 // What people have added to the configuration by hand stays, and so do databases whose relation is gone.
+// The primary site would overrule a user with a chosen name, so a replica site adds it once it is promoted.
+ClientWishes without_new_chosen_names(ClientWishes clients, const Care& live) {
+    std::erase_if(clients.users, [&](const auto& user) {
+        return !user.first.starts_with(kClientPrefix) && !live.users.contains(user.first);
+    });
+    for (auto& [name, database] : clients.databases) {
+        if (clients.users.contains(database.owner)) continue;
+        const auto writer = std::ranges::find_if(clients.users, [&](const auto& user) {
+            return std::ranges::count(user.second.writes, name) > 0;
+        });
+        database.owner = writer == clients.users.end() ? "" : writer->first;
+    }
+    std::erase_if(clients.databases, [](const auto& database) { return database.second.owner.empty(); });
+    return clients;
+}
+
 void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
     care.databases = clients.databases;
     care.users = clients.users;
@@ -142,7 +158,8 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.synchronous = standbys > 0 ? SynchronousMode::quorum : SynchronousMode::off;
     const Care care = read_care(live).value_or(Care{});
     document.care = care;
-    add_clients(clients, care, document.care);
+    add_clients(is_replica_site(live) ? without_new_chosen_names(clients, care) : clients, care,
+                document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "cluster/spec/site_accounts.h"
+#include "lib/base/hash.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "platform/charm/delivery.h"
@@ -44,9 +46,12 @@ bool copy_passwords(const Facts& facts, const Bag& passwords, Changes& changes) 
         return true;
     }
     const auto number = parse_int(value_in(facts.peers->own, "passwords"));
-    // Only a primary can change a password. A second change of the secret in this hook would undo the first.
-    if (!number || !facts.cluster || !facts.cluster->takes_writes() || !changes.changed_secrets.empty())
-        return false;
+    // Only a primary can change a password. A replica site takes it now, where the primary site's prevails,
+    // or else it would replace that one after a promotion.
+    const bool may_change =
+        facts.cluster && (facts.cluster->takes_writes() || is_replica_site(facts.cluster->configuration));
+    // A second change of the secret in this hook would undo the first.
+    if (!number || !may_change || !changes.changed_secrets.empty()) return false;
     const auto former = facts.contents.find(label);
     if (former == facts.contents.end()) {
         changes.questions.insert({Question::About::secret_content, label});
@@ -101,10 +106,17 @@ std::string login_salt(const Facts& facts, std::string_view user) {
 JsonObject settle_system_logins(const Facts& facts, Changes& changes) {
     const JsonObject& live =
         object_or_empty(object_or_empty(facts.cluster->configuration, "pgherd"), "users");
+    const auto live_verifier = [&](const std::string& name) {
+        return text_in(object_or_empty(live, name), "password");
+    };
+    const std::string number = value_in(facts.peers->own, "passwords");
+    const std::string checked =
+        fmt::format("{} {:x}", number, hash_of(live_verifier("monitoring") + live_verifier("backup")));
     // Both users change in one patch, so one of them speaks for both.
-    const bool current = text_in(object_or_empty(live, "monitoring"), "password")
-                             .contains(base64_encode(login_salt(facts, "monitoring")));
-    if (current || value_in(facts.peers->own, "passwords").empty()) return {};
+    const bool current =
+        live_verifier("monitoring").contains(base64_encode(login_salt(facts, "monitoring"))) ||
+        value_in(facts.peers->own, "checked-logins") == checked;
+    if (current || number.empty()) return {};
     const auto secret = facts.contents.find(members_secret(facts));
     if (secret == facts.contents.end()) {
         changes.questions.insert({Question::About::secret_content, members_secret(facts)});
@@ -112,8 +124,10 @@ JsonObject settle_system_logins(const Facts& facts, Changes& changes) {
     }
     JsonObject users;
     const auto add = [&](const std::string& name, JsonObject user) {
-        const auto verifier = scram_verifier(value_in(secret->second, name + "-password"),
-                                             login_salt(facts, name), facts.iterations);
+        const std::string password = value_in(secret->second, name + "-password");
+        // A new verifier would count as a new password, and replace the one from the other site.
+        if (scram_accepts(live_verifier(name), password)) return;
+        const auto verifier = scram_verifier(password, login_salt(facts, name), facts.iterations);
         if (!verifier) return;
         if (live.contains(name)) user.clear();  // People may have given it other rights.
         user["password"] = *verifier;
@@ -121,8 +135,9 @@ JsonObject settle_system_logins(const Facts& facts, Changes& changes) {
     };
     add("monitoring", {{"roles", boost::json::array{"pg_monitor"}}});
     add("backup", {{"rights", boost::json::array{"superuser"}}});
-    if (users.empty()) return {};
-    return {{"pgherd", JsonObject{{"users", std::move(users)}}}};
+    if (!users.empty()) return {{"pgherd", JsonObject{{"users", std::move(users)}}}};
+    tell(changes, *facts.peers, true, {{"checked-logins", checked}});
+    return {};
 }
 
 }  // namespace pgherd::charm

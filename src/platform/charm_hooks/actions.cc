@@ -52,6 +52,11 @@ Result<Results> get_password(Call& call) {
     if (password.empty() && user == "backup")
         return fail("The user backup has no password until you run set-password for it.");
     if (password.empty()) return fail("there is no password yet; the cluster is being initialized");
+    if (facts.cluster && has_other_sites_password(facts.cluster->configuration, user, password))
+        return fail(
+            fmt::format("The user {} has the password from the other site. Run get-password there, or "
+                        "set-password on the primary site.",
+                        user));
     return Results{{"password", password_in_force(call, user, password)}};
 }
 

@@ -5,7 +5,10 @@
 #include "cluster/api/site_loss.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
+#include "cluster/spec/site_accounts.h"
+#include "lib/json/fields.h"
 #include "platform/charm/replication.h"
+#include "postgres/scram/scram.h"
 
 namespace pgherd::juju {
 namespace {
@@ -103,6 +106,15 @@ Result<Results> promote_cluster(Call& call, bool force) {
     PGHERD_CHECK(await_writes(call));
     call.world.look_again();
     return Results{};
+}
+
+bool has_other_sites_password(const JsonObject& config, const std::string& user, const std::string& own) {
+    const auto verifier_in = [&](const JsonObject& document) {
+        return text_in(object_or_empty(object_or_empty(object_or_empty(document, "pgherd"), "users"), user),
+                       "password");
+    };
+    const std::string in_force = verifier_in(with_site_accounts(config));
+    return in_force != verifier_in(config) && !scram_accepts(in_force, own);
 }
 
 std::string password_in_force(Call& call, std::string_view user, std::string own) {

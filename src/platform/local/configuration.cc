@@ -13,6 +13,7 @@
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
 #include "platform/local/idle_store.h"
+#include "platform/local/password_files.h"
 #include "platform/member/spec.h"
 #include "postgres/scram/document_passwords.h"
 #include "postgres/scram/scram.h"
@@ -23,36 +24,25 @@ namespace {
 // Up to nine members share the machine with whatever else its user runs.
 constexpr int kMemoryPercentPerMember = 5;
 
-// No password is generated for a user that has come from the other site. `config` is the present one.
-bool has_replicated_password(const std::string& user, const Care& wanted, const JsonObject& config,
-                             const Care& live) {
-    const std::optional<SiteState> site = read_site_state(config);
-    const bool from_link = !wanted.site.link_file.empty(), inherits = config.contains(kSiteAccountsKey);
-    if (const auto known = live.users.find(user); known != live.users.end())
-        return (site || from_link || inherits) && known->second.password.empty();
-    if (is_inherited_user(config, user)) return true;
-    const bool is_new_replica = from_link && live.site.link_file.empty();
-    return site ? !site->is_primary() : is_new_replica;
-}
-
 // Turns the passwords of the document's users into what the record holds. The directory keeps all of them in
 // clear, for the passfile of this and later starts.
 Status settle(const Directory& directory, ClusterDocument& document, const Passwords& given,
               const JsonObject& config, const Care& live) {
     PGHERD_CHECK(make_directory(directory.passwords()));
-    const PasswordFolders folders{.made = directory.passwords().string()};
+    PasswordFolders folders{.made = directory.passwords().string()};
+    PGHERD_TRY(folders.outdated, review_password_files(directory, live));
+    // A user that is created again must not get the password that it was dropped with.
+    for (const auto& [name, user] : document.care.users) {
+        std::error_code error;
+        if (user.absent) std::filesystem::remove(made_password_file(folders, name), error);
+        if (error)
+            return fail(fmt::format("cannot remove the password of user \"{}\": {}", name, error.message()));
+    }
     for (const auto& [name, password] : given) {
         PGHERD_CHECK(write_file_atomically(made_password_file(folders, name), password + "\n"));
-        document.care.users[name].password_file.clear();
+        document.care.users[name].password_file = made_password_file(folders, name);
     }
-    UserWishes replicated;
-    for (const auto& [name, user] : document.care.users)
-        if (!given.contains(name) && has_replicated_password(name, document.care, config, live))
-            replicated.emplace(name, user);
-    std::erase_if(document.care.users, [&](const auto& user) { return replicated.contains(user.first); });
-    PGHERD_CHECK(settle_passwords(document.care.users, live.users, folders));
-    document.care.users.merge(replicated);
-    return {};
+    return settle_passwords(document.care.users, live.users, folders, PasswordPlan(document.care, config));
 }
 
 // Those that count: a file may be older than a password that `ctl apply` has set.
@@ -118,8 +108,9 @@ Result<Configuration> configure(const Directory& directory, const ClusterDocumen
                                   .expect = IfRevision{record->modified},
                                   .value = to_text(configuration.document)}));
     }
-    configuration.passwords =
-        known_passwords(directory, read_care(with_site_accounts(configuration.document)).value_or(Care{}));
+    const Care in_force = read_care(with_site_accounts(configuration.document)).value_or(Care{});
+    configuration.passwords = known_passwords(directory, in_force);
+    PGHERD_CHECK(review_password_files(directory, in_force));
     return configuration;
 }
 

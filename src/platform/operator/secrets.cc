@@ -8,7 +8,7 @@
 #include "agent/site/envelope.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
-#include "cluster/spec/site_accounts.h"
+#include "cluster/spec/password_plan.h"
 #include "lib/base/characters.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/metadata.h"
@@ -85,10 +85,7 @@ Result<std::string> referred_value(const Observed& observed, const SecretKey& so
 }
 
 // Somebody may have set one by SQL. Only the leader's steward can tell, and older ones do not.
-bool may_have_password(const Observed& observed, const std::string& user, const Care& live, Plan& plan) {
-    const auto listed = live.users.find(user);
-    if (listed == live.users.end() || listed->second.absent) return false;
-    if (!listed->second.password.empty()) return true;
+bool may_have_password(const Observed& observed, const std::string& user, Plan& plan) {
     const auto& passwords = observed.answers_of(observed.leader()).steward.duty("accounts").passwords;
     const std::string told = passwords && passwords->contains(user) ? passwords->at(user) : "";
     if (told.empty())
@@ -101,7 +98,7 @@ bool may_have_password(const Observed& observed, const std::string& user, const 
 
 // Empty if it is not known.
 Result<std::string> password_of(const Observed& observed, const UserSecrets& how, const std::string& user,
-                                const Care& care, const Care& live, Plan& plan) {
+                                const Care& care, Plan& plan) {
     const UserWish& wish = care.users.at(user);
     if (const auto source = how.passwords.find(user); source != how.passwords.end()) {
         PGHERD_TRY(const std::string value, referred_value(observed, source->second));
@@ -110,12 +107,12 @@ Result<std::string> password_of(const Observed& observed, const UserSecrets& how
     const JsonObject& secret = observed.find(Kind::secret, kubernetes::user_secret_name(observed.name, user));
     const std::string stored = first_line(secret_value(secret, "password"));
     if (!wish.password.empty()) return scram_accepts(wish.password, stored) ? stored : "";
-    // On a replica site, the user has the primary site's password.
-    const auto site = read_site_state(observed.config);
-    const bool replicated = !care.site.link_file.empty() || (site && !site->is_primary()) ||
-                            is_inherited_user(observed.config, user);
-    if (!stored.empty() || replicated) return stored;
-    if (!(secret.empty() && how.replaces_passwords) && may_have_password(observed, user, live, plan))
+    if (!stored.empty()) return stored;
+    const MissingPassword missing =
+        PasswordPlan(care, observed.config)
+            .of(user, {.asks_server = true, .replaces = secret.empty() && how.replaces_passwords});
+    if (missing == MissingPassword::keep ||
+        (missing == MissingPassword::generate_if_none && may_have_password(observed, user, plan)))
         return "";
     return generated(observed, "password of " + user, kPasswordLength);
 }
@@ -147,7 +144,7 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     const std::string host = secret_value(secret, "host");
     const bool is_login = owner == user && (host.empty() || host.starts_with(observed.name + "-primary."));
     PGHERD_CHECK(check_owner(observed, secret, is_login || (is_given && source->second.secret == name)));
-    PGHERD_TRY(const std::string password, password_of(observed, how, user, care, live, plan));
+    PGHERD_TRY(const std::string password, password_of(observed, how, user, care, plan));
     const bool is_stored = first_line(secret_value(secret, "password")) == password;
     if (!is_stored && !is_given) {
         plan.wait("Applying", fmt::format("The Secret {} is being applied.", name));

@@ -78,13 +78,16 @@ void print_warnings(ClusterDocument document, const std::string& path) {
     fmt::print(stderr, "{}", warnings_of(document));
 }
 
-Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders) {
+Status settle_passwords(UserWishes& users, const UserWishes& live, const PasswordFolders& folders,
+                        const PasswordPlan& plan, PasswordPolicy policy) {
     for (auto& [name, user] : users) {
         if (user.absent || !user.password.empty()) continue;
         const auto known = live.find(name);
         const std::string stored = known == live.end() ? "" : known->second.password;
         const bool made = user.password_file.empty();
-        if (made && folders.made.empty()) {
+        const bool generates = !folders.made.empty() && !folders.outdated.contains(name) &&
+                               plan.of(name, policy) == MissingPassword::generate;
+        if (made && !generates) {
             user.password = stored;
             continue;
         }

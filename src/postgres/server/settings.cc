@@ -136,6 +136,7 @@ Status Settings::note_rules(const UserSettings& wanted, const Result<std::string
         stored->settings.access = wanted.access;
     }
     const bool loaded_rules_known = own_rules && (accepted || (rejected && stored->configured_rules));
+    if (!rejection && stored->configured_rules == rules_text(wanted)) return {};  // nothing has changed
     stored->configured_rules = loaded_rules_known ? std::optional(rules_text(wanted)) : std::nullopt;
     return write_file(host_.identity(), kept_settings_path(host_.data_dir()), kept_text(*stored));
 }

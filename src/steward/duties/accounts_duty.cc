@@ -76,7 +76,10 @@ Async<Report> AccountsDuty::attend(News& news) {
         .text = "this site's spec differs from the accounts of the other site: " + some_of(differences),
         .again = report.again,
         .warning = true,
-        .hint = "Apply a spec with the same databases, users and access rules on both sites."};
+        .hint = now->beside_primary()
+                    ? "Those are in force. Change this site's spec to match, or put it in force as it is "
+                      "with `pgherd ctl edit-config --set site_accounts=false`."
+                    : "Apply a spec with the same databases, users and access rules on both sites."};
 }
 
 Async<Report> AccountsDuty::apply_wishes(News& news) {

@@ -396,13 +396,14 @@ TEST_F(Verbs, EditConfigLosesAgainstAConcurrentChange) {
     struct Meddler : Terminal {
         FakeTerminal& inner;
         FakeRemote& remote;
+        std::string config = R"({"ttl":99})";
         Meddler(FakeTerminal& terminal, FakeRemote& cluster) : inner(terminal), remote(cluster) {}
         void print(std::string_view text) override { inner.print(text); }
         void complain(std::string_view text) override { inner.complain(text); }
         bool interactive() const override { return true; }
         bool has_screen() const override { return false; }
         std::string read_line(std::string_view, bool) override {
-            remote.put("config", R"({"ttl":99})");
+            remote.put("config", config);
             return "y";
         }
         void clear() override {}
@@ -414,6 +415,10 @@ TEST_F(Verbs, EditConfigLosesAgainstAConcurrentChange) {
     ASSERT_FALSE(done);
     EXPECT_NE(done.error().message.find("modified concurrently"), std::string::npos) << done.error().message;
     EXPECT_EQ(record("config"), R"({"ttl":99})");
+
+    meddler.config = R"({"ttl":99,"site_passwords":"from an agent"})";
+    EXPECT_TRUE(line.chosen()(context));
+    EXPECT_EQ(record("config"), R"({"ttl":25,"site_passwords":"from an agent"})");
 }
 
 TEST_F(Verbs, ShowConfigAndHistoryAndDsnReadTheStoreOnly) {

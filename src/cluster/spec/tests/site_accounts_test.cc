@@ -21,7 +21,7 @@ JsonObject section_of(const std::string& yaml) {
 struct AccountsSite {
     JsonObject config;
 
-    explicit AccountsSite(const std::string& spec) { apply(spec); }
+    explicit AccountsSite(const std::string& spec) : config{{kSiteStateKey, JsonObject{}}} { apply(spec); }
     void apply(const std::string& spec) {
         const JsonObject before = config;
         config["pgherd"] = section_of(spec);
@@ -85,31 +85,46 @@ TEST(SiteAccounts, AChangeAfterThePromotionTakesEffectWithoutRevivingOtherValues
     EXPECT_TRUE(restrictions(lyon.config, {}).contains("shop"));
 }
 
-TEST(SiteAccounts, AnEditOnTheReplicaSiteAppliesOnlyIfThePrimarySiteIsNotHeardAgain) {
-    const AccountsSite paris("{users: {shop: {password: one}}}");
-    AccountsSite lyon("{users: {shop: {}}}");
-    lyon.follow(paris);
-    lyon.apply("{users: {shop: {password: two}}}");
-    EXPECT_EQ(lyon.digest(), paris.digest());
-    AccountsSite heard_again = lyon;
-    heard_again.follow(paris);
-    heard_again.promote();
-    EXPECT_EQ(heard_again.digest(), paris.digest());
+TEST(SiteAccounts, AnEditOnTheReplicaSiteIsNamedButNotAppliedAfterTheLossOfThePrimarySite) {
+    const char* current = "{users: {shop: {password: fresh}}, databases: {reports: {}}}";
+    AccountsSite lyon(current);
+    lyon.follow(AccountsSite(current));
+    lyon.apply(kOldSpec);
     lyon.promote();
-    EXPECT_EQ(lyon.in_force(), section_of("{users: {shop: {password: two}}}"));
+    lyon.apply(kOldSpec);
+    EXPECT_EQ(lyon.in_force(), section_of(current));
+    EXPECT_EQ(account_differences(lyon.config),
+              (Keys{"users.bob", "users.shop.password", "databases.reports"}));
+    lyon.config[kSiteAccountsKey] = false;
+    EXPECT_EQ(lyon.in_force(), section_of(kOldSpec));
 }
 
 TEST(SiteAccounts, WhatThePrimarySiteNoLongerListsIsNeitherCreatedNorDropped) {
-    AccountsSite paris("{users: {bob: {from: [a]}}}");
-    AccountsSite lyon("{users: {bob: {}, local: {}}, databases: {reports: {absent: true}}}");
+    const char* own = "{users: {bob: {}}, databases: {reports: {absent: true}, stock: {}}}";
+    AccountsSite paris("{users: {bob: {from: [a]}}}"), lyon(own);
     lyon.follow(paris);
-    paris.apply("{}");
+    paris.apply("{databases: {stock: {absent: true}}}");
     lyon.follow(paris);
-    EXPECT_EQ(account_differences(lyon.config), (Keys{"users.bob", "users.local", "databases.reports"}));
+    EXPECT_EQ(account_differences(lyon.config), (Keys{"users.bob", "databases.reports", "databases.stock"}));
     lyon.promote();
-    lyon.apply("{users: {bob: {}, local: {}}, databases: {reports: {absent: true}}}");
-    EXPECT_EQ(lyon.in_force(), section_of("{users: {local: {}}, databases: {}}"));
+    lyon.apply(own);
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {}, databases: {}}"));
     EXPECT_EQ(restrictions(lyon.config, {}), (Restrictions{{"bob", {"a"}}}));
+}
+
+TEST(SiteAccounts, AFormerSiteThatBecomesAStandbyClusterHasItsOwnRules) {
+    AccountsSite lyon("{}");
+    lyon.follow(AccountsSite("{}"));
+    lyon.config.erase(kSiteStateKey);
+    lyon.apply("{pg_hba: [host all eve all reject]}");
+    EXPECT_EQ(client_rules(lyon.config).size(), 1);
+}
+
+TEST(SiteAccounts, ASiteThatIsBuiltFromAnOlderSpecRevivesNobody) {
+    AccountsSite lyon("{users: {bob: {password: leaked}}}");
+    lyon.follow(AccountsSite("{}"));
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {}}"));
 }
 
 TEST(SiteAccounts, ChangesThatArrivedOnlyWithTheWalAreNoticed) {
@@ -148,8 +163,9 @@ TEST(SiteAccounts, AFormerPrimarySiteRevivesNothingThatWasWithdrawnMeanwhile) {
 
     paris.follow(lyon);
     paris.promote();
-    paris.apply("{users: {bob: {password: leaked, connections: 5}}}");
+    paris.apply("{users: {bob: {password: older, connections: 5}}}");
     EXPECT_EQ(paris.in_force(), section_of("{users: {}}"));
+    paris.apply("{}");
     paris.apply("{users: {bob: {password: fresh}}}");
     EXPECT_EQ(paris.in_force(), section_of("{users: {bob: {password: fresh}}}"));
 }

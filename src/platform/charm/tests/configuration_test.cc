@@ -21,6 +21,19 @@ TEST(Configuration, KeepsTheSchemeOfAnS3ServerWithoutTls) {
     EXPECT_EQ(endpoint_for("http://s3.amazonaws.com"), "s3.amazonaws.com");
 }
 
+TEST(Configuration, OfAReplicaSiteGetsAUserWithAChosenNameOnlyAfterThePromotion) {
+    const ClientWishes clients{
+        .databases = {{"blog", {.owner = "chosen"}}, {"shop", {.owner = "chosen"}}},
+        .users = {{"chosen", {.writes = {"blog", "shop"}}}, {"relation_id_7", {.writes = {"shop"}}}}};
+    const auto care_with = [&](const JsonObject& live) {
+        return read_care(wanted_configuration({.unit = "pg/0"}, clients, live).value()).value();
+    };
+    const Care replica = care_with({{kSiteStateKey, JsonObject{}}, {"standby_cluster", JsonObject{}}});
+    EXPECT_FALSE(replica.users.contains("chosen") || replica.databases.contains("blog"));
+    EXPECT_EQ(replica.databases.at("shop").owner, "relation_id_7");
+    EXPECT_TRUE(care_with({{kSiteStateKey, JsonObject{}}}).users.contains("chosen"));
+}
+
 TEST(Configuration, AddressesABucketOfAwsInItsRegion) {
     const auto address = [](Bag s3) {
         s3.insert({{"bucket", "b"}, {"access-key", "k"}});

@@ -190,6 +190,7 @@ TEST(Hooks, AreRepeatedWhenTheAgentDidNotKnowItsNewPasswordYet) {
     Double now;
     settle(now);
     now.peers["passwords"] = "2";
+    now.secrets.at("database-peers.pgherd.app").content["monitoring-password"] = "new";
     now.refusal = ErrorCode::failed;
     now.run("pgherd/0");
     EXPECT_TRUE(now.again);
