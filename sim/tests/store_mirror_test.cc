@@ -34,7 +34,8 @@ struct Mirrored : testing::Test {
     int breaks = 0;
     agent::KeptRecollection kept{"", [](const std::string&) {}};
     agent::StoreMirror mirror{store, clock, log, [] {}};
-    agent::StoreTrust trust{config, kept, mirror, clock, log, [this] { ++breaks; }};
+    DynamicConfig dynamic;
+    agent::StoreTrust trust{config, dynamic, kept, mirror, clock, log, [this] { ++breaks; }};
 };
 
 TEST_F(Mirrored, ARestoredStoreDoesNotBringAFormerLeaderBack) {

@@ -1,5 +1,7 @@
 """A cluster of two members that follows another cluster."""
 import contextlib
+import json
+import pathlib
 import shutil
 import subprocess
 import tempfile
@@ -146,3 +148,18 @@ def test_a_demoted_cluster_follows_its_successor_through_the_archive():
         second.sql("INSERT INTO t VALUES (2)")
         second.sql("SELECT pg_switch_wal()")
         wait_for("the row of the successor", lambda: first.sql("SELECT sum(n) FROM t") == "3", 30)
+
+
+def test_a_standby_becomes_a_standby_cluster_under_a_new_scope():
+    with contextlib.closing(Cluster(names=("a", "b"))) as cluster:
+        leader = cluster.start().wait_healthy()
+        standby, = cluster.standbys()
+        wait_for("its recollection", lambda: f":{standby.rest_port}/" in pathlib.Path(standby.data_dir + ".voters").read_text())
+        standby.kill_all()
+        config = json.loads(pathlib.Path(standby.config_file).read_text())
+        config["scope"] = "copy"
+        config["bootstrap"]["dcs"]["standby_cluster"] = {"host": leader.host.address, "port": leader.port}
+        standby.write_configuration(config)
+        pathlib.Path(standby.data_dir, "patroni.dynamic.json").unlink()
+        standby.start()
+        wait_for("a standby leader", lambda: standby_leader(cluster) is standby and streams_from(standby, leader.port))

@@ -37,7 +37,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       on_exit_(std::move(on_exit)),
       decide_(std::move(decide)),
       mirror_(ports.store, ports.clock, ports.log, [this] { changed(); }),
-      trust_(state_.config, ports.recollection, mirror_, ports.clock, ports.log,
+      trust_(state_.config, state_.seen.config, ports.recollection, mirror_, ports.clock, ports.log,
              [this] { forget_revisions(); }),
       lease_(config.name, ports.store, mirror_, ports.clock, ports.postgres, ports.log,
              [this] { changed(); }),

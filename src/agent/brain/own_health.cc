@@ -80,6 +80,12 @@ Troubles own_troubles(const AgentState& state) {
         all["synchronous-commit"] =
             "ALTER SYSTEM has lowered synchronous_commit, so a failover can lose acknowledged commits. Reset "
             "it there. If you want that, set it with pgherd ctl edit-config instead.";
+    if (const auto& site = state.seen.config.site;
+        site && state.paused() && !state.seen.pg.running() &&
+        (site->rival || (!site->is_primary() && state.decision.memory.was_primary)))
+        all["site"] =
+            "The other site has been promoted, so this primary was stopped. Run `pgherd ctl resume`, and "
+            "then `pgherd ctl site status`.";
     // Every gateway reports to the leader, so a standby would only repeat it.
     if (std::string text = state.gateways.troubles(); !text.empty() && state.serves_as_leader())
         all["gateways"] = std::move(text);

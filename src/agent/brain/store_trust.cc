@@ -19,9 +19,10 @@ constexpr Duration kRepairLimit = std::chrono::seconds(2);
 
 }  // namespace
 
-StoreTrust::StoreTrust(const AgentConfig& config, KeptRecollection& kept, StoreMirror& mirror, Clock& clock,
-                       Log& log, std::function<void()> on_break)
+StoreTrust::StoreTrust(const AgentConfig& config, const DynamicConfig& dynamic, KeptRecollection& kept,
+                       StoreMirror& mirror, Clock& clock, Log& log, std::function<void()> on_break)
     : config_(config),
+      dynamic_(dynamic),
       kept_(kept),
       mirror_(mirror),
       clock_(clock),
@@ -40,7 +41,7 @@ SystemId StoreTrust::system_id() const {
 }
 
 // Under another scope this is a copy of the disk for another cluster, unless it has the same name and
-// address.
+// address. That may be a mistake, but cannot lead to a second primary in a standby cluster.
 const Recollection& StoreTrust::own() const {
     static const Recollection nothing;
     const Recollection& kept =
@@ -49,7 +50,9 @@ const Recollection& StoreTrust::own() const {
     const auto is_at = [&](bool encrypted) {
         return self != kept.members.end() && self->second == config_.restapi.url(encrypted);
     };
-    const bool same_member = kept.scope == config_.scope || is_at(false) || is_at(true);
+    const DynamicConfig& dynamic = stored_ && stored_->config ? *stored_->config : dynamic_;
+    const bool only_follows = dynamic.standby_cluster && !dynamic.site;
+    const bool same_member = kept.scope == config_.scope || (!only_follows && (is_at(false) || is_at(true)));
     return same_member && kept.system_id == system_id() ? kept : nothing;
 }
 

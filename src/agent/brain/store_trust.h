@@ -23,8 +23,8 @@ namespace pgherd::agent {
 class StoreTrust {
   public:
     // `on_break` is called when the revisions that the agent has noted mean nothing any more.
-    StoreTrust(const AgentConfig& config, KeptRecollection& kept, StoreMirror& mirror, Clock& clock, Log& log,
-               std::function<void()> on_break);
+    StoreTrust(const AgentConfig& config, const DynamicConfig& dynamic, KeptRecollection& kept,
+               StoreMirror& mirror, Clock& clock, Log& log, std::function<void()> on_break);
 
     // Before each decision. `data`: the cluster that the data directory belongs to, if that is known.
     // `superseded`: see superseded_system_id().
@@ -62,6 +62,7 @@ class StoreTrust {
     void replace(const std::string& key, std::optional<std::string> value);
 
     const AgentConfig& config_;
+    const DynamicConfig& dynamic_;
     KeptRecollection& kept_;
     StoreMirror& mirror_;
     Clock& clock_;

@@ -21,7 +21,8 @@ struct SiteOptions {
 Status show_sites(Context& context) {
     PGHERD_TRY(const api::SiteStatus status, site_status(context));
     context.say("This site:     {} ({})", status.name, status.is_primary() ? "primary" : "replica");
-    context.say("Other site:    {} ({})", status.other, status.is_primary() ? "replica" : "primary");
+    context.say("Other site:    {} ({})", status.other,
+                status.is_primary() && !status.contested ? "replica" : "primary");
     context.say("Term:          {}", status.term);
     context.say("Lag:           {} s", status.lag_seconds);
     context.say("Last contact:  {}",

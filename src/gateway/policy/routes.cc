@@ -39,6 +39,7 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     find_stopping(cluster, wish, now);
     const auto site = read_site_state(cluster.config);
     routes_.replica_site = site && !site->is_primary();
+    std::optional<Server> waiting_leader;  // for the other site, which can take long
     for (const api::ClusterMember& member : cluster.members) {
         if (member.host.empty()) continue;
         routes_.members.insert(member.name);
@@ -46,6 +47,7 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
             routes_.leader = server_of(member);
             routes_.standby_cluster = member.role == api::ListedRole::standby_leader;
             routes_.leader_serves = routes_.standby_cluster ? member.runs() : member.name == cluster.primary;
+            if (site && !routes_.leader_serves && member.runs()) waiting_leader = server_of(member);
             continue;
         }
         // A standby that has readers keeps them while its primary changes, and up to twice the lag at which
@@ -57,6 +59,8 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
         if (follows && current && member.takes_readers() && !routes_.stopping.contains(member.name))
             routes_.standbys.push_back(server_of(member));
     }
+    if (routes_.standbys.empty() && waiting_leader && !routes_.stopping.contains(waiting_leader->member))
+        routes_.standbys.push_back(*waiting_leader);
 }
 
 void Router::find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now) {

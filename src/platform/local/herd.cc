@@ -30,6 +30,7 @@ constexpr std::size_t kEvents = 8;
 constexpr std::size_t kTailLines = 12;
 constexpr std::uint64_t kHopeless =
     3;  // starts of an agent that ends each time, before the cluster was ever healthy
+constexpr Duration kOtherSiteAnswers = std::chrono::seconds(10);
 
 std::string time_of_day(WallTime time) {
     auto seconds = std::chrono::system_clock::to_time_t(
@@ -167,10 +168,14 @@ void Herd::hand_over() {
 void Herd::settle_healthy() {
     if (is_replica() || (!plan_.gateway && !plan_.pooler)) return settle({});
     if (question_) return;
+    // No login through the gateway succeeds while the other site does not answer.
+    const Instant limit = awaits_other_site() ? loop_.clock().now() + kOtherSiteAnswers : Instant::max();
     question_.emplace(loop_, plan_.description.members,
                       StewardQuestion::Topics{.gateway = plan_.gateway, .pooler = plan_.pooler.has_value()},
-                      started_ + timeout_, [this](const StewardQuestion::Answer& answer) {
+                      std::min(limit, started_ + timeout_), [this](const StewardQuestion::Answer& answer) {
                           if (stopping_) return;
+                          if (awaits_other_site())
+                              event("this site is read-only; see `pgherd ctl site status`");
                           stewards_ = answer;
                           settle({});
                           refresh();
@@ -188,6 +193,11 @@ void Herd::settle(std::string why_not) {
 
 bool Herd::is_replica() const {
     return cluster_.config && cluster_.config->standby_cluster;
+}
+
+bool Herd::awaits_other_site() const {
+    const Member* leader = cluster_.leader_member();
+    return cluster_.config && cluster_.config->site && leader && !leader->takes_writes();
 }
 
 bool Herd::awaits_a_decision() const {

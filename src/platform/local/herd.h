@@ -45,6 +45,7 @@ class Herd {
     void handle_signal(int number);
     void refresh();
     bool is_replica() const;
+    bool awaits_other_site() const;
     void hand_over();
     void settle_healthy();
     void settle(std::string why_not);

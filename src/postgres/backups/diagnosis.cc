@@ -143,6 +143,9 @@ bool failed_to_write(std::string_view text) {
 std::string describe_trouble(const Repository& repository, std::string_view text) {
     constexpr std::string_view kNumbered = "repo1: ";
     const auto numbered = text.find(kNumbered);
+    // pgBackRest only describes the garbage that it has read.
+    if (symptom_in(text).diagnosis == kWrongPassphrase)
+        return fmt::format("{} {}", repository.title(), kWrongPassphrase);
     return fmt::format(
         "{} {}: {}", repository.title(), symptom_in(text).diagnosis,
         without_http_details(numbered == std::string_view::npos ? text

@@ -89,7 +89,8 @@ Async<Report> VerifyDuty::attend(News& news) {
     const bool failed = latest_ && !latest_->good;
     co_return Report{.text = latest_ && (failed || left_out_.empty()) ? latest_->text : left_out_,
                      .again = orders_.next() ? Duration{} : kLookAtSchedule,
-                     .trouble = failed};
+                     .trouble = failed,
+                     .warning = !failed && is_hindered_};
 }
 
 // A primary is without standbys for a moment after each start and each failover.
@@ -156,6 +157,7 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
         repeat_at_ = after(kLookAtSchedule + 2 * (tools_.loop.clock().wall() - began_));
     work_.clear();
     left_out_.clear();
+    is_hindered_ = false;
     repositories_.forget();
     const Status cleared = co_await clear();
     if (ended.index() == 1) {
@@ -170,6 +172,7 @@ Async<void> VerifyDuty::carry_out(News& news, std::optional<std::string> order) 
     if (left_out || !attempt.backup.empty()) served_ = attempt.at;
     if (!done && (left_out || attempt.backup.empty())) {
         left_out_ = "no backup was verified: " + done.error().message;
+        is_hindered_ = !left_out || !attempt.backup.empty();
         if (const auto id = std::exchange(order_, std::nullopt)) orders_.ended(*id, fail(left_out_));
         co_return keep_outcome();
     }

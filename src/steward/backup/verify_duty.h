@@ -55,8 +55,9 @@ class VerifyDuty : public Duty {
     std::string work_;
     WallTime began_;  // of that work
     std::optional<Outcome> latest_;
-    WallTime served_;       // the moments of the schedule until then are not made up for
-    std::string left_out_;  // why the last attempt has not tried a backup
+    WallTime served_;           // the moments of the schedule until then are not made up for
+    std::string left_out_;      // why the last attempt has not tried a backup
+    bool is_hindered_ = false;  // … for another reason than that there is none yet
     std::optional<Instant> alone_since_;
     // A verification that has recorded damage is repeated once, when the primary has had time to replace it.
     std::optional<Instant> repeat_at_;

@@ -1,10 +1,21 @@
 // The routes below /site: what is refused, and who may call them.
 #include <gtest/gtest.h>
 
+#include "agent/brain/own_health.h"
 #include "rest_state.h"
 
 namespace pgherd::agent {
 namespace {
+
+TEST(RestSite, APausedMemberSaysThatTheOtherSiteHasBeenPromoted) {
+    AgentState state = primary();
+    state.seen.config.pause = true;
+    state.seen.pg.postmaster = Postmaster::stopped;
+    state.seen.config.site = {.name = "paris", .other = "lyon", .term = {.primary = "paris"}};
+    EXPECT_FALSE(own_troubles(state).contains("site"));
+    state.seen.config.site->rival = SiteTerm{.number = 2, .primary = "lyon"};
+    EXPECT_TRUE(own_troubles(state).contains("site"));
+}
 
 TEST(RestSite, AFailoverNeedsItsTerm) {
     Api api{primary()};

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/patroni/site_state.h"
+
 namespace pgherd::gateway {
 namespace {
 
@@ -52,6 +54,16 @@ TEST_F(RoutesTest, SessionsMoveFromAFormerStandbyLeaderUntilItIsGoneOrTheCluster
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::abandon);
     cluster.members.erase(cluster.members.begin());
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kReadOnly), Order::abandon);
+}
+
+TEST_F(RoutesTest, ReadersGoToTheOnlyMemberOfASiteThatWaitsForTheOther) {
+    cluster.members.resize(1);
+    cluster.primary.reset();
+    write_site_state(
+        cluster.config,
+        SiteState{.link = "link", .name = "paris", .other = "lyon", .term = {.primary = "paris"}}, {});
+    EXPECT_EQ(at(0s).targets(Port::readers).size(), 1U);
+    EXPECT_TRUE(at(0s).targets(Port::primary).empty());
 }
 
 TEST_F(RoutesTest, SessionsStayWhileNobodyHoldsTheLock) {

@@ -44,9 +44,7 @@ TEST(Repository, WithAWrongPassphraseIsDiagnosedAndItsRandomBytesAreDropped) {
         R"(\f\nHINT: has a stanza-create been performed?")");
     repository.name = "s3";
     EXPECT_EQ(describe_trouble(repository, repository.trouble),
-              "repository \"s3\" cannot be decrypted (check `passphrase_file`): unable to load info file: "
-              "FormatError: key/value found outside of section at line 1 HINT: has a stanza-create been "
-              "performed?");
+              "repository \"s3\" cannot be decrypted (check `passphrase_file`)");
 }
 
 TEST(Repository, KeepsTheBackupsOfAnEarlierVersionApart) {
