@@ -67,6 +67,11 @@ class Search {
     std::optional<Catch> find(const Mutation& mutation, const Catch* remembered) {
         if (remembered != nullptr)
             if (auto how = attempt(mutation, *remembered)) return how;
+        // Any change in the agent's timing shifts the dice, and some scenarios need a little luck.
+        constexpr std::uint64_t kOtherDice = 20;
+        if (remembered != nullptr && !remembered->scenario.empty())
+            for (std::uint64_t seed = 1; seed <= kOtherDice; ++seed)
+                if (auto how = attempt(mutation, {remembered->scenario, seed, ""})) return how;
         if (!mutation.sites)
             for (const auto& name : scenario_names(options_.directory + "/scenarios"))
                 if (auto how = attempt(mutation, {name, 0, ""})) return how;
@@ -84,6 +89,7 @@ class Search {
         if (!how.scenario.empty()) {
             auto scenario = read_scenario(options_.directory + "/scenarios", how.scenario);
             if (!scenario) return std::nullopt;
+            if (how.seed != 0) scenario->seed = how.seed;
             options.scenario = std::make_shared<Scenario>(*std::move(scenario));
         }
         return run(options).violation;

@@ -15,9 +15,9 @@
 #include "sim/faults.h"
 #include "sim/narrator.h"
 #include "sim/remote_primary.h"
+#include "sim/site_changes.h"
 #include "sim/store/sim_store.h"
 #include "sim/store_losses.h"
-#include "sim/two_sites.h"
 #include "sim/upgrade_operator.h"
 
 namespace pgherd::sim {

@@ -29,6 +29,24 @@ void SiteFaults::cut_link() {
     for (const int site : {0, 1}) cut_between(site, true);
 }
 
+void SiteFaults::cut_within_site(int member, bool cut) {
+    world_.trace.note(member, cut ? "cut from its site" : "back in its site", 0);
+    const int first = member - (member % per_site());
+    for (int other = first; other < first + per_site(); ++other)
+        for (const auto& [from, to] : {std::pair(member, other), std::pair(other, member)}) {
+            if (other == member) continue;
+            if (cut)
+                world_.network.cut(from, to);
+            else
+                world_.network.heal(from, to);
+        }
+}
+
+void SiteFaults::cut_from_own_site(int member) {
+    cut_off_ = member;
+    cut_within_site(member, true);
+}
+
 void SiteFaults::power_off(int site) {
     for (int at = 0; at < per_site(); ++at) members_.at((site * per_site()) + at)->power_off();
 }
@@ -74,6 +92,7 @@ void SiteFaults::strike(int member) {
 
 void SiteFaults::heal(bool link_too) {
     ++healings_;
+    if (const auto member = std::exchange(cut_off_, std::nullopt)) cut_within_site(*member, false);
     for (const int site : {0, 1})
         while (link_too && cuts_.at(site) > 0) cut_between(site, false);
     for (StoreHealth& store : stores_) {

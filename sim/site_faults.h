@@ -3,6 +3,7 @@
 
 #include <array>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "sim/member.h"
@@ -18,6 +19,7 @@ class SiteFaults {
     // One fault, at this member, at its site, or on the link.
     void strike(int member);
     void cut_link();
+    void cut_from_own_site(int member);
     void power_off(int site);
     // Everything, or all but the link.
     void heal(bool link_too = true);
@@ -26,6 +28,7 @@ class SiteFaults {
     int per_site() const { return static_cast<int>(members_.size()) / 2; }
     void for_a_while(std::function<void()> end);
     void cut_between(int from_site, bool cut);
+    void cut_within_site(int member, bool cut);
     void strike_store(int member);
 
     World& world_;
@@ -33,6 +36,7 @@ class SiteFaults {
     std::array<StoreHealth, 2>& stores_;
     Dice dice_;
     std::array<int, 2> cuts_{};  // of the link, by the site that sends
+    std::optional<int> cut_off_;
     int healings_ = 0;
 };
 

@@ -50,6 +50,7 @@ class Teller {
             line.member == Trace::kNobody ? "the store" : fmt::format("m{}", line.member + 1);
         if (line.what == "decides") return decides(line, who);
         if (line.what == "store") return changes(line, who);
+        if (line.what == "answers" && line.text.contains("a primary")) return;  // whether it is settled
         if (const auto found = kSentences.find(line.what); found != kSentences.end())
             row(line, who, fmt::format(fmt::runtime(found->second), line.text));
     }

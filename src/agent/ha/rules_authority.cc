@@ -46,7 +46,7 @@ constexpr Rule kAuthority[] = {
     {"another-site-leads",
      "PostgreSQL is running as a primary, but the other site has been promoted. It is stopped, even if the "
      "cluster is paused.",
-     "Two sites", false,
+     "Two sites", true,
      [](const Facts& f) { return f.site.superseded && (f.makes_a_primary || (f.may_write && !f.stopping)); },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);

@@ -56,7 +56,7 @@ constexpr Rule kPromotion[] = {
     {"site-fetches-the-last-record",
      "The other site has handed over, but this member lacks its last WAL. It fetches that WAL from there "
      "before it is promoted.",
-     "Two sites", false, [](const Facts& f) { return f.site.lacks_last_record; },
+     "Two sites", true, [](const Facts& f) { return f.site.lacks_last_record; },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          if (f.seen.following && !f.backed_off) act(d, Follow{other_site()});
