@@ -16,7 +16,7 @@ from .jobs import Job, Pool
 SUITES: Mapping[str, Sequence[str]] = {
     "quick": ("static", "unit", "sim", "package", "journeys"),
     "full": ("static", "unit", "sim", "seeds", "package", "real", "faults", "kube", "lint", "fuzz"),
-    "long": ("soak", "install", "newest", "asan", "tsan", "sweep", "strict", "hunt"),
+    "long": ("soak", "pairs", "install", "newest", "asan", "tsan", "sweep", "strict", "hunt"),
 }
 
 
@@ -40,6 +40,7 @@ KUBERNETES_CORES = 0.7
 COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_sites.py", "test_readme.py", "test_charm.py",
                    "test_backup.py", "test_pooler.py")
 FAULTS = "tests/real/test_random_faults.py"
+PAIRS = "tests/real/test_pairs.py"
 SIMULATED = ("sim", "src/agent", "src/cluster", "src/lib")
 CPP = ("src", "sim", "fuzz", "bench/*.cc")
 
@@ -118,6 +119,11 @@ def _whole(lane: str, file: str, **environment: str) -> Job:
     return dataclasses.replace(job, after=[NEWEST, *_by_imports(file, uses)], packages=packages)
 
 
+def _drawn_pairs(seed: int) -> Job:
+    job = _whole("pairs", PAIRS, PGHERD_LONG="1")
+    return dataclasses.replace(job, name=f"seed {seed}", command=(*job.command, "-k", f"seed{seed}"))
+
+
 def _fresh_debian() -> Job:
     root = _download("debian", "python3", "-m", "herdtest.fresh_debian", needs=[PACKAGE], privileges=ROOT)
     job = _pytest("install", "tests/package/test_fresh_debian.py", needs=[root], PGHERD_LONG="1")
@@ -191,13 +197,15 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "lint": [_build("lint", "release", "pgherd_link_tests", covers=["src"]), _clang_tidy("lint")],
         "fuzz": [_fuzz("fuzz")],
 
-        "soak": [_whole("soak", file, PGHERD_LONG="1") for file in _having([*kube, *real, FAULTS], "mark.long", "soaks.")],
+        "soak": [_whole("soak", file, PGHERD_LONG="1") for file in _having([*kube, *real, FAULTS], "mark.long", "soaks.")
+                 if file != PAIRS],
+        "pairs": [_drawn_pairs(seed) for seed in (1, 2, 3)],
         "install": [_fresh_debian()],
         "newest": [_whole("newest", file, PGHERD_PROGRAMS="newest") for file in real if file.startswith("tests/real/")],
         # That test leaves no file descriptor free, and UBSan needs a pipe to check a virtual call.
         "asan": [_ctest("asan", "tests", "asan", "unit", GTEST_FILTER="-LocalPostgresTest.LeavesAloneWhatItCannotLookAt")],
         "tsan": _under_tsan(["tests/real/test_gateway.py", "tests/real/test_gateway_access.py", "tests/real/test_gateway_differential.py"]),
-        "sweep": [*_sweeps("sweep", 20000, 1000, 5000, 20000, 2000),
+        "sweep": [*_sweeps("sweep", 20000, 1000, 5000, 20000, 5000),
                   _histories("orders of hooks", 10000, "platform_charm_test"),
                   _histories("the operator's histories", 1000, "platform_operator_test"),
                   _histories("the steward's histories", 20000, "steward_sim_test", "sim")],
