@@ -97,7 +97,7 @@ Status check(Context& context, const LiveConfig& live, const JsonObject& wanted)
     return ask_a_member(context, live.view, wanted);
 }
 
-// What agents write about the other site is no conflict.
+// Tries again if an agent has meanwhile changed nothing but the keys that describe the other site.
 Status write_config(Context& context, LiveConfig live, JsonObject wanted) {
     constexpr int kAttempts = 5;
     for (int attempt = 1;; ++attempt) {

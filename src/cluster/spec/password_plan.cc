@@ -22,7 +22,7 @@ MissingPassword PasswordPlan::of(const std::string& user, PasswordPolicy policy)
     const bool joins = has_link_ && !inherits && (live_.site.link_file.empty() || listed);
     if (policy.keeps_existing || (has_site ? is_replica_site(config_) : joins)) return keep;
     if (!listed && is_inherited_user(config_, user)) return keep;
-    // It may have arrived with the WAL, unknown to this site's configuration.
+    // The user may have arrived with the WAL, although this site's configuration does not list it.
     if (!listed)
         return accounts_are_unconfirmed(config_) || (has_link_ && policy.asks_server) ? generate_if_none
                                                                                       : generate;

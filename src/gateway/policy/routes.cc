@@ -39,7 +39,7 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     find_stopping(cluster, wish, now);
     const auto site = read_site_state(cluster.config);
     routes_.replica_site = site && !site->is_primary();
-    std::optional<Server> waiting_leader;  // for the other site, which can take long
+    std::optional<Server> waiting_leader;  // it may wait long for the other site, and serves readers
     for (const api::ClusterMember& member : cluster.members) {
         if (member.host.empty()) continue;
         routes_.members.insert(member.name);

@@ -46,8 +46,8 @@ bool copy_passwords(const Facts& facts, const Bag& passwords, Changes& changes) 
         return true;
     }
     const auto number = parse_int(value_in(facts.peers->own, "passwords"));
-    // Only a primary can change a password. A replica site takes it now, where the primary site's prevails,
-    // or else it would replace that one after a promotion.
+    // Only a primary can change a password. A replica site copies it anyway, while the primary site's
+    // password overrules it. If it were copied after a promotion, it would replace that password.
     const bool may_change =
         facts.cluster && (facts.cluster->takes_writes() || is_replica_site(facts.cluster->configuration));
     // A second change of the secret in this hook would undo the first.

@@ -9,7 +9,7 @@ Result<Results> create_replication(Call& call);
 Result<Results> promote_cluster(Call& call, bool force);
 // The password that counts for a system user, which may be the other site's.
 std::string password_in_force(Call& call, std::string_view user, std::string own);
-// For a user in the configuration, of whose password the other site sends only the verifier.
+// Whether the other site has overruled this password. That site sends only the verifier of its own.
 bool has_other_sites_password(const JsonObject& config, const std::string& user, const std::string& own);
 
 }  // namespace pgherd::juju
