@@ -31,6 +31,10 @@ void judge_answer(Facts& f) {
     if (!f.rejoin.remote && about_this && answer->ok && (!answer->in_recovery || f.standby_cluster) &&
         answer->timeline < newest)
         about_this = false;
+    // A standby leader that was rewound may be on a lower timeline, which keeps this standby from starting.
+    if (f.standby_cluster && f.another_leads && about_this && f.start_failed &&
+        answer->at < f.seen.finished->at)
+        about_this = false;
     // The remote cluster changes its primary without telling this one.
     // An answer of the other site from before its promotion would show this member's last WAL as diverged.
     const bool outdated = f.rejoin.remote && about_this && f.site.state &&
@@ -188,8 +192,8 @@ void derive_rejoin(Facts& f) {
     const bool outdated = f.another_leads && f.seen.upstream && !rejoin.upstream_known;
     if (m.rewind == Memory::Rewind::needed && outdated && !f.busy) m.rewind = Memory::Rewind::check;
     // So has one that was rewound or restored, which can keep this standby from starting at all.
-    if (m.rewind == Memory::Rewind::not_needed && outdated && f.down && !f.busy && m.failed_starts > 0)
-        m.rewind = Memory::Rewind::check;
+    const bool settled = m.rewind == Memory::Rewind::not_needed || m.rewind == Memory::Rewind::done;
+    if (settled && outdated && f.down && !f.busy && m.failed_starts > 0) m.rewind = Memory::Rewind::check;
     if (m.rewind == Memory::Rewind::check || m.rewind == Memory::Rewind::unknown) {
         if (rejoin.history == History::shared) m.rewind = Memory::Rewind::not_needed;
         if (rejoin.history == History::diverged) m.rewind = Memory::Rewind::needed;
