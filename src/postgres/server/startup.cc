@@ -1,6 +1,7 @@
 #include "postgres/server/startup.h"
 
 #include <algorithm>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 
@@ -86,9 +87,10 @@ Startup::Startup(Runtime& runtime, const Host& host, ControlFile& control, Proce
       shutdown_(shutdown),
       files_(files) {}
 
-Async<void> Startup::await_ready(Instant deadline) {
+Async<void> Startup::await_ready(Instant deadline, std::optional<ControlData> control) {
     LockFileWatch watch(runtime_.loop(), host_.data_dir(), process_.changed());
     const int interrupts = interrupts_;
+    const Instant slow_from = after(seconds(1));
     while (true) {
         if (process_.gone())
             co_return fail(fmt::format("cannot start PostgreSQL: it {}", process_.why_it_ended()));
@@ -99,6 +101,13 @@ Async<void> Startup::await_ready(Instant deadline) {
         if (interrupts_ != interrupts) co_return fail(ErrorCode::cancelled, "the start was canceled");
         if (boottime_now() >= deadline)
             co_return fail(ErrorCode::timeout, "PostgreSQL is not yet accepting connections");
+        if (control && boottime_now() >= slow_from &&
+            is_newest_timeline_unreachable(host_.data_dir(), *control).value_or(false)) {
+            runtime_.log().warning("timeline-unreachable",
+                                   "restarting PostgreSQL, which cannot reach the newest timeline");
+            PGHERD_CO_CHECK(co_await process_.send_signal(SIGINT));
+            control.reset();
+        }
         replay_.watch_archive();
         co_await watch.wait(std::min(deadline, after(milliseconds(250))));
     }
@@ -106,7 +115,8 @@ Async<void> Startup::await_ready(Instant deadline) {
 
 Async<void> Startup::launch_once(bool as_primary, Instant deadline, bool own_timeline) {
     PGHERD_CO_TRY(const Binaries programs, host_.binaries());
-    if (const auto control = co_await control_.read(); !control) co_return std::unexpected(control.error());
+    PGHERD_CO_TRY(const ControlData control, co_await control_.read());
+    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
     PGHERD_CO_CHECK(co_await configuration_.write());
     PGHERD_CO_CHECK(files_.remove_former_locks());
     PGHERD_CO_CHECK(forget_clean_stop(host_.data_dir()));
@@ -137,7 +147,10 @@ Async<void> Startup::launch_once(bool as_primary, Instant deadline, bool own_tim
         own_timeline || (configuration_.spec() && configuration_.spec()->own_wal_first);
     if (without_archive) PGHERD_CO_CHECK(replay_.commands().skip_archive(deadline));
     PGHERD_CO_CHECK(co_await process_.launch(order));
-    auto ready = co_await await_ready(deadline);
+    std::optional<ControlData> watched;
+    if (!as_primary && !from_backup && !own_timeline && configuration_.custom_recovery().empty())
+        watched = control;
+    auto ready = co_await await_ready(deadline, watched);
     if (without_archive) replay_.commands().use_archive();
     if (as_primary) logins_.expect_members();
     if (ready || !process_.gone()) co_return ready;
@@ -168,8 +181,8 @@ Status Startup::check_port() const {
     return {};
 }
 
-// A standby makes for the newest timeline of which it has a history file, here or in the archive, and refuses
-// to start if it has already passed the point where that one branches off. Once it runs, it can be compared
+// A standby makes for the newest timeline of which it has a history file, here or in the archive, and cannot
+// start if it has already passed the point where that one branches off. Once it runs, it can be compared
 // with its leader, and be rewound or promoted. A base backup needs the timelines that it was taken on.
 Async<void> Startup::return_to_own_timeline() {
     PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));

@@ -1,6 +1,7 @@
 // Starts and restarts the server.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,7 +48,8 @@ class Startup {
     Async<void> launch_once(bool as_primary, Instant deadline, bool own_timeline = false);
     Async<void> return_to_own_timeline();
     Async<void> launch_again(bool as_primary, Instant deadline, Error failure);
-    Async<void> await_ready(Instant deadline);
+    // With `control`, it stops a standby that waits for WAL on an unreachable timeline.
+    Async<void> await_ready(Instant deadline, std::optional<ControlData> control = {});
 
     Runtime& runtime_;
     const Host& host_;

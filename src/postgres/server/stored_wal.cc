@@ -233,18 +233,23 @@ Status forget_later_timelines(const std::string& data_dir) {
     }
 }
 
+Result<bool> is_newest_timeline_unreachable(const std::string& data_dir, const ControlData& control) {
+    PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
+    if (newest <= std::max(control.timeline, control.min_recovery_timeline)) return false;
+    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, newest));
+    const auto left_at = [&](Timeline timeline) {
+        const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
+        return line == history.end() ? Lsn() : line->lsn;
+    };
+    return control.checkpoint >= left_at(control.timeline) ||
+           control.min_recovery_end > left_at(control.min_recovery_timeline);
+}
+
 Status forget_unreachable_timelines(const std::string& data_dir, const ControlData& control) {
     while (true) {
+        PGHERD_TRY(const bool unreachable, is_newest_timeline_unreachable(data_dir, control));
+        if (!unreachable) return {};
         PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
-        if (newest <= std::max(control.timeline, control.min_recovery_timeline)) return {};
-        PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, newest));
-        const auto left_at = [&](Timeline timeline) {
-            const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
-            return line == history.end() ? Lsn() : line->lsn;
-        };
-        if (control.checkpoint < left_at(control.timeline) &&
-            control.min_recovery_end <= left_at(control.min_recovery_timeline))
-            return {};
         PGHERD_CHECK(remove_file(history_path(data_dir, newest)));
     }
 }

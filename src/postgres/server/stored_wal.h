@@ -41,7 +41,10 @@ Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoi
 // Removes the history files of later timelines than the instance's own. A standby that starts with one of
 // them leaves its own WAL where that timeline branches off.
 Status forget_later_timelines(const std::string& data_dir);
-// Removes only those that branch off before the last restartpoint. A standby refuses to start with them.
+// Whether the newest history file branches off before the last restartpoint. A standby then refuses to start,
+// or waits forever for the WAL file with its checkpoint.
+Result<bool> is_newest_timeline_unreachable(const std::string& data_dir, const ControlData& control);
+// Removes history files until the newest one is reachable.
 Status forget_unreachable_timelines(const std::string& data_dir, const ControlData& control);
 
 }  // namespace pgherd::postgres

@@ -37,6 +37,21 @@ TEST_F(ReplicationTest, AStandbyStartsAlthoughANewerTimelineBranchesOffBehindIt)
     }
 }
 
+TEST_F(ReplicationTest, AStandbyStartsAlthoughANewerTimelineHidesTheFileWithItsCheckpoint) {
+    Member one(loop_, root_.path(), "one");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(one.stop(StopMode::fast));
+    ASSERT_DONE(one.start_standby({}));
+    ASSERT_DONE(one.promote());
+    one.sql("CHECKPOINT");
+    ASSERT_DONE(one.stop(StopMode::fast));
+    ASSERT_DONE(write_file(find_identity("").value(), one.data_dir() + "/pg_wal/00000003.history",
+                           "1\t0/1000100\trestored\n"));
+    ASSERT_DONE(one.start_standby({}));
+    EXPECT_TRUE(
+        one.becomes([](const PostgresState& now) { return now.standby() && now.timeline.value == 2; }));
+}
+
 TEST_F(ReplicationTest, ClonesFollowsPromotesAndRewinds) {
     Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
     ASSERT_DONE(one.bootstrap());
