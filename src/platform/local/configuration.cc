@@ -30,14 +30,8 @@ Status settle(const Directory& directory, ClusterDocument& document, const Passw
               const JsonObject& config, const Care& live) {
     PGHERD_CHECK(make_directory(directory.passwords()));
     PasswordFolders folders{.made = directory.passwords().string()};
-    PGHERD_TRY(folders.outdated, review_password_files(directory, live));
-    // A user that is created again must not get the password that it was dropped with.
-    for (const auto& [name, user] : document.care.users) {
-        std::error_code error;
-        if (user.absent) std::filesystem::remove(made_password_file(folders, name), error);
-        if (error)
-            return fail(fmt::format("cannot remove the password of user \"{}\": {}", name, error.message()));
-    }
+    const bool was_linked = config.contains(kSiteStateKey) || config.contains(kSiteAccountsKey);
+    PGHERD_TRY(folders.outdated, review_password_files(directory, live, was_linked));
     for (const auto& [name, password] : given) {
         PGHERD_CHECK(write_file_atomically(made_password_file(folders, name), password + "\n"));
         document.care.users[name].password_file = made_password_file(folders, name);

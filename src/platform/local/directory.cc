@@ -310,4 +310,11 @@ Status Directory::render(const Description& description, const std::string& post
     return write_file_atomically(passfile(), lines);
 }
 
+bool Directory::passfile_has_another_password(const std::string& user, const std::string& password) const {
+    const std::string lines = read_file(passfile()).value_or("");
+    std::string prefix = passfile_line("localhost", user, "");
+    prefix.pop_back();
+    return lines.contains(prefix) && !lines.contains(passfile_line("localhost", user, password));
+}
+
 }  // namespace pgherd::local

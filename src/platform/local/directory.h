@@ -108,6 +108,7 @@ class Directory {
     // as the user.
     Status render(const Description& description, const std::string& postgres_bin,
                   const Configuration& configuration) const;
+    bool passfile_has_another_password(const std::string& user, const std::string& password) const;
 
   private:
     std::filesystem::path path_;

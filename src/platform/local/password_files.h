@@ -11,7 +11,10 @@
 
 namespace pgherd::local {
 
-// Notes the files that are in force, and gives the users whose files are outdated.
-Result<std::set<std::string>> review_password_files(const Directory& directory, const Care& in_force);
+// Notes the files that are in force, removes those of dropped users, and gives the users whose files are
+// outdated. Call it before a change, to catch up with what `ctl` has done, and again after it. If the cluster
+// `was_linked` to another site, the result also has the users that have a password but never had a file.
+Result<std::set<std::string>> review_password_files(const Directory& directory, const Care& in_force,
+                                                    bool was_linked = false);
 
 }  // namespace pgherd::local
