@@ -16,7 +16,7 @@ inline std::string possible_loss(const SiteStatus& status) {
             "It is unknown how many commits may be lost, as {} has not been heard since this site's leader "
             "started.",
             status.other);
-    if (!status.overrules)  // from version 0.3
+    if (status.is_from_version_0_3())
         return fmt::format("Commits of at least the last {} s may be lost.", status.lag_seconds + 1);
     if (status.diverged)
         return fmt::format(

@@ -40,6 +40,8 @@ struct SiteStatus {
     std::string hint;
 
     bool is_primary() const { return primary == name; }
+    // That version reports neither `loss_seconds` nor `diverged`, so their absence means nothing.
+    bool is_from_version_0_3() const { return !overrules; }
 };
 
 // The body of POST /site/failover: what the status said when the administrator consented.
