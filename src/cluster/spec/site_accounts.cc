@@ -115,11 +115,10 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
-// The charm's users for the applications at this site, and their databases. Each model numbers them by
-// itself.
-bool is_for_a_relation(const std::string& name, const Json& entry) {
-    return entry.is_object() && (name.starts_with(kRelationUserPrefix) ||
-                                 text_in(entry.get_object(), "owner").starts_with(kRelationUserPrefix));
+// Whether `entry` at `path` is the charm's user for an application at this site, or its database.
+bool is_for_a_relation(const JsonObject& config, const KeyPath& path, const Json& entry) {
+    if (!entry.is_object()) return false;
+    return is_relation_user(config, path[1] == "users" ? path.back() : text_in(entry.get_object(), "owner"));
 }
 
 bool is_entry(const KeyPath& path) {
@@ -173,7 +172,7 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            if (is_for_a_relation(name, own) || own == theirs) continue;
+            if (is_for_a_relation(config, path, own) || own == theirs) continue;
             if (is_wanted(own) && is_wanted(theirs))
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
@@ -188,13 +187,52 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
 JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inherited) {
     for (const KeyPath& list : account_lists())
         for (const std::string& name : keys_of_both(config, {}, list))
-            if (is_for_a_relation(name, value_at(config, below(list, name))))
+            if (is_for_a_relation(config, below(list, name), value_at(config, below(list, name))))
                 put_at(config, below(list, name), nullptr);
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
     return accounts_of(config);
 }
 
+// On the replica site: the overrides that keep the inherited accounts in force beside an edited spec.
+std::vector<AccountOverride> overrides_against_edit(const JsonObject& before, const JsonObject& wanted,
+                                                    const InheritedAccounts& inherited) {
+    std::vector<AccountOverride> overrides = overrides_for(wanted, inherited_accounts(before, inherited));
+    for (AccountOverride& entry : overrides) {
+        const auto earlier = std::ranges::find(inherited.overrides, entry.path, &AccountOverride::path);
+        entry.edited =
+            earlier == inherited.overrides.end() || earlier->edited || earlier->replaces != entry.replaces;
+    }
+    return overrides;
+}
+
+// On the primary site: an inherited user that the spec begins to list keeps its password and its limits,
+// unless the spec has others. Its privileges are those of the spec.
+std::vector<AccountOverride> overrides_beside_edit(const JsonObject& wanted,
+                                                   const InheritedAccounts& inherited) {
+    std::vector<AccountOverride> overrides;
+    for (const AccountOverride& entry : inherited.overrides) {
+        const Json own = value_at(wanted, entry.path);
+        if (!is_entry(entry.path) || !is_wanted(entry.value) || !is_wanted(own) ||
+            is_for_a_relation(wanted, entry.path, own)) {
+            overrides.push_back(entry);
+            continue;
+        }
+        for (const char* field : {"password", "from", "connections", "login", "adopt"}) {
+            const KeyPath path = below(entry.path, field);
+            const Json* value = entry.value.get_object().if_contains(field);
+            if (value && value_at(wanted, path).is_null())
+                overrides.push_back({path, *value, own_digest(wanted, path)});
+        }
+    }
+    return overrides;
+}
+
 }  // namespace
+
+bool is_relation_user(const JsonObject& config, std::string_view name) {
+    return name.starts_with(kRelationUserPrefix) ||
+           std::ranges::count(list_in(config, kRelationUsers), Json(name)) > 0;
+}
 
 bool is_replica_site(const JsonObject& config) {
     return config.contains(kSiteStateKey) && config.contains("standby_cluster");
@@ -238,15 +276,11 @@ void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn positi
 
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
     InheritedAccounts inherited = inherited_in(wanted);
-    if (inherited.digest.empty() || !is_replica_site(before) || accounts_of(before) == accounts_of(wanted))
-        return;
-    std::vector<AccountOverride> overrides = overrides_for(wanted, inherited_accounts(before, inherited));
-    for (AccountOverride& entry : overrides) {
-        const auto earlier = std::ranges::find(inherited.overrides, entry.path, &AccountOverride::path);
-        entry.edited =
-            earlier == inherited.overrides.end() || earlier->edited || earlier->replaces != entry.replaces;
-    }
-    inherited.overrides = std::move(overrides);
+    const bool is_edited = accounts_of(before) != accounts_of(wanted) ||
+                           list_in(before, kRelationUsers) != list_in(wanted, kRelationUsers);
+    if (inherited.digest.empty() || !is_edited) return;
+    inherited.overrides = is_replica_site(before) ? overrides_against_edit(before, wanted, inherited)
+                                                  : overrides_beside_edit(wanted, inherited);
     wanted[kSiteAccountsKey] = to_object(inherited);
 }
 
@@ -282,7 +316,7 @@ std::vector<std::string> account_differences(const JsonObject& config) {
     for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password";
         const bool is_addition = is_entry(path) && value_at(config, path).is_null() &&
-                                 (is_wanted(value) || is_for_a_relation(path.back(), value));
+                                 (is_wanted(value) || is_for_a_relation(config, path, value));
         if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));

@@ -14,7 +14,11 @@
 
 namespace pgherd {
 
+// Each site keeps the users of its own Juju relations. Their names have this prefix, or were chosen by the
+// application and are listed under this top-level key.
 inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
+inline constexpr std::string_view kRelationUsers = "relation_users";
+bool is_relation_user(const JsonObject& config, std::string_view name);
 
 bool is_replica_site(const JsonObject& config);
 
@@ -28,7 +32,7 @@ std::string accounts_digest(const JsonObject& accounts);
 // On the replica site: makes these the accounts in force. The primary has reported them at `position`.
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position);
 // On the replica site: keeps an edit of its spec from taking effect, also if the primary site is never heard
-// again.
+// again. On the primary site: a user that the spec begins to list keeps its inherited password and limits.
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted);
 // On the primary site, as it becomes the replica site: notes that the other site has all its accounts.
 void hand_over_accounts(JsonObject& config);

@@ -6,6 +6,7 @@
 
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/memory_sizing.h"
+#include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "platform/charm/delivery.h"
@@ -117,22 +118,6 @@ void choose_backups(const Facts& facts, BackupWish& backup) {
 }
 
 // What people have added to the configuration by hand stays, and so do databases whose relation is gone.
-// The primary site would overrule a user with a chosen name, so a replica site adds it once it is promoted.
-ClientWishes without_new_chosen_names(ClientWishes clients, const Care& live) {
-    std::erase_if(clients.users, [&](const auto& user) {
-        return !user.first.starts_with(kClientPrefix) && !live.users.contains(user.first);
-    });
-    for (auto& [name, database] : clients.databases) {
-        if (clients.users.contains(database.owner)) continue;
-        const auto writer = std::ranges::find_if(clients.users, [&](const auto& user) {
-            return std::ranges::count(user.second.writes, name) > 0;
-        });
-        database.owner = writer == clients.users.end() ? "" : writer->first;
-    }
-    std::erase_if(clients.databases, [](const auto& database) { return database.second.owner.empty(); });
-    return clients;
-}
-
 void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
     care.databases = clients.databases;
     care.users = clients.users;
@@ -143,6 +128,18 @@ void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
     }
     for (const auto& [name, user] : live.users)
         if (!name.starts_with(kClientPrefix)) care.users.emplace(name, user);
+}
+
+void list_chosen_names(const ClientWishes& clients, const Care& care, JsonObject& configuration) {
+    boost::json::array names;
+    for (const auto& [name, user] : care.users)
+        if (!user.adopt && !user.absent &&
+            (clients.users.contains(name) || is_relation_user(configuration, name)))
+            names.emplace_back(name);
+    if (names.empty())
+        configuration.erase(kRelationUsers);
+    else
+        configuration[kRelationUsers] = std::move(names);
 }
 
 }  // namespace
@@ -158,8 +155,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.synchronous = standbys > 0 ? SynchronousMode::quorum : SynchronousMode::off;
     const Care care = read_care(live).value_or(Care{});
     document.care = care;
-    add_clients(is_replica_site(live) ? without_new_chosen_names(clients, care) : clients, care,
-                document.care);
+    add_clients(clients, care, document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);
@@ -169,6 +165,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care.backup = {};
     choose_backups(facts, document.care.backup);
     JsonObject wanted = apply_document(document, live);
+    list_chosen_names(clients, document.care, wanted);
     wanted["synchronous_node_count"] = std::max(standbys, 1);
     wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");
     const auto lag = parse_int(options.text("durability_maximum_lag_on_failover"));

@@ -207,5 +207,27 @@ TEST(SiteAccounts, EachSiteKeepsTheUsersOfItsOwnRelations) {
     EXPECT_EQ(lyon.in_force(), section_of(own));
 }
 
+TEST(SiteAccounts, EachSiteKeepsTheUsersWhoseNamesItsRelationsHaveChosen) {
+    const char* own = "{users: {kim: {password: lyon}, lee: {}}, databases: {shop: {owner: kim}}}";
+    AccountsSite lyon(own);
+    lyon.follow(AccountsSite("{users: {kim: {password: paris}}}"));
+    const JsonObject unmarked = lyon.config;  // as version 0.3 has written it
+    lyon.config[kRelationUsers] = boost::json::array{"kim", "lee"};
+    keep_restrictions(unmarked, lyon.config);
+    EXPECT_TRUE(account_differences(lyon.config).empty());
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of(own));
+}
+
+TEST(SiteAccounts, AnInheritedUserThatGetsListedKeepsItsLimitsButNotItsPrivileges) {
+    AccountsSite lyon("{}");
+    lyon.follow(AccountsSite(
+        "{users: {bob: {password: old, from: [a], rights: [superuser]}, relation_id_5: {connections: 1}}}"));
+    lyon.promote();
+    lyon.apply("{users: {bob: {password: new}, relation_id_5: {}}}");
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {bob: {password: new, from: [a]}, relation_id_5: {}}}"));
+    EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob.from"});
+}
+
 }  // namespace
 }  // namespace pgherd

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/site_accounts.h"
 
 namespace pgherd::charm {
 namespace {
@@ -21,17 +22,14 @@ TEST(Configuration, KeepsTheSchemeOfAnS3ServerWithoutTls) {
     EXPECT_EQ(endpoint_for("http://s3.amazonaws.com"), "s3.amazonaws.com");
 }
 
-TEST(Configuration, OfAReplicaSiteGetsAUserWithAChosenNameOnlyAfterThePromotion) {
-    const ClientWishes clients{
-        .databases = {{"blog", {.owner = "chosen"}}, {"shop", {.owner = "chosen"}}},
-        .users = {{"chosen", {.writes = {"blog", "shop"}}}, {"relation_id_7", {.writes = {"shop"}}}}};
-    const auto care_with = [&](const JsonObject& live) {
-        return read_care(wanted_configuration({.unit = "pg/0"}, clients, live).value()).value();
-    };
-    const Care replica = care_with({{kSiteStateKey, JsonObject{}}, {"standby_cluster", JsonObject{}}});
-    EXPECT_FALSE(replica.users.contains("chosen") || replica.databases.contains("blog"));
-    EXPECT_EQ(replica.databases.at("shop").owner, "relation_id_7");
-    EXPECT_TRUE(care_with({{kSiteStateKey, JsonObject{}}}).users.contains("chosen"));
+TEST(Configuration, ListsAChosenNameUntilItsUserIsDropped) {
+    const ClientWishes clients{.users = {{"chosen", {.adopt = false}}, {"relation_id_7", {}}}};
+    const JsonObject related = wanted_configuration({.unit = "pg/0"}, clients, {}).value();
+    EXPECT_EQ(to_text(related.at(kRelationUsers)), R"(["chosen"])");
+    EXPECT_EQ(wanted_configuration({.unit = "pg/0"}, clients, related).value(), related);
+    EXPECT_TRUE(is_relation_user(wanted_configuration({.unit = "pg/0"}, {}, related).value(), "chosen"));
+    const ClientWishes gone{.users = {{"chosen", {.adopt = false, .absent = true}}}};
+    EXPECT_FALSE(wanted_configuration({.unit = "pg/0"}, gone, related).value().contains(kRelationUsers));
 }
 
 TEST(Configuration, AddressesABucketOfAwsInItsRegion) {
