@@ -193,7 +193,9 @@ void derive_rejoin(Facts& f) {
     if (m.rewind == Memory::Rewind::needed && outdated && !f.busy) m.rewind = Memory::Rewind::check;
     // So has one that was rewound or restored, which can keep this standby from starting at all.
     const bool settled = m.rewind == Memory::Rewind::not_needed || m.rewind == Memory::Rewind::done;
-    if (settled && outdated && f.down && !f.busy && m.failed_starts > 0) m.rewind = Memory::Rewind::check;
+    // While the store is silent nobody asks the leader, and only a settled standby is started.
+    if (settled && outdated && f.down && !f.busy && m.failed_starts > 0 && f.seen.store_ok)
+        m.rewind = Memory::Rewind::check;
     if (m.rewind == Memory::Rewind::check || m.rewind == Memory::Rewind::unknown) {
         if (rejoin.history == History::shared) m.rewind = Memory::Rewind::not_needed;
         if (rejoin.history == History::diverged) m.rewind = Memory::Rewind::needed;
