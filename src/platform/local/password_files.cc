@@ -28,7 +28,7 @@ Result<std::set<std::string>> review_password_files(const Directory& directory, 
         const std::string password_file = made_password_file(folders, name);
         const auto file = read_secret_file(password_file, "password file");
         if (!file) {
-            applied.emplace(name, "");
+            if (user.absent || !applied.contains(name)) applied[name] = "";
             if (was_linked && !user.absent && text_in(applied, name).empty()) outdated.insert(name);
             continue;
         }
@@ -43,13 +43,15 @@ Result<std::set<std::string>> review_password_files(const Directory& directory, 
             applied[name] = edited ? "" : scram_verifier(file->secret, salt).value_or("");
         }
         if (!scram_accepts(text_in(applied, name), file->secret)) continue;
-        std::error_code error;
-        // A user that is created again must not get the password that it was dropped with.
-        if (user.absent)
-            std::filesystem::remove(password_file, error);
-        else
+        if (!user.absent) {
             outdated.insert(name);
+            continue;
+        }
+        // A user that is created again must not get the password that it was dropped with.
+        std::error_code error;
+        std::filesystem::remove(password_file, error);
         if (error) return fail(fmt::format("cannot remove {}: {}", password_file, error.message()));
+        applied[name] = "";
     }
     if (applied == before) return outdated;
     PGHERD_CHECK(make_directory(directory.passwords()));

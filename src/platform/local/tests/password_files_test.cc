@@ -70,5 +70,14 @@ TEST_F(PasswordFiles, TheFileOfADroppedUserIsRemoved) {
     EXPECT_TRUE(std::filesystem::exists(file));
 }
 
+TEST_F(PasswordFiles, ASiteKeepsThePasswordOfAUserThatWasDroppedAndCreatedAgain) {
+    write("generated");
+    EXPECT_FALSE(is_outdated_beside("generated", true));
+    Care care;
+    care.users["shop"].absent = true;
+    ASSERT_TRUE(review_password_files(directory, care, true));
+    EXPECT_TRUE(is_outdated_beside("set with ctl", true));
+}
+
 }  // namespace
 }  // namespace pgherd::local
