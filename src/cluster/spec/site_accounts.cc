@@ -115,6 +115,18 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
+// The charm gives users with chosen names `adopt: false`.
+bool refuses_adoption(const Json& entry) {
+    const Json* adopt = entry.is_object() ? entry.get_object().if_contains("adopt") : nullptr;
+    return adopt && *adopt == Json(false);
+}
+
+// Whether `entry` at `path` is a user that an administrator has listed. No relation may take its name.
+bool is_administrators_user(const KeyPath& path, const Json& entry) {
+    return path[1] == "users" && !path.back().starts_with(kRelationUserPrefix) && is_wanted(entry) &&
+           !refuses_adoption(entry);
+}
+
 // Whether `entry` at `path` is the charm's user for an application at this site, or its database.
 bool is_for_a_relation(const JsonObject& config, const KeyPath& path, const Json& entry) {
     if (!entry.is_object()) return false;
@@ -172,7 +184,8 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            if (is_for_a_relation(config, path, own) || own == theirs) continue;
+            const bool stays = is_for_a_relation(config, path, own) && !is_administrators_user(path, theirs);
+            if (stays || own == theirs) continue;
             if (is_wanted(own) && is_wanted(theirs))
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
@@ -185,10 +198,15 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
 
 // On the replica site: the primary site's accounts, as far as they have a bearing here.
 JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inherited) {
+    std::set<KeyPath> overridden;
+    for (const AccountOverride& entry : inherited.overrides)
+        overridden.emplace(entry.path.begin(), entry.path.end() - 1);
     for (const KeyPath& list : account_lists())
-        for (const std::string& name : keys_of_both(config, {}, list))
-            if (is_for_a_relation(config, below(list, name), value_at(config, below(list, name))))
-                put_at(config, below(list, name), nullptr);
+        for (const std::string& name : keys_of_both(config, {}, list)) {
+            const KeyPath path = below(list, name);
+            if (is_for_a_relation(config, path, value_at(config, path)) && !overridden.contains(path))
+                put_at(config, path, nullptr);
+        }
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
     return accounts_of(config);
 }
@@ -315,8 +333,12 @@ std::vector<std::string> account_differences(const JsonObject& config) {
     std::vector<std::string> keys;
     for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password";
-        const bool is_addition = is_entry(path) && value_at(config, path).is_null() &&
-                                 (is_wanted(value) || is_for_a_relation(config, path, value));
+        const Json own = value_at(config, path);
+        // The charm never removes the entry of a chosen name that it has released.
+        if (!is_wanted(own) && !is_wanted(value) && (refuses_adoption(own) || refuses_adoption(value)))
+            continue;
+        const bool is_addition =
+            is_entry(path) && own.is_null() && (is_wanted(value) || is_for_a_relation(config, path, value));
         if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));

@@ -5,8 +5,10 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/former_users.h"
 #include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "platform/charm/system_users.h"
 
 namespace pgherd::charm {
@@ -73,6 +75,7 @@ bool is_other_sites_user(const JsonObject& configuration, const std::string& nam
 bool is_taken(const Facts& facts, const Care& live, const Changes& changes, const std::string& name) {
     return is_reserved(name) || is_asked_for(facts, name) ||
            is_other_sites_user(facts.cluster->configuration, name) ||
+           object_or_empty(facts.cluster->configuration, kFormerUsers).contains(name) ||
            (has_user(live, name) && !is_noted(facts.peers->own, name)) ||
            std::ranges::any_of(changes.bags,
                                [&](const BagChange& change) { return is_noted(change.values, name); });

@@ -208,15 +208,35 @@ TEST(SiteAccounts, EachSiteKeepsTheUsersOfItsOwnRelations) {
 }
 
 TEST(SiteAccounts, EachSiteKeepsTheUsersWhoseNamesItsRelationsHaveChosen) {
-    const char* own = "{users: {kim: {password: lyon}, lee: {}}, databases: {shop: {owner: kim}}}";
+    const char* own =
+        "{users: {kim: {password: lyon, adopt: false}, lee: {adopt: false}}, databases: {shop: {owner: "
+        "kim}}}";
     AccountsSite lyon(own);
-    lyon.follow(AccountsSite("{users: {kim: {password: paris}}}"));
+    lyon.follow(AccountsSite("{users: {kim: {password: paris, adopt: false}}}"));
     const JsonObject unmarked = lyon.config;  // as version 0.3 has written it
     lyon.config[kRelationUsers] = boost::json::array{"kim", "lee"};
     keep_restrictions(unmarked, lyon.config);
     EXPECT_TRUE(account_differences(lyon.config).empty());
     lyon.promote();
     EXPECT_EQ(lyon.in_force(), section_of(own));
+}
+
+TEST(SiteAccounts, AChosenNameDoesNotHideAUserThatAnAdministratorHasListedOnThePrimarySite) {
+    const char* theirs = "{users: {bob: {password: paris, reads: [shop], from: [10.0.0.0/8]}}}";
+    AccountsSite lyon("{users: {bob: {password: lyon, reads: [shop], adopt: false}}}");
+    lyon.config[kRelationUsers] = boost::json::array{"bob"};
+    lyon.follow(AccountsSite(theirs));
+    EXPECT_EQ(lyon.in_force(), section_of(theirs));
+    EXPECT_EQ(account_differences(lyon.config), (Keys{"users.bob.adopt", "users.bob.from"}));
+    lyon.apply("{users: {bob: {password: later, reads: [shop], adopt: false}}}");
+    lyon.promote();
+    EXPECT_EQ(lyon.in_force(), section_of(theirs));
+}
+
+TEST(SiteAccounts, AChosenNameThatEitherSiteHasReleasedIsNoDifference) {
+    AccountsSite lyon("{users: {kim: {absent: true, adopt: false}}}");
+    lyon.follow(AccountsSite("{users: {lee: {absent: true, adopt: false}}}"));
+    EXPECT_EQ(account_differences(lyon.config), Keys{});
 }
 
 TEST(SiteAccounts, AnInheritedUserThatGetsListedKeepsItsLimitsButNotItsPrivileges) {
