@@ -207,7 +207,7 @@ def test_a_primary_whose_wal_was_reset_in_a_pause_yields_to_its_running_standbys
     wait_for("the release of the lock", lambda: old.status().get("cluster_unlocked"))
     run_by_hand(old, "pg_resetwal", "--force")
     start_by_hand(old)
-    wait_for("the report", lambda: "lacks commits that a standby has" in ctl(cluster, "status", "--format", "json").stdout)
+    wait_for("the report", lambda: "lacks commits that a standby may have" in ctl(cluster, "status", "--format", "json").stdout)
     assert "without the leader lock" in ctl(cluster, "resume").stderr
     assert ctl(cluster, "resume", "--force").returncode == 0
     assert rows(cluster.wait_leader(other_than=old)) == 1

@@ -191,7 +191,7 @@ void Instance::read_adopted_wal(WalPosition known) {
         observe_anew([this, known, wal = read.value_or(WalOnDisk{})] {
             reading_adopted_wal_ = false;
             if (!state_.primary() || state_.postmaster_start_time != adopted_postmaster_) return;
-            adopted_wal_ = {.checked = known, .intact = !wal.rewritten && state_.position >= known.lsn};
+            adopted_wal_ = {.intact = !wal.rewritten && state_.position >= known.lsn};
             changed_();
         });
     }));

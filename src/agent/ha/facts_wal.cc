@@ -173,8 +173,9 @@ WalPosition replayed_by_standbys(const Facts& f) {
 }
 
 // An administrator accepts a loss by a failover to this member, or by starting the last copy in a pause.
+// Any running standby may have lost commits: the position in its record can be seconds old.
 bool accepts_the_loss(const Facts& f) {
-    return is_forced_here(f) || (f.paused && replayed_by_standbys(f) < f.seen.adopted_wal->checked);
+    return is_forced_here(f) || (f.paused && !replayed_by_standbys(f).lsn.valid());
 }
 
 // A primary that was started by hand has recovered whatever WAL was left, and gone on from there.

@@ -154,7 +154,6 @@ struct StoredWal {
 
 // Whether a running primary that somebody else has started has the WAL up to a position of its cluster.
 struct AdoptedWal {
-    WalPosition checked;
     bool intact = true;
 };
 

@@ -88,8 +88,9 @@ constexpr Rule kDown[] = {
          stay_out(f, d);
          if (!f.paused) return;
          say(d,
-             "This primary lacks commits that a standby has. Stop it and resume the cluster, so that the "
-             "standby can take over. To accept their loss instead, run pgherd ctl failover --candidate {}.",
+             "This primary lacks commits that a standby may have. Stop it and resume the cluster, so that "
+             "the standby can take over. To accept their loss instead, run pgherd ctl failover --candidate "
+             "{}.",
              join_command({f.self().text()}));
          d.needs_operator = true;
      }},

@@ -16,7 +16,7 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
            {"adopted",
             [&](auto& v) {
                 w.seen.pg.ours = false;
-                if (!v.empty()) w.seen.adopted_wal = {wal("0/800"), v == "intact"};
+                if (!v.empty()) w.seen.adopted_wal = AdoptedWal{v == "intact"};
             }},
            {"was_replaced", [&](auto&) { memory.adoption = WalMemory::Adoption::replaced; }},
            {"b_replayed",
