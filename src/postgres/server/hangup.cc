@@ -21,10 +21,8 @@ void HangupWatch::look(const std::string& pid) {
         since_.reset();
     else if (!since_)
         since_ = boottime_now();
-}
-
-bool HangupWatch::has_turned() const {
-    return since_ && boottime_now() - *since_ >= kOneTurn;
+    // The signal may arrive just after this look, so the time until the server's answer does not count.
+    turned_ = since_ && boottime_now() - *since_ >= kOneTurn;
 }
 
 // If the process cannot be read, the answer of the server has to do.
@@ -37,6 +35,8 @@ HangupWatch::Look HangupWatch::look_at(const std::string& pid) {
         if (colon == std::string::npos) continue;
         const std::string name = line.substr(0, colon), value(trim(line.substr(colon + 1)));
         if (name == "State") asleep = value.starts_with('S');
+        // A stopped process may have taken the signal without running its handler.
+        if (name == "State" && value.starts_with('T')) return Look::pending;
         if (name == "SigPnd" || name == "ShdPnd")
             pending = pending || (std::strtoull(value.c_str(), nullptr, 16) >> (SIGHUP - 1) & 1) != 0;
     }

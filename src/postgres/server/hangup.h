@@ -22,7 +22,7 @@ class HangupWatch {
 
     bool has_waited() const { return seen_ >= 2; }
     // A busy process is never seen waiting. But it has passed the top of its loop since the signal.
-    bool has_turned() const;
+    bool has_turned() const { return turned_; }
 
   private:
     enum class Look { pending, running, asleep };
@@ -30,6 +30,7 @@ class HangupWatch {
 
     Look look_ = Look::pending;
     std::optional<Instant> since_;  // no signal is pending
+    bool turned_ = false;
     int seen_ = 0;
 };
 
