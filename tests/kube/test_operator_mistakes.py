@@ -71,7 +71,7 @@ def test_a_memory_limit_that_postgresql_cannot_start_with_can_be_taken_back(pg):
     pg.change(parameters={"max_connections": 1000, "max_locks_per_transaction": 2048})
     pg.patch(resources={"limits": {"memory": "256Mi"}})
     wait_for("an agent without PostgreSQL", lambda: pg.pod("shop-0")["spec"]["containers"][0]["resources"]["limits"]
-             and pg.statuses()["shop-0"]["state"] in ("start failed", "crashed"), 120, hint=pg.story)
+             and (pg.statuses()["shop-0"] or {}).get("state") in ("start failed", "crashed"), 120, hint=pg.story)
     pg.change(resources=None)
     pg.change(parameters=None)
 
