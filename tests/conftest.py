@@ -9,6 +9,7 @@ import pytest
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from herdtest import backed_up, paths, privileges, programs, soaks  # noqa: E402
+from herdtest.cluster import Cluster  # noqa: E402
 from herdtest.local import LocalHerd  # noqa: E402
 
 if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration names no bin_dir
@@ -58,7 +59,7 @@ def pytest_report_collectionfinish(config):
 def pytest_runtest_makereport():
     report = (yield).get_result()
     if report.failed:
-        report.sections += [(f"logs of {herd.directory}", herd.story()) for herd in LocalHerd.in_use]
+        report.sections += [(f"logs of {herd.directory}", herd.story()) for herd in (*LocalHerd.in_use, *Cluster.in_use)]
 
 
 def pytest_sessionfinish(session):

@@ -74,6 +74,8 @@ def any_net(names):
 
 
 class Cluster:
+    in_use = set()  # conftest.py adds their logs to the report of a failed test
+
     def __init__(self, dcs=None, names=("a", "b", "c"), scope="test", store="etcd", agent=None, user=None, tags=None, keep=False,
                  net=any_net, lease=LONG_LEASE):
         self.scope, self.keep = scope, keep
@@ -90,6 +92,7 @@ class Cluster:
         except BaseException:
             self.close()
             raise
+        self.in_use.add(self)
 
     def _with_etcd(self, names, agent, user, tags, net):
         self.net = net([*names, "store", "client"])
@@ -210,6 +213,7 @@ class Cluster:
         return self.client.command([*(program or [paths.PGHERD, "ctl"]), "-c", self.members[0].config_file, *words])
 
     def close(self):
+        self.in_use.discard(self)
         for writer in self.writers:
             writer.kill()
         for member in getattr(self, "members", []):
