@@ -154,6 +154,15 @@ class LocalHerd:
                 for log in sorted(pathlib.Path(self.directory).glob(pattern)))
         return "".join(f"--- {log}\n" + "".join(log.read_text(errors="replace").splitlines(True)[-lines:]) for log in logs)
 
+    def files_with(self, text, except_in=()):
+        """The names of the cluster's files that contain `text`. PostgreSQL's temporary files may vanish meanwhile."""
+        names = []
+        for path in pathlib.Path(self.directory).rglob("*"):
+            with contextlib.suppress(FileNotFoundError):
+                if set(except_in).isdisjoint(path.parts) and path.is_file() and text.encode() in path.read_bytes():
+                    names.append(path.name)
+        return names
+
     def data(self, *parts):
         return pathlib.Path(self.directory, self.leader(), "data", *parts)
 

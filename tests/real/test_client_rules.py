@@ -1,6 +1,5 @@
 """The cluster spec's `pg_hba`, on every port, and logins by LDAP."""
 import contextlib
-import pathlib
 
 import pytest
 
@@ -60,8 +59,7 @@ def test_ldap_logins_follow_the_bind_password_which_stays_out_of_logs_and_backup
             assert not logs_in(herd, "alice", "wrong")
             herd.ctl("restart", "--force", "shop")
             assert logs_in(herd, "alice", "wonderland")
-            files = [path for path in pathlib.Path(herd.directory).rglob("*") if path.is_file()]
-            assert [path.name for path in files if b"and #more" in path.read_bytes()] == ["data.ldap"]
+            assert herd.files_with("and #more") == ["data.ldap"]
 
             herd.configure(pgherd__ldap__ca_file=None)
             wait_for("an LDAP server that is no longer trusted", lambda: not logs_in(herd, "alice", "wonderland"))

@@ -2,7 +2,6 @@
 import contextlib
 import itertools
 import json
-import pathlib
 import re
 import time
 import urllib.request
@@ -170,9 +169,8 @@ def test_the_password_is_in_no_event_report_or_file(both):
         herd.ctl(*import_words(source))
         order = next(line for line in events if b'"order"' in line)
     seen = order.decode() + herd.get("steward") + herd.ctl("logs", "-n", "1000")
-    seen += "".join(path.read_text(errors="replace") for path in pathlib.Path(herd.directory).rglob("*")
-                    if path.is_file() and not {"base", "global", "pg_wal"} & set(path.parts))
     assert "import" in order.decode() and "s3cret" not in seen
+    assert not herd.files_with("s3cret", except_in=("base", "global", "pg_wal"))
     herd.ctl("cancel")
     assert "s3cret" not in herd.sql("table pgherd_import.state")
 
