@@ -112,17 +112,19 @@ class LocalHerd:
         leaders = self.leaders_in(rows)
         streaming = [name for name, row in rows.items() if name not in leaders and row["State"] == "streaming"]
         in_order = len(leaders) == 1 and len(streaming) == len(self.ports) - 1
-        return leaders[0] if in_order and self.has_all_receivers(leaders[0]) else None
+        return leaders[0] if in_order and self.is_in_office(rows[leaders[0]]) else None
 
     def leaders_in(self, rows):
         """Returns the running leaders, or none while the members are on different timelines."""
         same_timeline = len({row["TL"] for row in rows.values()}) == 1
         return [name for name, row in rows.items() if same_timeline and row["Role"] == "Leader" and row["State"] == "running"]
 
-    def has_all_receivers(self, leader):
-        """A standby reports "streaming" while it is still catching up. The leader reports it only afterwards."""
-        receivers = self.seen_by(leader).get("replication", [])
-        return sum(receiver["state"] == "streaming" for receiver in receivers) >= len(self.ports) - 1
+    def is_in_office(self, leader):
+        """The list shows a leader before its promotion has ended, and a standby as streaming while it is still catching up."""
+        status = self.seen_by(leader["Member"])
+        if leader["Role"] == "Leader" and "replayed_location" in status.get("xlog", {}):
+            return False
+        return sum(receiver["state"] == "streaming" for receiver in status.get("replication", [])) >= len(self.ports) - 1
 
     def wait_healthy(self, deadline=60):
         return wait_for("a leader and streaming standbys", self.healthy, deadline)
