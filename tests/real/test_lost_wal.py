@@ -178,6 +178,7 @@ def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(clus
 
     old.start()
     wait_until_it_refuses_its_wal(cluster)
+    wait_for("the standbys to leave the list", lambda: len(json.loads(ctl(cluster, "list", "--format", "json").stdout)) == 1)
     assert ctl(cluster, "pause").returncode == 0
     wait_for("the pause", lambda: old.status().get("pause"))
     start_by_hand(old)

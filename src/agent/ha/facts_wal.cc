@@ -4,6 +4,7 @@
 // which may be less. So its position proves nothing until it has been compared with other copies.
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
@@ -173,9 +174,10 @@ WalPosition replayed_by_standbys(const Facts& f) {
 }
 
 // An administrator accepts a loss by a failover to this member, or by starting the last copy in a pause.
-// Any running standby may have lost commits: the position in its record can be seconds old.
-bool accepts_the_loss(const Facts& f) {
-    return is_forced_here(f) || (f.paused && !replayed_by_standbys(f).lsn.valid());
+// Any running standby may have the lost commits: the position in its record can be seconds old. If that
+// standby stops later, nobody has decided anything.
+bool accepts_the_loss(const Facts& f, bool was_refused) {
+    return is_forced_here(f) || (f.paused && !was_refused && !replayed_by_standbys(f).lsn.valid());
 }
 
 // A primary that was started by hand has recovered whatever WAL was left, and gone on from there.
@@ -185,7 +187,7 @@ void judge_adopted_primary(Facts& f) {
     const PostgresState& pg = f.seen.pg;
     if (f.standby || !f.data_valid || (f.down && adoption != Adoption::replaced)) adoption = Adoption::none;
     if (!pg.primary() || adoption == Adoption::accepted) return;
-    adoption = Adoption::none;
+    const bool was_refused = std::exchange(adoption, Adoption::none) == Adoption::replaced;
     if (pg.ours || !f.registered) return;
     if (!f.seen.adopted_wal) {
         WalPosition known = replayed_by_standbys(f);
@@ -194,7 +196,7 @@ void judge_adopted_primary(Facts& f) {
         adoption = Adoption::unchecked;
         f.wal.to_check = known;
     } else if (!f.seen.adopted_wal->intact) {
-        f.wal.replaced = !accepts_the_loss(f);
+        f.wal.replaced = !accepts_the_loss(f, was_refused);
         adoption = f.wal.replaced ? Adoption::replaced : Adoption::accepted;
     }
 }
