@@ -15,11 +15,13 @@ const Json* restriction_of(const JsonObject& users, std::string_view name) {
     return from && !from->is_null() ? from : nullptr;
 }
 
-// A role that is to be dropped can log in until that has succeeded.
-bool decides_its_restriction(const JsonObject& users, std::string_view name) {
-    if (!users.contains(name)) return false;
+// Only an administrator lifts a restriction. A role that is to be dropped can log in until that has
+// succeeded.
+bool decides_its_restriction(const JsonObject& config, const JsonObject& users, std::string_view name) {
+    if (restriction_of(users, name)) return true;
+    if (!users.contains(name) || is_relation_user(config, name)) return false;
     const Json* absent = object_or_empty(users, name).if_contains("absent");
-    return restriction_of(users, name) || !absent || scalar_bool(*absent) != true;
+    return !absent || scalar_bool(*absent) != true;
 }
 
 }  // namespace
@@ -30,14 +32,16 @@ std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject&
     const JsonObject& named = object_or_empty(wanted, kFormerUsers);
     JsonObject former;
     for (const auto& [name, user] : named)
-        if (restriction_of(named, name) && !decides_its_restriction(listed, name)) former[name] = user;
+        if (restriction_of(named, name) && !decides_its_restriction(wanted, listed, name))
+            former[name] = user;
     std::vector<std::string> kept;
     const JsonObject known = present_and_former_users(before);
     for (const auto& [name, user] : known) {
         const Json* from = restriction_of(known, name);
         const Json* word = named.if_contains(name);
         const bool lifted = word && scalar_bool(*word) == false;
-        if (!from || lifted || former.contains(name) || decides_its_restriction(listed, name)) continue;
+        if (!from || lifted || former.contains(name) || decides_its_restriction(wanted, listed, name))
+            continue;
         former[name] = JsonObject{{"from", *from}};
         kept.emplace_back(name);
     }
@@ -52,7 +56,8 @@ JsonObject present_and_former_users(const JsonObject& config) {
     JsonObject users = listed_users(config);
     const JsonObject& former = object_or_empty(config, kFormerUsers);
     for (const auto& [name, user] : former)
-        if (const Json* from = restriction_of(former, name); from && !decides_its_restriction(users, name))
+        if (const Json* from = restriction_of(former, name);
+            from && !decides_its_restriction(config, users, name))
             users[name] = JsonObject{{"from", *from}};
     return users;
 }

@@ -115,7 +115,7 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
-// The charm gives users with chosen names `adopt: false`.
+// The charm gives users with chosen names `adopt: false`, and never `from`.
 bool refuses_adoption(const Json& entry) {
     const Json* adopt = entry.is_object() ? entry.get_object().if_contains("adopt") : nullptr;
     return adopt && *adopt == Json(false);
@@ -124,7 +124,7 @@ bool refuses_adoption(const Json& entry) {
 // Whether `entry` at `path` is a user that an administrator has listed. No relation may take its name.
 bool is_administrators_user(const KeyPath& path, const Json& entry) {
     return path[1] == "users" && !path.back().starts_with(kRelationUserPrefix) && is_wanted(entry) &&
-           !refuses_adoption(entry);
+           (!refuses_adoption(entry) || entry.get_object().contains("from"));
 }
 
 // Whether `entry` at `path` is the charm's user for an application at this site, or its database.
@@ -184,9 +184,10 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            const bool stays = is_for_a_relation(config, path, own) && !is_administrators_user(path, theirs);
-            if (stays || own == theirs) continue;
-            if (is_wanted(own) && is_wanted(theirs))
+            const bool for_relation = is_for_a_relation(config, path, own);
+            if (own == theirs || (for_relation && !is_administrators_user(path, theirs))) continue;
+            // A relation's user is replaced as a whole, so that no change of the relation reaches the role.
+            if (is_wanted(own) && is_wanted(theirs) && !for_relation)
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
             else  // an order to drop a database must not linger where no spec has it

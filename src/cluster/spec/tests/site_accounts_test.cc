@@ -227,10 +227,24 @@ TEST(SiteAccounts, AChosenNameDoesNotHideAUserThatAnAdministratorHasListedOnTheP
     lyon.config[kRelationUsers] = boost::json::array{"bob"};
     lyon.follow(AccountsSite(theirs));
     EXPECT_EQ(lyon.in_force(), section_of(theirs));
-    EXPECT_EQ(account_differences(lyon.config), (Keys{"users.bob.adopt", "users.bob.from"}));
+    EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob"});
     lyon.apply("{users: {bob: {password: later, reads: [shop], adopt: false}}}");
     lyon.promote();
+    lyon.apply("{users: {bob: {password: latest, reads: [shop], adopt: false}}}");
     EXPECT_EQ(lyon.in_force(), section_of(theirs));
+}
+
+TEST(SiteAccounts, AChosenNameLiftsNoRestrictionOfThePrimarySite) {
+    for (const char* later : {"{users: {bob: {adopt: false, from: [a]}}}", "{}"}) {
+        AccountsSite paris("{users: {bob: {from: [a]}}}"), lyon("{users: {bob: {adopt: false}}}");
+        lyon.config[kRelationUsers] = boost::json::array{"bob"};
+        paris.apply(later);
+        lyon.follow(paris);
+        EXPECT_EQ(restrictions(lyon.config, {}), (Restrictions{{"bob", {"a"}}})) << later;
+        lyon.promote();
+        lyon.apply("{users: {bob: {password: later, adopt: false}}}");
+        EXPECT_EQ(restrictions(lyon.config, {}), (Restrictions{{"bob", {"a"}}})) << later;
+    }
 }
 
 TEST(SiteAccounts, AChosenNameThatEitherSiteHasReleasedIsNoDifference) {
