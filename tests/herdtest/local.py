@@ -120,7 +120,7 @@ class LocalHerd:
         return [name for name, row in rows.items() if same_timeline and row["Role"] == "Leader" and row["State"] == "running"]
 
     def is_in_office(self, leader):
-        """The list shows a leader before its promotion has ended, and a standby as streaming while it is still catching up."""
+        """Whether the leader is promoted and all standbys have caught up. The member list shows both too early."""
         status = self.seen_by(leader["Member"])
         if leader["Role"] == "Leader" and "replayed_location" in status.get("xlog", {}):
             return False

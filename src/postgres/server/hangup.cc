@@ -17,7 +17,7 @@ constexpr Duration kOneTurn = std::chrono::milliseconds(100);
 
 void HangupWatch::look(const std::string& pid) {
     look_ = look_at(pid);
-    if (look_ == Look::pending)
+    if (look_ == Look::unhandled)
         since_.reset();
     else if (!since_)
         since_ = boottime_now();
@@ -36,11 +36,11 @@ HangupWatch::Look HangupWatch::look_at(const std::string& pid) {
         const std::string name = line.substr(0, colon), value(trim(line.substr(colon + 1)));
         if (name == "State") asleep = value.starts_with('S');
         // A stopped process may have taken the signal without running its handler.
-        if (name == "State" && value.starts_with('T')) return Look::pending;
+        if (name == "State" && value.starts_with('T')) return Look::unhandled;
         if (name == "SigPnd" || name == "ShdPnd")
             pending = pending || (std::strtoull(value.c_str(), nullptr, 16) >> (SIGHUP - 1) & 1) != 0;
     }
-    return pending ? Look::pending : asleep ? Look::asleep : Look::running;
+    return pending ? Look::unhandled : asleep ? Look::asleep : Look::running;
 }
 
 }  // namespace pgherd::postgres

@@ -25,11 +25,11 @@ class HangupWatch {
     bool has_turned() const { return turned_; }
 
   private:
-    enum class Look { pending, running, asleep };
+    enum class Look { unhandled, running, asleep };
     static Look look_at(const std::string& pid);
 
-    Look look_ = Look::pending;
-    std::optional<Instant> since_;  // no signal is pending
+    Look look_ = Look::unhandled;
+    std::optional<Instant> since_;  // the first look that found no unhandled signal
     bool turned_ = false;
     int seen_ = 0;
 };
