@@ -174,8 +174,8 @@ WalPosition replayed_by_standbys(const Facts& f) {
 }
 
 // An administrator accepts a loss by a failover to this member, or by starting the last copy in a pause.
-// Any running standby may have the lost commits: the position in its record can be seconds old. If that
-// standby stops later, nobody has decided anything.
+// Any running standby may have the lost commits: the position in its record can be seconds old. A primary
+// that was refused for this reason stays refused when the standby stops.
 bool accepts_the_loss(const Facts& f, bool was_refused) {
     return is_forced_here(f) || (f.paused && !was_refused && !replayed_by_standbys(f).lsn.valid());
 }
