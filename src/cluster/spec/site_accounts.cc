@@ -325,6 +325,11 @@ bool is_inherited_user(const JsonObject& config, const std::string& name) {
     return is_wanted(override_of_user(config, name).value_or(Json()));
 }
 
+bool is_inherited_from_administrator(const JsonObject& config, const std::string& name) {
+    return is_administrators_user(below(account_lists().front(), name),
+                                  override_of_user(config, name).value_or(Json()));
+}
+
 bool is_withheld_user(const JsonObject& config, const std::string& name) {
     const auto value = override_of_user(config, name);
     return value && !is_wanted(*value);

@@ -65,16 +65,10 @@ bool has_user(const Care& live, const std::string& name) {
     return user != live.users.end() && !user->second.absent;
 }
 
-// A user that only the other site lists, and that belongs to none of its relations.
-bool is_other_sites_user(const JsonObject& configuration, const std::string& name) {
-    return is_inherited_user(configuration, name) &&
-           read_care(with_site_accounts(configuration)).value_or(Care{}).users[name].adopt;
-}
-
 // The name of a relation that is gone is free at once.
 bool is_taken(const Facts& facts, const Care& live, const Changes& changes, const std::string& name) {
     return is_reserved(name) || is_asked_for(facts, name) ||
-           is_other_sites_user(facts.cluster->configuration, name) ||
+           is_inherited_from_administrator(facts.cluster->configuration, name) ||
            object_or_empty(facts.cluster->configuration, kFormerUsers).contains(name) ||
            (has_user(live, name) && !is_noted(facts.peers->own, name)) ||
            std::ranges::any_of(changes.bags,
