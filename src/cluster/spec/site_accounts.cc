@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <set>
 
 #include <fmt/format.h>
@@ -32,6 +33,8 @@ struct InheritedAccounts {
     std::string digest;        // of the accounts that were received last
     Lsn since;                 // the primary had them from this position on
     bool unconfirmed = false;  // the database may have later accounts than those
+    // The primary site's users whose names an application has chosen.
+    std::vector<std::string> relation_users;
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
@@ -46,6 +49,7 @@ void fields(Codec& codec, InheritedAccounts& inherited) {
     codec.field("digest", inherited.digest);
     codec.field("since", inherited.since.value);
     codec.field("unconfirmed", inherited.unconfirmed);
+    codec.field(kRelationUsers, inherited.relation_users);
 }
 
 InheritedAccounts inherited_in(const JsonObject& config) {
@@ -70,6 +74,10 @@ const std::array<KeyPath, 3>& access_rules() {
 KeyPath below(KeyPath path, std::string key) {
     path.push_back(std::move(key));
     return path;
+}
+
+KeyPath user_path(std::string name) {
+    return below(account_lists().front(), std::move(name));
 }
 
 const JsonObject& parent_at(const JsonObject& config, const KeyPath& path) {
@@ -115,16 +123,32 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
-// The charm gives users with chosen names `adopt: false`, and never `from`.
+// The charm gives `adopt: false` to users with chosen names, also to those that it has released.
 bool refuses_adoption(const Json& entry) {
     const Json* adopt = entry.is_object() ? entry.get_object().if_contains("adopt") : nullptr;
     return adopt && *adopt == Json(false);
 }
 
-// Whether `entry` at `path` is a user that an administrator has listed. No relation may take its name.
-bool is_administrators_user(const KeyPath& path, const Json& entry) {
+// Whether an administrator has listed or restricted the user at `path`. No relation may take its name.
+bool is_administrators_user(const JsonObject& accounts, const KeyPath& path) {
+    const Json entry = value_at(accounts, path);
     return path[1] == "users" && !path.back().starts_with(kRelationUserPrefix) && is_wanted(entry) &&
-           (!refuses_adoption(entry) || entry.get_object().contains("from"));
+           (!is_relation_user(accounts, path.back()) || entry.get_object().contains("from"));
+}
+
+std::vector<std::string> chosen_names(const JsonObject& config) {
+    std::vector<std::string> names;
+    for (const Json& name : list_in(config, kRelationUsers))
+        if (name.is_string()) names.emplace_back(name.get_string());
+    return names;
+}
+
+void put_chosen_names(JsonObject& config, std::vector<std::string> names) {
+    std::ranges::sort(names);
+    if (names.empty())
+        config.erase(kRelationUsers);
+    else
+        config[kRelationUsers] = boost::json::array(names.begin(), names.end());
 }
 
 // Whether `entry` at `path` is the charm's user for an application at this site, or its database.
@@ -149,11 +173,25 @@ bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     return own_digest(config, entry.path) != entry.replaces;
 }
 
+// A user belongs to the site whose entry or `adopt` is in force.
+std::vector<std::string> chosen_names_in_force(const JsonObject& config, const InheritedAccounts& inherited) {
+    const auto is_inherited = [&](const std::string& name) {
+        return std::ranges::any_of(inherited.overrides, [&](const AccountOverride& entry) {
+            return entry.path == user_path(name) || entry.path == below(user_path(name), "adopt");
+        });
+    };
+    std::vector<std::string> names = chosen_names(config);
+    std::erase_if(names, is_inherited);
+    std::ranges::copy_if(inherited.relation_users, std::back_inserter(names), is_inherited);
+    return names;
+}
+
 JsonObject accounts_of(const JsonObject& config) {
     JsonObject accounts;
     for (const KeyPath& path : account_lists())
         if (!object_at(config, path).empty()) put_at(accounts, path, value_at(config, path));
     for (const KeyPath& path : access_rules()) put_at(accounts, path, value_at(config, path));
+    put_chosen_names(accounts, chosen_names(config));
     return accounts;
 }
 
@@ -166,8 +204,7 @@ std::set<std::string> keys_of_both(const JsonObject& one, const JsonObject& othe
 
 std::optional<Json> override_of_user(const JsonObject& config, const std::string& name) {
     const auto overrides = inherited_in(config).overrides;
-    const auto found =
-        std::ranges::find(overrides, below(account_lists().front(), name), &AccountOverride::path);
+    const auto found = std::ranges::find(overrides, user_path(name), &AccountOverride::path);
     return found == overrides.end() ? std::nullopt : std::optional(found->value);
 }
 
@@ -184,14 +221,17 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            const bool for_relation = is_for_a_relation(config, path, own);
-            if (own == theirs || (for_relation && !is_administrators_user(path, theirs))) continue;
-            // A relation's user is replaced as a whole, so that no change of the relation reaches the role.
-            if (is_wanted(own) && is_wanted(theirs) && !for_relation)
+            if (is_for_a_relation(config, path, own)) {
+                // It is replaced as a whole, so that no change of the relation reaches the role.
+                if (is_administrators_user(accounts, path))
+                    overrides.push_back({path, theirs, own_digest(config, path)});
+            } else if (is_wanted(own) && is_wanted(theirs)) {
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
-            else  // an order to drop a database must not linger where no spec has it
+            } else if (own != theirs) {
+                // An order to drop a database must not linger where no spec has it.
                 compare(path, is_wanted(theirs) || list == account_lists().front() ? theirs : Json());
+            }
         }
     for (const KeyPath& path : access_rules()) compare(path, value_at(accounts, path));
     return overrides;
@@ -209,6 +249,7 @@ JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inheri
                 put_at(config, path, nullptr);
         }
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
+    put_chosen_names(config, inherited.relation_users);
     return accounts_of(config);
 }
 
@@ -225,12 +266,20 @@ std::vector<AccountOverride> overrides_against_edit(const JsonObject& before, co
 }
 
 // On the primary site: an inherited user that the spec begins to list keeps its password and its limits,
-// unless the spec has others. Its privileges are those of the spec.
-std::vector<AccountOverride> overrides_beside_edit(const JsonObject& wanted,
+// unless the spec has others. Its privileges are those of the spec. An administrator's user outlasts a
+// relation that had the same name.
+std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, const JsonObject& wanted,
                                                    const InheritedAccounts& inherited) {
     std::vector<AccountOverride> overrides;
     for (const AccountOverride& entry : inherited.overrides) {
         const Json own = value_at(wanted, entry.path);
+        const std::string& name = entry.path.back();
+        const bool is_released =
+            entry.path == user_path(name) && is_relation_user(before, name) && !is_wanted(own);
+        if (is_released && is_inherited_from_administrator(before, name)) {
+            overrides.push_back({entry.path, entry.value, own_digest(wanted, entry.path)});
+            continue;
+        }
         if (!is_entry(entry.path) || !is_wanted(entry.value) || !is_wanted(own) ||
             is_for_a_relation(wanted, entry.path, own)) {
             overrides.push_back(entry);
@@ -258,12 +307,13 @@ bool is_replica_site(const JsonObject& config) {
 }
 
 JsonObject with_site_accounts(JsonObject config) {
-    std::vector<AccountOverride> overrides = inherited_in(config).overrides;
+    InheritedAccounts inherited = inherited_in(config);
     const bool is_replica = is_replica_site(config);
-    std::erase_if(overrides, [&](const AccountOverride& entry) {
+    std::erase_if(inherited.overrides, [&](const AccountOverride& entry) {
         return is_only_shown(entry) || (!is_replica && has_ended(entry, config));
     });
-    for (const AccountOverride& entry : overrides) put_at(config, entry.path, entry.value);
+    for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
+    put_chosen_names(config, chosen_names_in_force(config, inherited));
     config.erase(kSiteAccountsKey);
     return config;
 }
@@ -283,7 +333,8 @@ void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn positi
     InheritedAccounts next{.overrides = overrides_for(config, accounts),
                            .digest = accounts_digest(accounts),
                            .since = position,
-                           .unconfirmed = true};
+                           .unconfirmed = true,
+                           .relation_users = chosen_names(accounts)};
     // A restore sets the position back.
     if (next.digest == before.digest && (!position.valid() || before.since < position))
         next.since = before.since;
@@ -295,11 +346,9 @@ void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn positi
 
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
     InheritedAccounts inherited = inherited_in(wanted);
-    const bool is_edited = accounts_of(before) != accounts_of(wanted) ||
-                           list_in(before, kRelationUsers) != list_in(wanted, kRelationUsers);
-    if (inherited.digest.empty() || !is_edited) return;
+    if (inherited.digest.empty() || accounts_of(before) == accounts_of(wanted)) return;
     inherited.overrides = is_replica_site(before) ? overrides_against_edit(before, wanted, inherited)
-                                                  : overrides_beside_edit(wanted, inherited);
+                                                  : overrides_beside_edit(before, wanted, inherited);
     wanted[kSiteAccountsKey] = to_object(inherited);
 }
 
@@ -326,8 +375,8 @@ bool is_inherited_user(const JsonObject& config, const std::string& name) {
 }
 
 bool is_inherited_from_administrator(const JsonObject& config, const std::string& name) {
-    return is_administrators_user(below(account_lists().front(), name),
-                                  override_of_user(config, name).value_or(Json()));
+    return is_inherited_user(config, name) &&
+           is_administrators_user(with_site_accounts(config), user_path(name));
 }
 
 bool is_withheld_user(const JsonObject& config, const std::string& name) {

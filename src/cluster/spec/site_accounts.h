@@ -45,7 +45,8 @@ void drop_ended_overrides(JsonObject& config, bool confirmed);
 // Whether this user is in force only because the other site lists it. It must not get a generated password.
 bool is_inherited_user(const JsonObject& config, const std::string& name);
 
-// Whether an administrator has listed this user on the other site. No relation may take its name.
+// Whether an administrator has listed or restricted this user on the other site. No relation may take its
+// name.
 bool is_inherited_from_administrator(const JsonObject& config, const std::string& name);
 
 // Whether this site lists the user in vain, because the other site has dropped it or never had it.

@@ -211,8 +211,9 @@ TEST(SiteAccounts, EachSiteKeepsTheUsersWhoseNamesItsRelationsHaveChosen) {
     const char* own =
         "{users: {kim: {password: lyon, adopt: false}, lee: {adopt: false}}, databases: {shop: {owner: "
         "kim}}}";
-    AccountsSite lyon(own);
-    lyon.follow(AccountsSite("{users: {kim: {password: paris, adopt: false}}}"));
+    AccountsSite paris("{users: {kim: {password: paris, adopt: false}}}"), lyon(own);
+    paris.config[kRelationUsers] = boost::json::array{"kim"};
+    lyon.follow(paris);
     const JsonObject unmarked = lyon.config;  // as version 0.3 has written it
     lyon.config[kRelationUsers] = boost::json::array{"kim", "lee"};
     keep_restrictions(unmarked, lyon.config);
@@ -222,16 +223,47 @@ TEST(SiteAccounts, EachSiteKeepsTheUsersWhoseNamesItsRelationsHaveChosen) {
 }
 
 TEST(SiteAccounts, AChosenNameDoesNotHideAUserThatAnAdministratorHasListedOnThePrimarySite) {
-    const char* theirs = "{users: {bob: {password: paris, reads: [shop], from: [10.0.0.0/8]}}}";
-    AccountsSite lyon("{users: {bob: {password: lyon, reads: [shop], adopt: false}}}");
-    lyon.config[kRelationUsers] = boost::json::array{"bob"};
-    lyon.follow(AccountsSite(theirs));
-    EXPECT_EQ(lyon.in_force(), section_of(theirs));
-    EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob"});
-    lyon.apply("{users: {bob: {password: later, reads: [shop], adopt: false}}}");
-    lyon.promote();
-    lyon.apply("{users: {bob: {password: latest, reads: [shop], adopt: false}}}");
-    EXPECT_EQ(lyon.in_force(), section_of(theirs));
+    const char* own = "{users: {bob: {password: lyon, reads: [shop], adopt: false}}}";
+    for (const char* theirs : {"{users: {bob: {password: paris, reads: [shop], from: [10.0.0.0/8]}}}",
+                               "{users: {bob: {password: paris, adopt: false}}}", own}) {
+        SCOPED_TRACE(theirs);
+        AccountsSite lyon(own);
+        lyon.config[kRelationUsers] = boost::json::array{"bob"};
+        lyon.follow(AccountsSite(theirs));
+        EXPECT_EQ(lyon.in_force(), section_of(theirs));
+        EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob"});
+        lyon.apply("{users: {bob: {password: later, reads: [shop], adopt: false}}}");
+        lyon.promote();
+        lyon.apply("{users: {bob: {password: latest, reads: [shop], adopt: false}}}");
+        EXPECT_EQ(lyon.in_force(), section_of(theirs));
+        EXPECT_FALSE(is_relation_user(accounts_in_force(lyon.config), "bob"));
+
+        const JsonObject related = lyon.config;
+        lyon.config["pgherd"] = section_of("{users: {bob: {absent: true, adopt: false}}}");
+        lyon.config.erase(kRelationUsers);
+        keep_restrictions(related, lyon.config);
+        EXPECT_EQ(lyon.in_force(), section_of(theirs));
+    }
+}
+
+TEST(SiteAccounts, AUserThatWasInheritedFromARelationReturnsToThatRelation) {
+    AccountsSite paris(
+        "{users: {kim: {password: old, adopt: false}, lee: {adopt: false}, bob: {adopt: false}}}");
+    paris.config[kRelationUsers] = boost::json::array{"kim", "lee"};
+    AccountsSite lyon("{}");
+    lyon.follow(paris);
+    lyon.apply("{users: {lee: {}}}");
+    EXPECT_FALSE(is_inherited_from_administrator(lyon.config, "kim"));
+    EXPECT_TRUE(is_inherited_from_administrator(lyon.config, "bob"));
+
+    paris.demote();
+    lyon.promote(true);
+    const char* later =
+        "{users: {kim: {password: new, adopt: false}, lee: {password: new, adopt: false}, bob: {adopt: "
+        "false}}}";
+    paris.apply(later);
+    paris.follow(lyon);
+    EXPECT_EQ(paris.in_force(), section_of(later));
 }
 
 TEST(SiteAccounts, AChosenNameLiftsNoRestrictionOfThePrimarySite) {
@@ -244,6 +276,8 @@ TEST(SiteAccounts, AChosenNameLiftsNoRestrictionOfThePrimarySite) {
         lyon.promote();
         lyon.apply("{users: {bob: {password: later, adopt: false}}}");
         EXPECT_EQ(restrictions(lyon.config, {}), (Restrictions{{"bob", {"a"}}})) << later;
+        paris.follow(lyon);
+        EXPECT_EQ(restrictions(paris.config, {}), (Restrictions{{"bob", {"a"}}})) << later;
     }
 }
 
