@@ -187,6 +187,30 @@ def test_a_primary_whose_wal_was_reset_leads_only_when_the_loss_is_accepted(clus
     wait_for("writes", lambda: old.sql("insert into t values (2) returning n") == "2")
 
 
+def test_the_status_tells_the_last_copy_how_to_lead_if_it_stays_behind_the_store_after_a_start_in_a_pause(cluster):
+    old = cluster.leader()
+    old.sql("select pg_switch_wal()")
+    old.sql("insert into t values (0)")
+    lose = commit_one_row(old)
+    old.sql("select pg_logical_emit_message(true, '', repeat('x', 2000000))")
+    committed = position(old)
+    wait_for("the store to know of it", lambda: acknowledged(cluster) >= committed)
+    assert ctl(cluster, "pause", "--wait").returncode == 0
+    power_fails(cluster)
+    lose(old)
+
+    old.start()
+    wait_for("the pause", lambda: old.status().get("pause") and old.status().get("cluster_unlocked"))
+    wait_for("the standbys to leave the list", lambda: len(json.loads(ctl(cluster, "list", "--format", "json").stdout)) == 1)
+    start_by_hand(old)
+    wait_for("the advice", lambda: "stop PostgreSQL, resume the cluster, and run" in ctl(cluster, "status", "--format", "json").stdout)
+    run_by_hand(old, "pg_ctl", "stop")
+    assert ctl(cluster, "resume", "--force").returncode == 0
+    wait_for("its refusal as a standby", lambda: "loss, run pgherd ctl failover" in ctl(cluster, "status", "--format", "json").stdout)
+    assert ctl(cluster, "failover", "--force", "--candidate", old.name).returncode == 0
+    wait_for("writes", lambda: old.sql("insert into t values (2) returning n") == "2")
+
+
 def test_the_only_member_starts_after_a_clean_shutdown_and_a_reset_of_its_wal():
     with backed_up.cluster() as herd:
         herd.sql("create table t as select 1 n")
@@ -212,6 +236,27 @@ def test_a_primary_whose_wal_was_reset_in_a_pause_yields_to_its_running_standbys
     assert "without the leader lock" in ctl(cluster, "resume").stderr
     assert ctl(cluster, "resume", "--force").returncode == 0
     assert rows(cluster.wait_leader(other_than=old)) == 1
+
+
+def test_a_primary_whose_wal_was_reset_in_a_pause_awaits_the_decision_also_without_standbys_and_with_a_new_agent(cluster):
+    old, standbys = cluster.leader(), cluster.standbys()
+    old.sql("checkpoint")
+    wait_for("a position in the store", lambda: acknowledged(cluster))
+    assert ctl(cluster, "pause", "--wait").returncode == 0
+    run_by_hand(old, "pg_ctl", "stop", "--mode", "immediate")
+    wait_for("the release of the lock", lambda: old.status().get("cluster_unlocked"))
+    run_by_hand(old, "pg_resetwal", "--force")
+    start_by_hand(old)
+    wait_for("the refusal", lambda: old.has_decided("adopted-primary-lacks-commits"))
+    for member in standbys:
+        member.kill_all()
+    wait_for("the standbys to leave the list", lambda: len(json.loads(ctl(cluster, "list", "--format", "json").stdout)) == 1)
+    with faults.brain_killed(cluster, old):
+        pass
+    wait_for("the report", lambda: old.status().get("needs_operator"))
+    assert old.status()["cluster_unlocked"]
+    assert ctl(cluster, "failover", "--force", "--candidate", old.name).returncode == 0
+    assert cluster.wait_leader() is old
 
 
 def test_standbys_that_have_lost_a_commit_get_it_from_a_primary_that_may_no_longer_lead(cluster):

@@ -60,7 +60,8 @@ void Instance::observation(Result<PostgresState> result) {
                             result->position == state_.position;
         state_ = std::move(*result);
         if (state_.postmaster != Postmaster::stopped || state_.data != DataDirectory::valid) forget_wal();
-        if (state_.in_recovery && state_.postmaster_start_time != adopted_postmaster_) adopted_wal_.reset();
+        if (state_.in_recovery && state_.postmaster_start_time != adopted_postmaster_)
+            adopted_wal_ = ha::AdoptedWal::unread;
         // After a restart of the agent, the value that an earlier agent has set is in force.
         if (!sync_names_ && state_.in_recovery) sync_names_ = state_.synchronous_standby_names;
         state_.crashed = state_.crashed || crashed;
@@ -191,7 +192,8 @@ void Instance::read_adopted_wal(WalPosition known) {
         observe_anew([this, known, wal = read.value_or(WalOnDisk{})] {
             reading_adopted_wal_ = false;
             if (!state_.primary() || state_.postmaster_start_time != adopted_postmaster_) return;
-            adopted_wal_ = {.intact = !wal.rewritten && state_.position >= known.lsn};
+            const bool intact = !wal.rewritten && state_.position >= known.lsn;
+            adopted_wal_ = intact ? ha::AdoptedWal::intact : ha::AdoptedWal::replaced;
             changed_();
         });
     }));

@@ -39,7 +39,7 @@ class Instance {
     // Sessions wait for the WAL to reach the disk, and between the last two observations nothing has.
     bool wal_stands_still() const { return wal_stands_still_; }
     const std::optional<ha::StoredWal>& stored_wal() const { return stored_wal_; }
-    const std::optional<ha::AdoptedWal>& adopted_wal() const { return adopted_wal_; }
+    ha::AdoptedWal adopted_wal() const { return adopted_wal_; }
     std::optional<Lsn> sync_noted() const { return sync_noted_; }
     // synchronous_standby_names as last set here. Nothing: the agent has just started and does not know.
     const std::optional<std::string>& sync_names() const { return sync_names_; }
@@ -79,7 +79,7 @@ class Instance {
     bool hurrying_ = false;
     enum class Reading { no, under_way, outdated } reading_wal_ = Reading::no;
     std::optional<ha::StoredWal> stored_wal_;
-    std::optional<ha::AdoptedWal> adopted_wal_;
+    ha::AdoptedWal adopted_wal_ = ha::AdoptedWal::unread;
     std::optional<WallTime> adopted_postmaster_;  // the start time of the one that this is about
     bool reading_adopted_wal_ = false;
     std::optional<ha::RunningOperation> running_;

@@ -4,7 +4,6 @@
 // which may be less. So its position proves nothing until it has been compared with other copies.
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "agent/ha/decision.h"
 #include "agent/ha/facts.h"
@@ -174,10 +173,16 @@ WalPosition replayed_by_standbys(const Facts& f) {
 }
 
 // An administrator accepts a loss by a failover to this member, or by starting the last copy in a pause.
-// Any running standby may have the lost commits: the position in its record can be seconds old. A primary
-// that was refused for this reason stays refused when the standby stops.
-bool accepts_the_loss(const Facts& f, bool was_refused) {
-    return is_forced_here(f) || (f.paused && !was_refused && !replayed_by_standbys(f).lsn.valid());
+// Any other server that is up may have the lost commits: the position in its record can be seconds old.
+// A new agent that finds PostgreSQL running cannot know whether one was up at the start, and accepts nothing.
+void note_start_of_last_copy(Facts& f) {
+    const bool runs_alone = std::ranges::none_of(f.view.members, [&](const auto& entry) {
+        using enum MemberState;
+        const MemberState state = entry.second.state;
+        return entry.first != f.self() && (state == running || state == starting || state == restarting);
+    });
+    bool& may_accept = f.memory.wal.may_accept_loss;
+    may_accept = f.down || (may_accept && f.paused && runs_alone);
 }
 
 // A primary that was started by hand has recovered whatever WAL was left, and gone on from there.
@@ -187,16 +192,16 @@ void judge_adopted_primary(Facts& f) {
     const PostgresState& pg = f.seen.pg;
     if (f.standby || !f.data_valid || (f.down && adoption != Adoption::replaced)) adoption = Adoption::none;
     if (!pg.primary() || adoption == Adoption::accepted) return;
-    const bool was_refused = std::exchange(adoption, Adoption::none) == Adoption::replaced;
+    adoption = Adoption::none;
     if (pg.ours || !f.registered) return;
-    if (!f.seen.adopted_wal) {
+    if (f.seen.adopted_wal == AdoptedWal::unread) {
         WalPosition known = replayed_by_standbys(f);
         if (f.wal.acknowledged.timeline == f.position.timeline) known = std::max(known, f.wal.acknowledged);
         if (!known.lsn.valid()) return;
         adoption = Adoption::unchecked;
         f.wal.to_check = known;
-    } else if (!f.seen.adopted_wal->intact) {
-        f.wal.replaced = !accepts_the_loss(f, was_refused);
+    } else if (f.seen.adopted_wal == AdoptedWal::replaced) {
+        f.wal.replaced = !is_forced_here(f) && !f.memory.wal.may_accept_loss;
         adoption = f.wal.replaced ? Adoption::replaced : Adoption::accepted;
     }
 }
@@ -259,6 +264,7 @@ void derive_wal(Facts& f) {
     find_position(f);
     compare_with_store(f);
     note_catching_up(f);
+    note_start_of_last_copy(f);
     forget_what_is_over(f);
     if (f.standby_cluster) {
         f.memory.wal.adoption = WalMemory::Adoption::none;

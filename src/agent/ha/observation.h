@@ -153,9 +153,8 @@ struct StoredWal {
 };
 
 // Whether a running primary that somebody else has started has the WAL up to a position of its cluster.
-struct AdoptedWal {
-    bool intact = true;
-};
+// It is read once for each postmaster.
+enum class AdoptedWal { unread, intact, replaced };
 
 // The configuration of this member.
 struct Self {
@@ -259,9 +258,9 @@ struct Observation {
 
     // --- PostgreSQL here
     PostgresState pg;
-    std::optional<StoredWal> stored_wal;    // absent: not read since the last operation
-    std::optional<AdoptedWal> adopted_wal;  // absent: not read since this postmaster started
-    bool wal_stands_still = false;          // sessions of the primary wait, and it writes no WAL to its disk
+    std::optional<StoredWal> stored_wal;  // absent: not read since the last operation
+    AdoptedWal adopted_wal = AdoptedWal::unread;
+    bool wal_stands_still = false;  // sessions of the primary wait, and it writes no WAL to its disk
     std::optional<RunningOperation> running;
     std::optional<FinishedOperation> finished;  // the latest one
     // The member that primary_conninfo points to. An empty name: it follows nobody. Absent: the remote
@@ -323,6 +322,7 @@ struct WalMemory {
     // Of a primary that was started outside the agent. `replaced` outlasts its stop.
     enum class Adoption { none, unchecked, replaced, accepted };
     Adoption adoption = Adoption::none;
+    bool may_accept_loss = false;  // PostgreSQL is down, or has run alone and in a pause since its start
 
     bool trusted() const { return adoption == Adoption::none || adoption == Adoption::accepted; }
     bool operator==(const WalMemory&) const = default;

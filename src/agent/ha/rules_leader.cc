@@ -47,8 +47,7 @@ constexpr Rule kLeader[] = {
          if (!f.paused) return act(d, Stop{StopKind::immediate});
          d.text =
              "This primary lacks WAL that was acknowledged or replicated. Stop it, or resume the cluster, so "
-             "that a "
-             "standby can take over.";
+             "that a standby can take over.";
          d.needs_operator = true;
      }},
 

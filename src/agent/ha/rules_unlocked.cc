@@ -89,7 +89,7 @@ constexpr Rule kDown[] = {
          if (!f.paused) return;
          say(d,
              "This primary lacks commits that a standby may have. Stop it and resume the cluster, so that "
-             "the standby can take over. To accept their loss instead, run pgherd ctl failover --candidate "
+             "a standby can take over. To accept their loss instead, run pgherd ctl failover --candidate "
              "{}.",
              join_command({f.self().text()}));
          d.needs_operator = true;
@@ -193,12 +193,15 @@ constexpr Rule kRace[] = {
      },
      [](const Facts& f, Decision& d) {
          const WalPosition acknowledged = f.view.status.acknowledged->position;
+         // Only a new timeline gets past the position in the store.
+         const std::string_view first =
+             f.primary && f.paused ? "stop PostgreSQL, resume the cluster, and " : "";
          say(d,
              "This member does not take the lock: commits were acknowledged up to {} on timeline {}, but its "
-             "WAL ends at {} on timeline {}. Start the members that have them. To accept their loss, run "
+             "WAL ends at {} on timeline {}. Start the members that have them. To accept their loss, {}run "
              "pgherd ctl failover --candidate {}.",
              to_string(acknowledged.lsn), acknowledged.timeline.value, to_string(f.wal.position.lsn),
-             f.wal.position.timeline.value, join_command({f.self().text()}));
+             f.wal.position.timeline.value, first, join_command({f.self().text()}));
          d.needs_operator = true;
          stay_out_for_now(f, d);
      },

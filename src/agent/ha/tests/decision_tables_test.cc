@@ -132,6 +132,25 @@ TEST(DecisionTables, LetAFlappingStoreRestartTheWaitOncePerElection) {
     }
 }
 
+TEST(DecisionTables, AcceptALossInAPauseOnlyIfTheMemberHasRunAloneSinceItsStart) {
+    const auto is_refused_after = [](std::vector<std::string> rounds) {
+        rounds.emplace_back("member b gone;pg primary;wal adopted=replaced");
+        Decision decision;
+        for (const std::string& round : rounds) {
+            World world;
+            for (const std::string& line : split("config pause;member c gone;" + round, ';'))
+                testing::apply(world, line);
+            decision = decide(world.observation(), decision.memory);
+        }
+        return decision.rule == "adopted-primary-lacks-commits";
+    };
+    EXPECT_FALSE(is_refused_after({"pg down=in_production", "member b gone;pg starting"}));
+    EXPECT_TRUE(is_refused_after({"pg down=in_production", "pg starting"}));
+    EXPECT_TRUE(is_refused_after({"pg down=in_production", "pg primary;wal adopted=replaced"}));
+    EXPECT_TRUE(is_refused_after({"pg down=in_production", "member b starting;pg starting"}));
+    EXPECT_TRUE(is_refused_after({}));
+}
+
 TEST(DecisionTables, HaveACaseForEveryRuleAndARuleForEveryCase) {
     std::set<std::string> covered;
     for (const Case& test : all_cases()) {

@@ -16,9 +16,11 @@ inline void set_wal(World& w, const std::vector<std::string>& words) {
            {"adopted",
             [&](auto& v) {
                 w.seen.pg.ours = false;
-                if (!v.empty()) w.seen.adopted_wal = AdoptedWal{v == "intact"};
+                if (!v.empty())
+                    w.seen.adopted_wal = v == "intact" ? AdoptedWal::intact : AdoptedWal::replaced;
             }},
            {"was_replaced", [&](auto&) { memory.adoption = WalMemory::Adoption::replaced; }},
+           {"saw_it_down", [&](auto&) { memory.may_accept_loss = true; }},
            {"b_replayed",
             [&](auto& v) {
                 Member& b = w.view.members[MemberName("b")];
