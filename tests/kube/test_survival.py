@@ -59,6 +59,15 @@ class Harm:
         standbys = [name for name in self.pg.addresses if name != self.leader] if agents.is_judged() else []
         return {name: self.pg.times_decided(name, QUORUM_FAILOVER) for name in standbys}
 
+    def _promotions(self):
+        """By the primary's history file, because a promotion may skip a timeline number."""
+        timeline = self.pg.timeline()
+        if timeline == self.timeline:
+            return 0
+        self.pg.wait_service()
+        history = self.pg.psql(f"select pg_read_file('pg_wal/{timeline:08X}.history')")
+        return sum(int(line.split()[0]) >= self.timeline for line in history.splitlines() if line.strip())
+
     def wait_other_leader(self):
         self.pg.wait_other_leader(self.leader)
         self.note = f", another leader after {time.monotonic() - self.begun:.1f} s"
@@ -84,7 +93,7 @@ class Harm:
             self.writer.kill()
             raise
         report = self.writer.finish()
-        self.terms, self.gap = self.pg.timeline() - self.timeline, report["longest_gap_s"]
+        self.terms, self.gap = self._promotions(), report["longest_gap_s"]
         self.record(self.what, self.gap, report["lost"], whole, f"{self.leader} → {new}, {self.terms} promotions{self.note}")
         if agents.is_judged():
             assert report["acknowledged"] > 50
@@ -119,7 +128,7 @@ class Harm:
         """No write waited for `gap` seconds, and there were at most `terms` promotions. `./dev bench kube` measures the speed."""
         if agents.is_judged():
             assert self.gap < gap, self.pg.story()
-            assert terms is None or self.terms <= terms
+            assert terms is None or self.terms <= terms, f"{self.pg.last_change()}{self.pg.story()}"
 
 
 @pytest.fixture
