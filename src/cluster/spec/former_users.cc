@@ -1,5 +1,6 @@
 #include "cluster/spec/former_users.h"
 
+#include "cluster/spec/relation_users.h"
 #include "cluster/spec/site_accounts.h"
 #include "lib/json/fields.h"
 

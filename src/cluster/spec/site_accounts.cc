@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "cluster/spec/former_users.h"
+#include "cluster/spec/relation_users.h"
 #include "lib/base/hash.h"
 #include "lib/json/codec.h"
 #include "lib/json/difference.h"
@@ -20,6 +20,8 @@ namespace {
 using KeyPath = std::vector<std::string>;
 
 constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
+// The fields of a user that only an administrator sets, never a relation.
+constexpr std::array kUserLimits{"from", "connections", "login"};
 
 struct AccountOverride {
     KeyPath path;
@@ -33,7 +35,7 @@ struct InheritedAccounts {
     std::string digest;        // of the accounts that were received last
     Lsn since;                 // the primary had them from this position on
     bool unconfirmed = false;  // the database may have later accounts than those
-    // The primary site's users whose names an application has chosen.
+    // The users that belong to a relation, according to the primary site.
     std::vector<std::string> relation_users;
 };
 
@@ -129,32 +131,25 @@ bool refuses_adoption(const Json& entry) {
     return adopt && *adopt == Json(false);
 }
 
-// Whether an administrator has listed or restricted the user at `path`. No relation may take its name.
-bool is_administrators_user(const JsonObject& accounts, const KeyPath& path) {
-    const Json entry = value_at(accounts, path);
-    return path[1] == "users" && !path.back().starts_with(kRelationUserPrefix) && is_wanted(entry) &&
-           (!is_relation_user(accounts, path.back()) || entry.get_object().contains("from"));
+// Whether an administrator has listed this user. No relation may take its name.
+bool is_administrators_user(const JsonObject& accounts, const std::string& name) {
+    return is_wanted(value_at(accounts, user_path(name))) && !is_relation_user(accounts, name);
 }
 
-std::vector<std::string> chosen_names(const JsonObject& config) {
-    std::vector<std::string> names;
-    for (const Json& name : list_in(config, kRelationUsers))
-        if (name.is_string()) names.emplace_back(name.get_string());
-    return names;
+// Whether an administrator has marked this user absent, or has edited it before the charm did that.
+bool is_withdrawn(const JsonObject& accounts, const std::string& name) {
+    const Json entry = value_at(accounts, user_path(name));
+    if (!entry.is_object() || is_wanted(entry)) return false;
+    const bool may_be_released = name.starts_with(kRelationUserPrefix) || refuses_adoption(entry);
+    return !may_be_released || user_names(accounts, kEditedRelationUsers).contains(name);
 }
 
-void put_chosen_names(JsonObject& config, std::vector<std::string> names) {
-    std::ranges::sort(names);
-    if (names.empty())
-        config.erase(kRelationUsers);
-    else
-        config[kRelationUsers] = boost::json::array(names.begin(), names.end());
-}
-
-// Whether `entry` at `path` is the charm's user for an application at this site, or its database.
-bool is_for_a_relation(const JsonObject& config, const KeyPath& path, const Json& entry) {
+// Whether `entry` at `path` is a relation's user or database, and exempt from following the primary site.
+bool is_exempt(const JsonObject& config, const KeyPath& path, const Json& entry) {
     if (!entry.is_object()) return false;
-    return is_relation_user(config, path[1] == "users" ? path.back() : text_in(entry.get_object(), "owner"));
+    if (path[1] == "databases") return is_relation_user(config, text_in(entry.get_object(), "owner"));
+    return is_relation_user(config, path.back()) &&
+           !(is_wanted(entry) && user_names(config, kEditedRelationUsers).contains(path.back()));
 }
 
 bool is_entry(const KeyPath& path) {
@@ -173,16 +168,18 @@ bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     return own_digest(config, entry.path) != entry.replaces;
 }
 
-// A user belongs to the site whose entry or `adopt` is in force.
-std::vector<std::string> chosen_names_in_force(const JsonObject& config, const InheritedAccounts& inherited) {
+// The primary site's list decides for a user whose entry or `adopt` is overridden, and this site's list for
+// all others.
+UserNames relation_users_in_force(const JsonObject& config, const InheritedAccounts& inherited) {
     const auto is_inherited = [&](const std::string& name) {
         return std::ranges::any_of(inherited.overrides, [&](const AccountOverride& entry) {
             return entry.path == user_path(name) || entry.path == below(user_path(name), "adopt");
         });
     };
-    std::vector<std::string> names = chosen_names(config);
+    UserNames names = user_names(config, kRelationUsers);
     std::erase_if(names, is_inherited);
-    std::ranges::copy_if(inherited.relation_users, std::back_inserter(names), is_inherited);
+    for (const std::string& name : inherited.relation_users)
+        if (is_inherited(name)) names.insert(name);
     return names;
 }
 
@@ -191,7 +188,8 @@ JsonObject accounts_of(const JsonObject& config) {
     for (const KeyPath& path : account_lists())
         if (!object_at(config, path).empty()) put_at(accounts, path, value_at(config, path));
     for (const KeyPath& path : access_rules()) put_at(accounts, path, value_at(config, path));
-    put_chosen_names(accounts, chosen_names(config));
+    for (const std::string_view key : {kRelationUsers, kEditedRelationUsers})
+        put_user_names(accounts, key, user_names(config, key));
     return accounts;
 }
 
@@ -212,6 +210,26 @@ bool is_only_shown(const AccountOverride& entry) {
     return entry.path == access_rules().back();
 }
 
+// What an administrator of the primary site has decided about an exempt entry. Returns the paths to override.
+std::vector<KeyPath> decided_paths(const JsonObject& config, const JsonObject& accounts,
+                                   const KeyPath& path) {
+    if (path[1] == "databases") {
+        if (!is_withdrawn(accounts, text_in(object_at(config, path), "owner"))) return {};
+        return {below(path, "owner")};
+    }
+    // It is replaced as a whole, so that no change of the relation reaches the role.
+    if (is_administrators_user(accounts, path.back())) return {path};
+    if (!is_wanted(value_at(config, path))) return {};
+    if (is_withdrawn(accounts, path.back())) return {path};
+    std::vector<KeyPath> paths;
+    for (const char* limit : kUserLimits) {
+        const Json theirs = value_at(accounts, below(path, limit));
+        if (!theirs.is_null() && theirs != value_at(config, below(path, limit)))
+            paths.push_back(below(path, limit));
+    }
+    return paths;
+}
+
 std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonObject& accounts) {
     std::vector<AccountOverride> overrides;
     const auto compare = [&](const KeyPath& path, const Json& theirs) {
@@ -221,10 +239,9 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
         for (const std::string& name : keys_of_both(config, accounts, list)) {
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
-            if (is_for_a_relation(config, path, own)) {
-                // It is replaced as a whole, so that no change of the relation reaches the role.
-                if (is_administrators_user(accounts, path))
-                    overrides.push_back({path, theirs, own_digest(config, path)});
+            if (is_exempt(config, path, own)) {
+                for (const KeyPath& decided : decided_paths(config, accounts, path))
+                    overrides.push_back({decided, value_at(accounts, decided), own_digest(config, decided)});
             } else if (is_wanted(own) && is_wanted(theirs)) {
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
@@ -245,11 +262,12 @@ JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inheri
     for (const KeyPath& list : account_lists())
         for (const std::string& name : keys_of_both(config, {}, list)) {
             const KeyPath path = below(list, name);
-            if (is_for_a_relation(config, path, value_at(config, path)) && !overridden.contains(path))
+            if (is_exempt(config, path, value_at(config, path)) && !overridden.contains(path))
                 put_at(config, path, nullptr);
         }
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
-    put_chosen_names(config, inherited.relation_users);
+    put_user_names(config, kRelationUsers,
+                   {inherited.relation_users.begin(), inherited.relation_users.end()});
     return accounts_of(config);
 }
 
@@ -281,25 +299,42 @@ std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, con
             continue;
         }
         if (!is_entry(entry.path) || !is_wanted(entry.value) || !is_wanted(own) ||
-            is_for_a_relation(wanted, entry.path, own)) {
+            is_wanted(value_at(before, entry.path))) {
             overrides.push_back(entry);
             continue;
         }
-        for (const char* field : {"password", "from", "connections", "login", "adopt"}) {
+        const auto keep = [&](const char* field) {
             const KeyPath path = below(entry.path, field);
             const Json* value = entry.value.get_object().if_contains(field);
             if (value && value_at(wanted, path).is_null())
                 overrides.push_back({path, *value, own_digest(wanted, path)});
-        }
+        };
+        keep("password");
+        keep("adopt");
+        std::ranges::for_each(kUserLimits, keep);
     }
     return overrides;
 }
 
+// On the primary site. The charm lists its own users, so an administrator has made any change to the others.
+void record_edited_relation_users(const JsonObject& before, JsonObject& wanted) {
+    const JsonObject in_force = with_site_accounts(before);
+    const UserNames were_own = user_names(before, kRelationUsers), own = user_names(wanted, kRelationUsers);
+    UserNames edited = user_names(before, kEditedRelationUsers);
+    for (const auto& [name, entry] : object_at(wanted, account_lists().front())) {
+        if (were_own.contains(name)) continue;
+        if (own.contains(name))
+            edited.erase(name);  // a new relation
+        else if (is_relation_user(in_force, name) && entry != value_at(before, user_path(name)))
+            edited.emplace(name);
+    }
+    put_user_names(wanted, kEditedRelationUsers, edited);
+}
+
 }  // namespace
 
-bool is_relation_user(const JsonObject& config, std::string_view name) {
-    return name.starts_with(kRelationUserPrefix) ||
-           std::ranges::count(list_in(config, kRelationUsers), Json(name)) > 0;
+bool is_or_was_a_site(const JsonObject& config) {
+    return config.contains(kSiteStateKey) || config.contains(kSiteAccountsKey);
 }
 
 bool is_replica_site(const JsonObject& config) {
@@ -313,7 +348,7 @@ JsonObject with_site_accounts(JsonObject config) {
         return is_only_shown(entry) || (!is_replica && has_ended(entry, config));
     });
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
-    put_chosen_names(config, chosen_names_in_force(config, inherited));
+    put_user_names(config, kRelationUsers, relation_users_in_force(config, inherited));
     config.erase(kSiteAccountsKey);
     return config;
 }
@@ -329,22 +364,26 @@ std::string accounts_digest(const JsonObject& accounts) {
 }
 
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position) {
+    // No spec has these keys, so they need no override.
+    for (const std::string_view key : {kFormerUsers, kEditedRelationUsers}) {
+        const KeyPath path{std::string(key)};
+        put_at(config, path, value_at(accounts, path));
+    }
     const InheritedAccounts before = inherited_in(config);
+    const UserNames relation_users = user_names(accounts, kRelationUsers);
     InheritedAccounts next{.overrides = overrides_for(config, accounts),
                            .digest = accounts_digest(accounts),
                            .since = position,
                            .unconfirmed = true,
-                           .relation_users = chosen_names(accounts)};
+                           .relation_users = {relation_users.begin(), relation_users.end()}};
     // A restore sets the position back.
     if (next.digest == before.digest && (!position.valid() || before.since < position))
         next.since = before.since;
     config[kSiteAccountsKey] = to_object(next);
-    // No spec has this key, so it needs no override.
-    const KeyPath former{std::string(kFormerUsers)};
-    put_at(config, former, value_at(accounts, former));
 }
 
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
+    if (is_or_was_a_site(before) && !is_replica_site(before)) record_edited_relation_users(before, wanted);
     InheritedAccounts inherited = inherited_in(wanted);
     if (inherited.digest.empty() || accounts_of(before) == accounts_of(wanted)) return;
     inherited.overrides = is_replica_site(before) ? overrides_against_edit(before, wanted, inherited)
@@ -375,8 +414,7 @@ bool is_inherited_user(const JsonObject& config, const std::string& name) {
 }
 
 bool is_inherited_from_administrator(const JsonObject& config, const std::string& name) {
-    return is_inherited_user(config, name) &&
-           is_administrators_user(with_site_accounts(config), user_path(name));
+    return is_inherited_user(config, name) && is_administrators_user(with_site_accounts(config), name);
 }
 
 bool is_withheld_user(const JsonObject& config, const std::string& name) {
@@ -387,13 +425,14 @@ bool is_withheld_user(const JsonObject& config, const std::string& name) {
 std::vector<std::string> account_differences(const JsonObject& config) {
     std::vector<std::string> keys;
     for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
-        const bool is_password = path.size() == kFieldDepth && path.back() == "password";
+        const bool is_password = path.size() == kFieldDepth && path.back() == "password" &&
+                                 !user_names(config, kRelationUsers).contains(path[2]);
         const Json own = value_at(config, path);
         // The charm never removes the entry of a chosen name that it has released.
         if (!is_wanted(own) && !is_wanted(value) && (refuses_adoption(own) || refuses_adoption(value)))
             continue;
         const bool is_addition =
-            is_entry(path) && own.is_null() && (is_wanted(value) || is_for_a_relation(config, path, value));
+            is_entry(path) && own.is_null() && (is_wanted(value) || is_exempt(config, path, value));
         if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));

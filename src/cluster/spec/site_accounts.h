@@ -6,7 +6,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/model/site.h"
@@ -14,12 +13,7 @@
 
 namespace pgherd {
 
-// Each site keeps the users of its own Juju relations. Their names have this prefix, or were chosen by the
-// application and are listed under this top-level key.
-inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
-inline constexpr std::string_view kRelationUsers = "relation_users";
-bool is_relation_user(const JsonObject& config, std::string_view name);
-
+bool is_or_was_a_site(const JsonObject& config);
 bool is_replica_site(const JsonObject& config);
 
 // The configuration with the overrides applied.
@@ -32,7 +26,8 @@ std::string accounts_digest(const JsonObject& accounts);
 // On the replica site: makes these the accounts in force. The primary has reported them at `position`.
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position);
 // On the replica site: keeps an edit of its spec from taking effect, also if the primary site is never heard
-// again. On the primary site: a user that the spec begins to list keeps its inherited password and limits.
+// again. On the primary site: a user that the spec begins to list keeps its inherited password and limits,
+// and an edit of a user of the other site's relations is recorded.
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted);
 // On the primary site, as it becomes the replica site: notes that the other site has all its accounts.
 void hand_over_accounts(JsonObject& config);
@@ -45,15 +40,14 @@ void drop_ended_overrides(JsonObject& config, bool confirmed);
 // Whether this user is in force only because the other site lists it. It must not get a generated password.
 bool is_inherited_user(const JsonObject& config, const std::string& name);
 
-// Whether an administrator has listed or restricted this user on the other site. No relation may take its
-// name.
+// Whether an administrator has listed this user on the other site. No relation may take its name.
 bool is_inherited_from_administrator(const JsonObject& config, const std::string& name);
 
 // Whether this site lists the user in vain, because the other site has dropped it or never had it.
 bool is_withheld_user(const JsonObject& config, const std::string& name);
 
-// The keys in which this site's spec contradicts the other's, such as "users.bob.from". Passwords are left
-// out unless they were edited since the last contact, because two verifiers of one password differ.
+// The keys in which this site's spec contradicts the other's, such as "users.bob.from". Two verifiers of
+// one password differ, so a password counts only if it is a relation's, or was edited since the last contact.
 std::vector<std::string> account_differences(const JsonObject& config);
 
 // WAL can arrive while the sites cannot exchange reports. So after a failover, the accounts are neither

@@ -8,6 +8,7 @@
 
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/pgbouncer_charm.h"
+#include "cluster/spec/relation_users.h"
 #include "lib/base/text.h"
 #include "platform/charm/client_names.h"
 #include "platform/charm/client_roles.h"
@@ -413,6 +414,7 @@ class Server {
                 clients_.wishes.users[name] = user;
                 continue;
             }
+            if (is_other_sites_relation_user(facts_.cluster->configuration, name)) continue;
             clients_.wishes.users[name].absent = true;
             // That charm does not always remove its second superuser.
             if (std::ranges::count(user.roles, pgbouncer_charm::kRole) > 0)

@@ -6,6 +6,7 @@
 
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/memory_sizing.h"
+#include "cluster/spec/relation_users.h"
 #include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -118,7 +119,7 @@ void choose_backups(const Facts& facts, BackupWish& backup) {
 }
 
 // What people have added to the configuration by hand stays, and so do databases whose relation is gone.
-void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
+void add_clients(const ClientWishes& clients, const JsonObject& configuration, const Care& live, Care& care) {
     care.databases = clients.databases;
     care.users = clients.users;
     for (const auto& [name, database] : live.databases) {
@@ -126,20 +127,25 @@ void add_clients(const ClientWishes& clients, const Care& live, Care& care) {
         std::string& owner = kept->second.owner;
         if (is_new && (owner.starts_with(kClientPrefix) || clients.users.contains(owner))) owner.clear();
     }
-    for (const auto& [name, user] : live.users)
-        if (!name.starts_with(kClientPrefix)) care.users.emplace(name, user);
+    for (const auto& [name, user] : live.users) {
+        if (const auto client = care.users.find(name); client == care.users.end()) {
+            if (!name.starts_with(kClientPrefix) || is_other_sites_relation_user(configuration, name))
+                care.users.emplace(name, user);
+        } else if (!client->second.absent) {
+            client->second.connections = user.connections;
+            client->second.login = user.login;
+        }
+    }
 }
 
-void list_chosen_names(const ClientWishes& clients, const Care& care, JsonObject& configuration) {
-    boost::json::array names;
-    for (const auto& [name, user] : care.users)
-        if (!user.adopt && !user.absent &&
-            (clients.users.contains(name) || is_relation_user(configuration, name)))
-            names.emplace_back(name);
-    if (names.empty())
-        configuration.erase(kRelationUsers);
-    else
-        configuration[kRelationUsers] = std::move(names);
+void list_relation_users(const ClientWishes& clients, const Care& care, JsonObject& configuration) {
+    UserNames names = user_names(configuration, kRelationUsers);
+    for (const auto& [name, user] : clients.users)
+        if (!name.starts_with(kClientPrefix) || is_or_was_a_site(configuration)) names.insert(name);
+    std::erase_if(names, [&](const std::string& name) {
+        return !care.users.contains(name) || care.users.at(name).absent;
+    });
+    put_user_names(configuration, kRelationUsers, names);
 }
 
 }  // namespace
@@ -155,7 +161,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.synchronous = standbys > 0 ? SynchronousMode::quorum : SynchronousMode::off;
     const Care care = read_care(live).value_or(Care{});
     document.care = care;
-    add_clients(clients, care, document.care);
+    add_clients(clients, live, care, document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);
@@ -165,7 +171,8 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care.backup = {};
     choose_backups(facts, document.care.backup);
     JsonObject wanted = apply_document(document, live);
-    list_chosen_names(clients, document.care, wanted);
+    // A leaving unit does not know the relations, and passes on all users as clients.
+    if (!facts.leaving) list_relation_users(clients, document.care, wanted);
     wanted["synchronous_node_count"] = std::max(standbys, 1);
     wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");
     const auto lag = parse_int(options.text("durability_maximum_lag_on_failover"));

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "cluster/spec/care.h"
-#include "cluster/spec/site_accounts.h"
+#include "cluster/spec/relation_users.h"
 #include "platform/charm/facts.h"
 
 namespace pgherd::charm {

@@ -1,11 +1,13 @@
 #include "cluster/spec/site_accounts.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/client_rules.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
+#include "cluster/spec/relation_users.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
 
@@ -21,12 +23,20 @@ JsonObject section_of(const std::string& yaml) {
 struct AccountsSite {
     JsonObject config;
 
-    explicit AccountsSite(const std::string& spec) : config{{kSiteStateKey, JsonObject{}}} { apply(spec); }
+    explicit AccountsSite(const std::string& spec)
+        : config{{kSiteStateKey, JsonObject{}}, {"pgherd", section_of(spec)}} {}
     void apply(const std::string& spec) {
         const JsonObject before = config;
         config["pgherd"] = section_of(spec);
         keep_restrictions(before, config);
         if (!config.contains("standby_cluster")) drop_ended_overrides(config, false);
+    }
+    // As the charm does, which lists the users of its relations in the same write.
+    void relate(const std::string& spec, const boost::json::array& users) {
+        const JsonObject before = config;
+        config["pgherd"] = section_of(spec);
+        config[kRelationUsers] = users;
+        keep_restrictions(before, config);
     }
     void follow(const AccountsSite& primary, Lsn position = {1}) {
         config["standby_cluster"] = JsonObject{};
@@ -42,6 +52,12 @@ struct AccountsSite {
     void promote(bool by_switchover = false) {
         config.erase("standby_cluster");
         drop_ended_overrides(config, by_switchover);
+    }
+    void take_over_from(AccountsSite& primary) {
+        follow(primary);
+        primary.demote();
+        promote(true);
+        primary.follow(*this);
     }
     JsonObject in_force() const { return object_or_empty(with_site_accounts(config), "pgherd"); }
     std::string digest() const { return accounts_digest(accounts_in_force(config)); }
@@ -289,12 +305,86 @@ TEST(SiteAccounts, AChosenNameThatEitherSiteHasReleasedIsNoDifference) {
 
 TEST(SiteAccounts, AnInheritedUserThatGetsListedKeepsItsLimitsButNotItsPrivileges) {
     AccountsSite lyon("{}");
-    lyon.follow(AccountsSite(
-        "{users: {bob: {password: old, from: [a], rights: [superuser]}, relation_id_5: {connections: 1}}}"));
+    lyon.follow(AccountsSite("{users: {bob: {password: old, from: [a], rights: [superuser]}}}"));
     lyon.promote();
-    lyon.apply("{users: {bob: {password: new}, relation_id_5: {}}}");
-    EXPECT_EQ(lyon.in_force(), section_of("{users: {bob: {password: new, from: [a]}, relation_id_5: {}}}"));
+    lyon.apply("{users: {bob: {password: new}}}");
+    EXPECT_EQ(lyon.in_force(), section_of("{users: {bob: {password: new, from: [a]}}}"));
     EXPECT_EQ(account_differences(lyon.config), Keys{"users.bob.from"});
+}
+
+// Paris has a relation with an application. Lyon has become the primary site.
+struct InheritedRelationUser : ::testing::TestWithParam<const char*> {
+    AccountsSite paris{"{}"}, lyon{"{}"};
+
+    InheritedRelationUser() {
+        paris.relate(by_charm("password: leaked"), {GetParam()});
+        lyon.take_over_from(paris);
+    }
+    static std::string spec(std::string_view fields) {
+        return fmt::format("{{users: {{{}: {{{}}}}}}}", GetParam(), fields);
+    }
+    static std::string by_charm(const std::string& fields) {
+        return spec(is_relation_user({}, GetParam()) ? fields : fields + ", adopt: false");
+    }
+};
+
+INSTANTIATE_TEST_SUITE_P(Names, InheritedRelationUser, ::testing::Values("kim", "relation_id_5"));
+
+TEST_P(InheritedRelationUser, KeepsEveryEditThroughFurtherSwitchovers) {
+    for (const char* edit :
+         {"login: false", "connections: 0", "from: [a]", "password: fresh", "reads: [x]", "absent: true"}) {
+        SCOPED_TRACE(edit);
+        AccountsSite first = paris, second = lyon;
+        second.apply(spec(edit));
+        const JsonObject edited = second.in_force();
+        first.take_over_from(second);
+        EXPECT_EQ(first.in_force(), edited);
+        EXPECT_FALSE(account_differences(first.config).empty());
+        second.take_over_from(first);
+        EXPECT_EQ(second.in_force(), edited);
+    }
+}
+
+TEST_P(InheritedRelationUser, StaysDroppedAfterItsEntryIsRemoved) {
+    lyon.apply(spec("absent: true"));
+    lyon.apply("{}");
+    paris.take_over_from(lyon);
+    EXPECT_EQ(paris.in_force(), section_of("{users: {}}"));
+    paris.config[kSiteAccountsKey] = false;
+    EXPECT_EQ(paris.in_force(), section_of(by_charm("password: leaked")));
+}
+
+TEST_P(InheritedRelationUser, StaysDroppedByASiteThatHasForgottenItsOverrides) {
+    paris.config["pgherd"].as_object()["databases"] = JsonObject{{"shop", JsonObject{{"owner", GetParam()}}}};
+    lyon.config[kSiteAccountsKey] = false;
+    lyon.apply(spec("absent: true"));
+    paris.take_over_from(lyon);
+    const Care care = read_care(with_site_accounts(paris.config)).value();
+    EXPECT_TRUE(care.users.at(GetParam()).absent);
+    EXPECT_EQ(care.databases.at("shop").owner, "");
+}
+
+TEST_P(InheritedRelationUser, IsDroppedWithItsRelationAfterAnEdit) {
+    lyon.apply(spec("from: [a]"));
+    paris.take_over_from(lyon);
+    paris.relate(by_charm("absent: true"), {});
+    lyon.take_over_from(paris);
+    EXPECT_EQ(lyon.in_force(), section_of(by_charm("absent: true")));
+}
+
+TEST_P(InheritedRelationUser, KeepsItsLimitsIfBothSitesHaveARelationOfThatName) {
+    lyon.relate(by_charm("password: lyon"), {GetParam()});
+    lyon.apply(by_charm("password: lyon, login: false"));
+    paris.take_over_from(lyon);
+    EXPECT_EQ(paris.in_force(), section_of(by_charm("password: leaked, login: false")));
+}
+
+TEST_P(InheritedRelationUser, KeepsItsLimitsIfANewRelationTakesItsName) {
+    paris.take_over_from(lyon);
+    paris.apply(by_charm("password: leaked, login: false"));
+    lyon.take_over_from(paris);
+    lyon.relate(by_charm("password: lyon"), {GetParam()});
+    EXPECT_EQ(lyon.in_force(), section_of(by_charm("password: lyon, login: false")));
 }
 
 }  // namespace

@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/former_users.h"
+#include "cluster/spec/relation_users.h"
 #include "cluster/spec/site_accounts.h"
+#include "platform/charm/clients.h"
 
 namespace pgherd::charm {
 namespace {
@@ -30,6 +33,40 @@ TEST(Configuration, ListsAChosenNameUntilItsUserIsDropped) {
     EXPECT_TRUE(is_relation_user(wanted_configuration({.unit = "pg/0"}, {}, related).value(), "chosen"));
     const ClientWishes gone{.users = {{"chosen", {.adopt = false, .absent = true}}}};
     EXPECT_FALSE(wanted_configuration({.unit = "pg/0"}, gone, related).value().contains(kRelationUsers));
+}
+
+TEST(Configuration, KeepsTheLimitsThatAnAdministratorHasSetForARelationsUser) {
+    const UserWish limited{.connections = 5, .login = false};
+    const JsonObject live =
+        wanted_configuration({.unit = "pg/0"}, {.users = {{"relation_id_7", limited}}}, {}).value();
+    EXPECT_EQ(wanted_configuration({.unit = "pg/0"}, {.users = {{"relation_id_7", {}}}}, live).value(), live);
+}
+
+TEST(Configuration, OfALeavingUnitGivesNoUserToARelation) {
+    Facts facts{.unit = "pg/0"};
+    facts.leaving = true;
+    const ClientWishes unchanged{.users = {{"bob", {.adopt = false}}}};
+    EXPECT_FALSE(is_relation_user(wanted_configuration(facts, unchanged, {}).value(), "bob"));
+}
+
+TEST(Configuration, DropsTheUserOfARemovedRelationButNotAnEditedOneOfTheOtherSite) {
+    Facts facts{.unit = "pg/0"};
+    facts.peers.emplace();
+    JsonObject& live = facts.cluster.emplace().configuration = {{kSiteStateKey, JsonObject{}}};
+    const auto write = [&](JsonObject wanted) {
+        keep_restrictions(live, wanted);
+        live = std::move(wanted);
+    };
+    write(wanted_configuration(facts, {.users = {{"relation_id_7", {}}}}, live).value());
+    JsonObject edited = live;
+    edited["pgherd"].at("users").as_object()["relation_id_5"] = JsonObject{{"connections", 5}};
+    write(edited);
+
+    Changes changes;
+    write(wanted_configuration(facts, serve_clients(facts, changes).wishes, live).value());
+    const Care care = read_care(live).value();
+    EXPECT_TRUE(care.users.at("relation_id_7").absent);
+    EXPECT_EQ(care.users.at("relation_id_5"), UserWish{.connections = 5});
 }
 
 TEST(Configuration, AddressesABucketOfAwsInItsRegion) {
