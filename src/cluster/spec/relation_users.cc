@@ -22,9 +22,12 @@ bool is_relation_user(const JsonObject& config, std::string_view name) {
     return name.starts_with(kRelationUserPrefix) || user_names(config, kRelationUsers).contains(name);
 }
 
+bool is_edited_relation_user(const JsonObject& config, std::string_view name) {
+    return user_names(config, kEditedRelationUsers).contains(name);
+}
+
 bool is_other_sites_relation_user(const JsonObject& config, std::string_view name) {
-    return user_names(config, kEditedRelationUsers).contains(name) &&
-           !user_names(config, kRelationUsers).contains(name);
+    return is_edited_relation_user(config, name) && !user_names(config, kRelationUsers).contains(name);
 }
 
 }  // namespace pgherd

@@ -26,8 +26,8 @@ UserNames user_names(const JsonObject& config, std::string_view key);
 void put_user_names(JsonObject& config, std::string_view key, const UserNames& names);
 
 bool is_relation_user(const JsonObject& config, std::string_view name);
-
-// Whether this site has an entry for the user only because an administrator has edited it here.
+bool is_edited_relation_user(const JsonObject& config, std::string_view name);
+// An edited user that has no relation at this site.
 bool is_other_sites_relation_user(const JsonObject& config, std::string_view name);
 
 }  // namespace pgherd

@@ -22,6 +22,9 @@ using KeyPath = std::vector<std::string>;
 constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
 // The fields of a user that only an administrator sets, never a relation.
 constexpr std::array kUserLimits{"from", "connections", "login"};
+constexpr std::array kUserPrivileges{"reads", "writes", "roles", "rights"};
+// In the exchanged accounts: those of `relation_users` whose relation is at the primary site.
+constexpr std::string_view kOwnRelationUsers = "own_relation_users";
 
 struct AccountOverride {
     KeyPath path;
@@ -35,8 +38,7 @@ struct InheritedAccounts {
     std::string digest;        // of the accounts that were received last
     Lsn since;                 // the primary had them from this position on
     bool unconfirmed = false;  // the database may have later accounts than those
-    // The users that belong to a relation, according to the primary site.
-    std::vector<std::string> relation_users;
+    JsonObject relations;      // the primary site's `relation_users` and `own_relation_users`
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
@@ -51,7 +53,7 @@ void fields(Codec& codec, InheritedAccounts& inherited) {
     codec.field("digest", inherited.digest);
     codec.field("since", inherited.since.value);
     codec.field("unconfirmed", inherited.unconfirmed);
-    codec.field(kRelationUsers, inherited.relation_users);
+    codec.field("relations", inherited.relations);
 }
 
 InheritedAccounts inherited_in(const JsonObject& config) {
@@ -125,31 +127,30 @@ bool is_wanted(const Json& entry) {
     return entry.is_object() && !flag_in(entry.get_object(), "absent");
 }
 
-// The charm gives `adopt: false` to users with chosen names, also to those that it has released.
 bool refuses_adoption(const Json& entry) {
     const Json* adopt = entry.is_object() ? entry.get_object().if_contains("adopt") : nullptr;
     return adopt && *adopt == Json(false);
 }
 
-// Whether an administrator has listed this user. No relation may take its name.
-bool is_administrators_user(const JsonObject& accounts, const std::string& name) {
-    return is_wanted(value_at(accounts, user_path(name))) && !is_relation_user(accounts, name);
+// Whether this entry is absent because the charm has released it, and not by an administrator's order. A
+// chosen name has `adopt: false`, and an edited user with the prefix remains in `relation_users`.
+bool is_released(const JsonObject& config, const std::string& name, const Json& entry) {
+    if (!entry.is_object() || is_wanted(entry)) return false;
+    return name.starts_with(kRelationUserPrefix) ? !is_other_sites_relation_user(config, name)
+                                                 : refuses_adoption(entry);
 }
 
-// Whether an administrator has marked this user absent, or has edited it before the charm did that.
-bool is_withdrawn(const JsonObject& accounts, const std::string& name) {
-    const Json entry = value_at(accounts, user_path(name));
-    if (!entry.is_object() || is_wanted(entry)) return false;
-    const bool may_be_released = name.starts_with(kRelationUserPrefix) || refuses_adoption(entry);
-    return !may_be_released || user_names(accounts, kEditedRelationUsers).contains(name);
+bool is_administrators_user(const JsonObject& accounts, const std::string& name) {
+    return is_wanted(value_at(accounts, user_path(name))) && !is_relation_user(accounts, name);
 }
 
 // Whether `entry` at `path` is a relation's user or database, and exempt from following the primary site.
 bool is_exempt(const JsonObject& config, const KeyPath& path, const Json& entry) {
     if (!entry.is_object()) return false;
     if (path[1] == "databases") return is_relation_user(config, text_in(entry.get_object(), "owner"));
-    return is_relation_user(config, path.back()) &&
-           !(is_wanted(entry) && user_names(config, kEditedRelationUsers).contains(path.back()));
+    const std::string& name = path.back();
+    return is_released(config, name, entry) ||
+           (is_relation_user(config, name) && !is_edited_relation_user(config, name));
 }
 
 bool is_entry(const KeyPath& path) {
@@ -168,8 +169,8 @@ bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     return own_digest(config, entry.path) != entry.replaces;
 }
 
-// The primary site's list decides for a user whose entry or `adopt` is overridden, and this site's list for
-// all others.
+// The primary site's list decides for a user whose entry or `adopt` is overridden or copied, and this site's
+// list for all others.
 UserNames relation_users_in_force(const JsonObject& config, const InheritedAccounts& inherited) {
     const auto is_inherited = [&](const std::string& name) {
         return std::ranges::any_of(inherited.overrides, [&](const AccountOverride& entry) {
@@ -178,9 +179,21 @@ UserNames relation_users_in_force(const JsonObject& config, const InheritedAccou
     };
     UserNames names = user_names(config, kRelationUsers);
     std::erase_if(names, is_inherited);
-    for (const std::string& name : inherited.relation_users)
-        if (is_inherited(name)) names.insert(name);
+    for (const std::string& name : user_names(inherited.relations, kRelationUsers))
+        if (is_inherited(name) ||
+            (is_edited_relation_user(config, name) && refuses_adoption(value_at(config, user_path(name)))))
+            names.insert(name);
     return names;
+}
+
+// A database and its owner can come from different sites, and an absent owner is invalid.
+void clear_absent_owners(JsonObject& config) {
+    const JsonObject databases = object_at(config, account_lists().back());
+    for (const auto& [name, database] : databases) {
+        const std::string owner = text_in(object_or_empty(databases, name), "owner");
+        if (flag_in(object_at(config, user_path(owner)), "absent"))
+            put_at(config, below(below(account_lists().back(), name), "owner"), nullptr);
+    }
 }
 
 JsonObject accounts_of(const JsonObject& config) {
@@ -191,6 +204,11 @@ JsonObject accounts_of(const JsonObject& config) {
     for (const std::string_view key : {kRelationUsers, kEditedRelationUsers})
         put_user_names(accounts, key, user_names(config, key));
     return accounts;
+}
+
+void copy_relation_lists(const JsonObject& from, JsonObject& to) {
+    for (const std::string_view key : {kRelationUsers, kOwnRelationUsers})
+        put_user_names(to, key, user_names(from, key));
 }
 
 std::set<std::string> keys_of_both(const JsonObject& one, const JsonObject& other, const KeyPath& path) {
@@ -210,17 +228,24 @@ bool is_only_shown(const AccountOverride& entry) {
     return entry.path == access_rules().back();
 }
 
-// What an administrator of the primary site has decided about an exempt entry. Returns the paths to override.
-std::vector<KeyPath> decided_paths(const JsonObject& config, const JsonObject& accounts,
-                                   const KeyPath& path) {
-    if (path[1] == "databases") {
-        if (!is_withdrawn(accounts, text_in(object_at(config, path), "owner"))) return {};
-        return {below(path, "owner")};
-    }
-    // It is replaced as a whole, so that no change of the relation reaches the role.
-    if (is_administrators_user(accounts, path.back())) return {path};
+// Whether the primary site's entry replaces that of an exempt user. It does so as a whole, so that no change
+// of the relation reaches the role.
+bool replaces_exempt_user(const JsonObject& config, const JsonObject& accounts, const std::string& name) {
+    const Json own = value_at(config, user_path(name)), theirs = value_at(accounts, user_path(name));
+    if (is_administrators_user(accounts, name)) return true;
+    if (is_wanted(own))
+        return theirs.is_object() && !is_wanted(theirs) && !is_released(accounts, name, theirs);
+    // A removed relation drops only the user that the primary site has inherited from it.
+    return own != theirs &&
+           (!is_relation_user(accounts, name) || user_names(accounts, kOwnRelationUsers).contains(name));
+}
+
+// The paths at or below an exempt entry that follow the primary site nevertheless.
+std::vector<KeyPath> following_paths(const JsonObject& config, const JsonObject& accounts,
+                                     const KeyPath& path) {
+    if (path[1] == "databases") return {};
+    if (replaces_exempt_user(config, accounts, path.back())) return {path};
     if (!is_wanted(value_at(config, path))) return {};
-    if (is_withdrawn(accounts, path.back())) return {path};
     std::vector<KeyPath> paths;
     for (const char* limit : kUserLimits) {
         const Json theirs = value_at(accounts, below(path, limit));
@@ -240,8 +265,8 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
             const KeyPath path = below(list, name);
             const Json own = value_at(config, path), theirs = value_at(accounts, path);
             if (is_exempt(config, path, own)) {
-                for (const KeyPath& decided : decided_paths(config, accounts, path))
-                    overrides.push_back({decided, value_at(accounts, decided), own_digest(config, decided)});
+                for (const KeyPath& part : following_paths(config, accounts, path))
+                    overrides.push_back({part, value_at(accounts, part), own_digest(config, part)});
             } else if (is_wanted(own) && is_wanted(theirs)) {
                 for (const std::string& field : keys_of_both(config, accounts, path))
                     compare(below(path, field), value_at(accounts, below(path, field)));
@@ -266,9 +291,9 @@ JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inheri
                 put_at(config, path, nullptr);
         }
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
-    put_user_names(config, kRelationUsers,
-                   {inherited.relation_users.begin(), inherited.relation_users.end()});
-    return accounts_of(config);
+    JsonObject accounts = accounts_of(config);
+    copy_relation_lists(inherited.relations, accounts);
+    return accounts;
 }
 
 // On the replica site: the overrides that keep the inherited accounts in force beside an edited spec.
@@ -283,35 +308,46 @@ std::vector<AccountOverride> overrides_against_edit(const JsonObject& before, co
     return overrides;
 }
 
-// On the primary site: an inherited user that the spec begins to list keeps its password and its limits,
-// unless the spec has others. Its privileges are those of the spec. An administrator's user outlasts a
-// relation that had the same name.
+// The fields that an inherited user keeps when this site begins to list it, unless the new entry has them.
+std::vector<const char*> kept_fields(const JsonObject& wanted, const std::string& name) {
+    std::vector<const char*> kept{"password", "adopt"};
+    kept.insert(kept.end(), kUserLimits.begin(), kUserLimits.end());
+    const auto is_given = [&](const char* field) {
+        return object_at(wanted, user_path(name)).contains(field);
+    };
+    if (is_other_sites_relation_user(wanted, name) && std::ranges::none_of(kUserPrivileges, is_given))
+        kept.insert(kept.end(), kUserPrivileges.begin(), kUserPrivileges.end());
+    return kept;
+}
+
+// On the primary site: the overrides that remain after an edit.
 std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, const JsonObject& wanted,
                                                    const InheritedAccounts& inherited) {
+    const UserNames were_related = user_names(before, kRelationUsers),
+                    related = user_names(wanted, kRelationUsers);
     std::vector<AccountOverride> overrides;
     for (const AccountOverride& entry : inherited.overrides) {
-        const Json own = value_at(wanted, entry.path);
         const std::string& name = entry.path.back();
-        const bool is_released =
-            entry.path == user_path(name) && is_relation_user(before, name) && !is_wanted(own);
-        if (is_released && is_inherited_from_administrator(before, name)) {
+        const bool is_user = entry.path == user_path(name),
+                   is_listed = is_wanted(value_at(wanted, entry.path));
+        const bool gets_listed = is_listed && !is_wanted(value_at(before, entry.path));
+        const bool gets_related =
+            related.contains(name) && !were_related.contains(name) && is_edited_relation_user(before, name);
+        if (is_user && !is_listed && were_related.contains(name) &&
+            is_inherited_from_administrator(before, name)) {
+            // An administrator's user outlasts a relation that had the same name.
             overrides.push_back({entry.path, entry.value, own_digest(wanted, entry.path)});
-            continue;
-        }
-        if (!is_entry(entry.path) || !is_wanted(entry.value) || !is_wanted(own) ||
-            is_wanted(value_at(before, entry.path))) {
+        } else if (is_user && (gets_listed || gets_related)) {
+            if (!is_wanted(entry.value)) continue;
+            for (const char* field : kept_fields(wanted, name)) {
+                const KeyPath path = below(entry.path, field);
+                const Json* value = entry.value.get_object().if_contains(field);
+                if (value && value_at(wanted, path).is_null())
+                    overrides.push_back({path, *value, own_digest(wanted, path)});
+            }
+        } else {
             overrides.push_back(entry);
-            continue;
         }
-        const auto keep = [&](const char* field) {
-            const KeyPath path = below(entry.path, field);
-            const Json* value = entry.value.get_object().if_contains(field);
-            if (value && value_at(wanted, path).is_null())
-                overrides.push_back({path, *value, own_digest(wanted, path)});
-        };
-        keep("password");
-        keep("adopt");
-        std::ranges::for_each(kUserLimits, keep);
     }
     return overrides;
 }
@@ -319,14 +355,12 @@ std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, con
 // On the primary site. The charm lists its own users, so an administrator has made any change to the others.
 void record_edited_relation_users(const JsonObject& before, JsonObject& wanted) {
     const JsonObject in_force = with_site_accounts(before);
-    const UserNames were_own = user_names(before, kRelationUsers), own = user_names(wanted, kRelationUsers);
+    const UserNames related = user_names(wanted, kRelationUsers);
     UserNames edited = user_names(before, kEditedRelationUsers);
     for (const auto& [name, entry] : object_at(wanted, account_lists().front())) {
-        if (were_own.contains(name)) continue;
-        if (own.contains(name))
-            edited.erase(name);  // a new relation
-        else if (is_relation_user(in_force, name) && entry != value_at(before, user_path(name)))
-            edited.emplace(name);
+        const Json earlier = value_at(before, user_path(name));
+        const bool is_own = related.contains(name) || (is_wanted(earlier) && is_relation_user(before, name));
+        if (!is_own && entry != earlier && is_relation_user(in_force, name)) edited.emplace(name);
     }
     put_user_names(wanted, kEditedRelationUsers, edited);
 }
@@ -348,6 +382,7 @@ JsonObject with_site_accounts(JsonObject config) {
         return is_only_shown(entry) || (!is_replica && has_ended(entry, config));
     });
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
+    if (!inherited.overrides.empty()) clear_absent_owners(config);
     put_user_names(config, kRelationUsers, relation_users_in_force(config, inherited));
     config.erase(kSiteAccountsKey);
     return config;
@@ -356,6 +391,7 @@ JsonObject with_site_accounts(JsonObject config) {
 JsonObject accounts_in_force(const JsonObject& config) {
     JsonObject accounts = accounts_of(with_site_accounts(config));
     if (const Json* former = config.if_contains(kFormerUsers)) accounts[kFormerUsers] = *former;
+    put_user_names(accounts, kOwnRelationUsers, user_names(config, kRelationUsers));
     return accounts;
 }
 
@@ -370,12 +406,11 @@ void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn positi
         put_at(config, path, value_at(accounts, path));
     }
     const InheritedAccounts before = inherited_in(config);
-    const UserNames relation_users = user_names(accounts, kRelationUsers);
     InheritedAccounts next{.overrides = overrides_for(config, accounts),
                            .digest = accounts_digest(accounts),
                            .since = position,
-                           .unconfirmed = true,
-                           .relation_users = {relation_users.begin(), relation_users.end()}};
+                           .unconfirmed = true};
+    copy_relation_lists(accounts, next.relations);
     // A restore sets the position back.
     if (next.digest == before.digest && (!position.valid() || before.since < position))
         next.since = before.since;
@@ -423,16 +458,19 @@ bool is_withheld_user(const JsonObject& config, const std::string& name) {
 }
 
 std::vector<std::string> account_differences(const JsonObject& config) {
+    const JsonObject in_force = with_site_accounts(config);
     std::vector<std::string> keys;
     for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password" &&
                                  !user_names(config, kRelationUsers).contains(path[2]);
         const Json own = value_at(config, path);
-        // The charm never removes the entry of a chosen name that it has released.
-        if (!is_wanted(own) && !is_wanted(value) && (refuses_adoption(own) || refuses_adoption(value)))
+        const std::string& name = path.back();
+        if (name == "owner" && value_at(in_force, path) == own) continue;
+        // The charm never removes an entry that it has released.
+        if (!is_wanted(own) && !is_wanted(value) &&
+            (is_released(config, name, own) || is_released(in_force, name, value)))
             continue;
-        const bool is_addition =
-            is_entry(path) && own.is_null() && (is_wanted(value) || is_exempt(config, path, value));
+        const bool is_addition = is_entry(path) && own.is_null() && is_wanted(value);
         if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));

@@ -118,7 +118,7 @@ void choose_backups(const Facts& facts, BackupWish& backup) {
     }
 }
 
-// What people have added to the configuration by hand stays, and so do databases whose relation is gone.
+// Users and databases that were added by hand stay, and so do databases whose relation is gone.
 void add_clients(const ClientWishes& clients, const JsonObject& configuration, const Care& live, Care& care) {
     care.databases = clients.databases;
     care.users = clients.users;
@@ -127,14 +127,23 @@ void add_clients(const ClientWishes& clients, const JsonObject& configuration, c
         std::string& owner = kept->second.owner;
         if (is_new && (owner.starts_with(kClientPrefix) || clients.users.contains(owner))) owner.clear();
     }
-    for (const auto& [name, user] : live.users) {
-        if (const auto client = care.users.find(name); client == care.users.end()) {
-            if (!name.starts_with(kClientPrefix) || is_other_sites_relation_user(configuration, name))
-                care.users.emplace(name, user);
-        } else if (!client->second.absent) {
-            client->second.connections = user.connections;
-            client->second.login = user.login;
-        }
+    for (const auto& [name, user] : live.users)
+        if (!name.starts_with(kClientPrefix) || is_other_sites_relation_user(configuration, name))
+            care.users.emplace(name, user);
+}
+
+// An administrator's limits stay with a relation's user, also while it is absent: the relation may only be
+// suspended. Those inherited from the other site end with the entry, so they are copied at that point.
+void keep_limits(const ClientWishes& clients, const JsonObject& configuration, const Care& live, Care& care) {
+    const Care in_force = read_care(with_site_accounts(configuration)).value_or(live);
+    for (const auto& [name, client] : clients.users) {
+        const auto own = live.users.find(name);
+        if (own == live.users.end()) continue;
+        const bool goes = client.absent && !own->second.absent;
+        const UserWish& limits =
+            goes && in_force.users.contains(name) ? in_force.users.at(name) : own->second;
+        care.users[name].connections = limits.connections;
+        care.users[name].login = limits.login;
     }
 }
 
@@ -143,7 +152,10 @@ void list_relation_users(const ClientWishes& clients, const Care& care, JsonObje
     for (const auto& [name, user] : clients.users)
         if (!name.starts_with(kClientPrefix) || is_or_was_a_site(configuration)) names.insert(name);
     std::erase_if(names, [&](const std::string& name) {
-        return !care.users.contains(name) || care.users.at(name).absent;
+        // Otherwise it would look as if an administrator had dropped the user.
+        const bool stays_if_absent =
+            name.starts_with(kClientPrefix) && is_edited_relation_user(configuration, name);
+        return !care.users.contains(name) || (care.users.at(name).absent && !stays_if_absent);
     });
     put_user_names(configuration, kRelationUsers, names);
 }
@@ -162,6 +174,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     const Care care = read_care(live).value_or(Care{});
     document.care = care;
     add_clients(clients, live, care, document.care);
+    keep_limits(clients, live, care, document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);

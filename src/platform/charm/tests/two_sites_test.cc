@@ -1,0 +1,163 @@
+// The users of relations at two sites, with the charm's hooks between the steps.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "cluster/spec/cluster_document.h"
+#include "cluster/spec/former_users.h"
+#include "cluster/spec/relation_users.h"
+#include "cluster/spec/site_accounts.h"
+#include "lib/json/yaml.h"
+#include "platform/charm/clients.h"
+#include "platform/charm/configuration.h"
+
+namespace pgherd::charm {
+namespace {
+
+// Its relation has the user `name`, which owns the database "shop".
+struct RelatedSite {
+    std::string name;
+    Facts facts{.unit = "pg/0", .peers = Relation{}};
+    JsonObject config{{kSiteStateKey, JsonObject{}}};
+
+    void write(JsonObject wanted) {
+        keep_restrictions(config, wanted);
+        const Status checked = check_new_care(wanted, config);
+        ASSERT_TRUE(checked) << checked.error().message;
+        config = std::move(wanted);
+        if (!is_replica_site(config)) drop_ended_overrides(config, false);
+    }
+    void run_hook() {
+        facts.cluster.emplace().configuration = config;
+        Changes changes;
+        write(wanted_configuration(facts, serve_clients(facts, changes).wishes, config).value());
+    }
+    void relate() {
+        facts.relations = {
+            {.endpoint = "db", .id = 5, .application = "shop", .own = {{"password", "secret"}}}};
+        if (!name.starts_with(kClientPrefix)) facts.peers->own["user-of-db:5"] = name;
+        run_hook();
+    }
+    void remove_relation() {
+        facts.relations.clear();
+        run_hook();
+        facts.peers->own.clear();
+    }
+    void edit(std::string_view fields) {
+        JsonObject wanted = config;
+        const std::string patch = fmt::format("pgherd: {{users: {{{}: {{{}}}}}}}", name, fields);
+        merge_patch(wanted, parse_yaml(patch, "").value().as_object());
+        write(std::move(wanted));
+        run_hook();
+    }
+    void follow(const RelatedSite& primary) {
+        config["standby_cluster"] = JsonObject{};
+        inherit_accounts(config, accounts_in_force(primary.config), {1});
+        run_hook();
+    }
+    void take_over_from(RelatedSite& primary) {
+        follow(primary);
+        hand_over_accounts(primary.config);
+        config.erase("standby_cluster");
+        drop_ended_overrides(config, true);
+        run_hook();
+        primary.follow(*this);
+    }
+    UserWish user() const { return read_care(with_site_accounts(config)).value().users.at(name); }
+    bool serves() const { return !user().absent && !user().password.empty() && !user().writes.empty(); }
+};
+
+// Paris has the relation, and Lyon has become the primary site.
+struct RelationAtTwoSites : ::testing::TestWithParam<const char*> {
+    RelatedSite paris{GetParam()}, lyon{GetParam()};
+
+    RelationAtTwoSites() {
+        paris.relate();
+        lyon.take_over_from(paris);
+    }
+};
+
+INSTANTIATE_TEST_SUITE_P(Names, RelationAtTwoSites, ::testing::Values("kim", "relation_id_5"));
+
+TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteLosesItsUserAtThePromotion) {
+    paris.remove_relation();
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.user().absent);
+    EXPECT_TRUE(account_differences(paris.config).empty());
+}
+
+TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteAlsoLosesAnEditedUser) {
+    lyon.edit("connections: 5, adopt: false");
+    paris.follow(lyon);
+    paris.remove_relation();
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.user().absent);
+    lyon.take_over_from(paris);
+    EXPECT_TRUE(lyon.user().absent);
+}
+
+TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteSparesTheOtherSitesRelation) {
+    paris.remove_relation();
+    lyon.relate();
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.serves());
+    lyon.remove_relation();
+    lyon.take_over_from(paris);
+    EXPECT_TRUE(lyon.user().absent);
+}
+
+TEST_P(RelationAtTwoSites, KeepsItsPrivilegesIfOnlyALimitIsSet) {
+    lyon.edit("connections: 5");
+    EXPECT_TRUE(lyon.serves());
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.serves());
+    EXPECT_EQ(paris.user().connections, 5);
+}
+
+TEST_P(RelationAtTwoSites, KeepsItsLimitsThroughASuspension) {
+    lyon.edit("login: false");
+    paris.take_over_from(lyon);
+    paris.edit("connections: 5");
+    paris.remove_relation();
+    paris.relate();
+    EXPECT_FALSE(paris.user().login);
+    EXPECT_EQ(paris.user().connections, 5);
+}
+
+TEST_P(RelationAtTwoSites, KeepsALimitWhenTheOtherSitesRelationIsRemoved) {
+    lyon.relate();
+    lyon.edit("login: false");
+    lyon.remove_relation();
+    paris.take_over_from(lyon);
+    EXPECT_FALSE(paris.user().login);
+}
+
+TEST_P(RelationAtTwoSites, IsServedOnBothSitesIfItIsAddedAgainAfterADrop) {
+    lyon.edit("absent: true");
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.user().absent);
+    paris.remove_relation();
+    paris.relate();
+    lyon.take_over_from(paris);
+    EXPECT_TRUE(lyon.serves());
+}
+
+TEST_P(RelationAtTwoSites, IsServedBesideTheEntryOfAnEarlierEdit) {
+    lyon.edit("connections: 5");
+    paris.take_over_from(lyon);
+    paris.remove_relation();
+    lyon.take_over_from(paris);
+    lyon.relate();
+    EXPECT_TRUE(lyon.serves());
+}
+
+TEST(RelationAtASite, IsItsOwnAlthoughAnEarlierReleaseHasNotListedIt) {
+    RelatedSite paris{"relation_id_5"};
+    paris.relate();
+    paris.config.erase(kRelationUsers);
+    paris.facts.relations.clear();
+    paris.edit("connections: 5");
+    EXPECT_TRUE(paris.user().absent);
+}
+
+}  // namespace
+}  // namespace pgherd::charm
