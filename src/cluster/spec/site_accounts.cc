@@ -7,7 +7,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cluster/spec/account_paths.h"
 #include "cluster/spec/former_users.h"
+#include "cluster/spec/relation_exemption.h"
 #include "cluster/spec/relation_users.h"
 #include "lib/base/hash.h"
 #include "lib/json/codec.h"
@@ -17,14 +19,8 @@
 namespace pgherd {
 namespace {
 
-using KeyPath = std::vector<std::string>;
-
 constexpr std::size_t kFieldDepth = 4;  // pgherd.users.NAME.FIELD
-// The fields of a user that only an administrator sets, never a relation.
-constexpr std::array kUserLimits{"from", "connections", "login"};
 constexpr std::array kUserPrivileges{"reads", "writes", "roles", "rights"};
-// In the exchanged accounts: those of `relation_users` whose relation is at the primary site.
-constexpr std::string_view kOwnRelationUsers = "own_relation_users";
 
 struct AccountOverride {
     KeyPath path;
@@ -63,11 +59,6 @@ InheritedAccounts inherited_in(const JsonObject& config) {
     return inherited;
 }
 
-const std::array<KeyPath, 2>& account_lists() {
-    static const std::array<KeyPath, 2> paths{KeyPath{"pgherd", "users"}, KeyPath{"pgherd", "databases"}};
-    return paths;
-}
-
 // The last one also has the lines that a site's own members need, so each site keeps its own.
 const std::array<KeyPath, 3>& access_rules() {
     static const std::array<KeyPath, 3> paths{
@@ -75,86 +66,8 @@ const std::array<KeyPath, 3>& access_rules() {
     return paths;
 }
 
-KeyPath below(KeyPath path, std::string key) {
-    path.push_back(std::move(key));
-    return path;
-}
-
-KeyPath user_path(std::string name) {
-    return below(account_lists().front(), std::move(name));
-}
-
-const JsonObject& parent_at(const JsonObject& config, const KeyPath& path) {
-    const JsonObject* parent = &config;
-    for (std::size_t level = 0; level + 1 < path.size(); ++level)
-        parent = &object_or_empty(*parent, path[level]);
-    return *parent;
-}
-
-const JsonObject& object_at(const JsonObject& config, const KeyPath& path) {
-    return object_or_empty(parent_at(config, path), path.back());
-}
-
-// Null also for false and for an empty list, which mean the same as a missing key.
-Json value_at(const JsonObject& config, const KeyPath& path) {
-    const Json* value = parent_at(config, path).if_contains(path.back());
-    const bool is_default = !value ||
-                            (value->is_array() && value->get_array().empty() && path.back() != "from") ||
-                            (*value == Json(false) && (path.back() == "absent" || path.back() == "required"));
-    if (is_default) return nullptr;
-    return sorted_keys(*value);
-}
-
-void put_at(JsonObject& config, const KeyPath& path, const Json& value) {
-    if (value.is_null() && !parent_at(config, path).contains(path.back())) return;
-    JsonObject* parent = &config;
-    for (std::size_t level = 0; level + 1 < path.size(); ++level) {
-        Json& next = (*parent)[path[level]];
-        parent = next.is_object() ? &next.get_object() : &next.emplace_object();
-    }
-    if (value.is_null())
-        parent->erase(path.back());
-    else
-        (*parent)[path.back()] = value;
-}
-
 std::string digest_of(const Json& value) {
     return fmt::format("{:016x}", hash_of(to_text(value)));
-}
-
-// A user or a database that is listed, and not to be dropped.
-bool is_wanted(const Json& entry) {
-    return entry.is_object() && !flag_in(entry.get_object(), "absent");
-}
-
-bool refuses_adoption(const Json& entry) {
-    const Json* adopt = entry.is_object() ? entry.get_object().if_contains("adopt") : nullptr;
-    return adopt && *adopt == Json(false);
-}
-
-// Whether this entry is absent because the charm has released it, and not by an administrator's order. A
-// chosen name has `adopt: false`, and an edited user with the prefix remains in `relation_users`.
-bool is_released(const JsonObject& config, const std::string& name, const Json& entry) {
-    if (!entry.is_object() || is_wanted(entry)) return false;
-    return name.starts_with(kRelationUserPrefix) ? !is_other_sites_relation_user(config, name)
-                                                 : refuses_adoption(entry);
-}
-
-bool is_administrators_user(const JsonObject& accounts, const std::string& name) {
-    return is_wanted(value_at(accounts, user_path(name))) && !is_relation_user(accounts, name);
-}
-
-// Whether `entry` at `path` is a relation's user or database, and exempt from following the primary site.
-bool is_exempt(const JsonObject& config, const KeyPath& path, const Json& entry) {
-    if (!entry.is_object()) return false;
-    if (path[1] == "databases") return is_relation_user(config, text_in(entry.get_object(), "owner"));
-    const std::string& name = path.back();
-    return is_released(config, name, entry) ||
-           (is_relation_user(config, name) && !is_edited_relation_user(config, name));
-}
-
-bool is_entry(const KeyPath& path) {
-    return std::ranges::count(account_lists(), KeyPath(path.begin(), path.end() - 1)) > 0;
 }
 
 // What must change to end an override. An edit of a field does not revive a withdrawn user.
@@ -226,33 +139,6 @@ std::optional<Json> override_of_user(const JsonObject& config, const std::string
 
 bool is_only_shown(const AccountOverride& entry) {
     return entry.path == access_rules().back();
-}
-
-// Whether the primary site's entry replaces that of an exempt user. It does so as a whole, so that no change
-// of the relation reaches the role.
-bool replaces_exempt_user(const JsonObject& config, const JsonObject& accounts, const std::string& name) {
-    const Json own = value_at(config, user_path(name)), theirs = value_at(accounts, user_path(name));
-    if (is_administrators_user(accounts, name)) return true;
-    if (is_wanted(own))
-        return theirs.is_object() && !is_wanted(theirs) && !is_released(accounts, name, theirs);
-    // A removed relation drops only the user that the primary site has inherited from it.
-    return own != theirs &&
-           (!is_relation_user(accounts, name) || user_names(accounts, kOwnRelationUsers).contains(name));
-}
-
-// The paths at or below an exempt entry that follow the primary site nevertheless.
-std::vector<KeyPath> following_paths(const JsonObject& config, const JsonObject& accounts,
-                                     const KeyPath& path) {
-    if (path[1] == "databases") return {};
-    if (replaces_exempt_user(config, accounts, path.back())) return {path};
-    if (!is_wanted(value_at(config, path))) return {};
-    std::vector<KeyPath> paths;
-    for (const char* limit : kUserLimits) {
-        const Json theirs = value_at(accounts, below(path, limit));
-        if (!theirs.is_null() && theirs != value_at(config, below(path, limit)))
-            paths.push_back(below(path, limit));
-    }
-    return paths;
 }
 
 std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonObject& accounts) {
