@@ -1,9 +1,11 @@
 """Two applications in two models as two sites."""
 import contextlib
 import functools
+import os
 
 from alone import Together
 
+from herdtest import paths
 from herdtest.net import Net
 from herdtest.wan import Wan
 
@@ -72,6 +74,24 @@ def assert_keeps_the_other_sites_password(models):
     assert models.lyon.psql(f"postgresql://monitoring:{password}@x/postgres", "select 1").stdout.strip() == "1"
 
 
+def serve(charm, key, database):
+    charm.juju.relate(key, database, {"database": database})
+    charm.hook(UNIT, "database-relation-changed", JUJU_RELATION_ID=key)
+    charm.until("credentials", lambda: charm.juju.data(key).get("uris"), 30)
+    return charm.juju.data(key)["uris"]
+
+
+def is_locked_out(charm, uri):
+    return "is not permitted to log in" in charm.psql(uri, "select 1").stderr
+
+
+def lock_out(charm, user):
+    edit = ["ctl", "edit-config", "--force", "--set", f"pgherd.users.{user}.login=false"]
+    done = charm.containers[UNIT].run([os.path.abspath(paths.PGHERD), *edit],
+                                      env={"PATRONICTL_CONFIG_FILE": "/run/pgherd/agent.d", "PATRONI_ETCD3_HOSTS": charm.etcd.endpoint})
+    assert done.returncode == 0, done.stderr
+
+
 def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
     with contextlib.ExitStack() as stack:
         paris, lyon = (stack.enter_context(contextlib.closing(Together(1, net=functools.partial(Net, subnet="10.78.0", first=first))))
@@ -83,6 +103,7 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
         models = Models(paris, lyon)
         ask(paris, "create table t as select 1 as n")
         assert "where the offer was created" in paris.juju.action(UNIT, "create-replication")[1]
+        shop = serve(paris, "database:4", "shop")
 
         models.relate(7)
         assert paris.juju.action(UNIT, "create-replication")[1] is None
@@ -96,6 +117,10 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
             models.wait_roles(new, old)
             if new is lyon:
                 assert_keeps_the_other_sites_password(models)
+                lock_out(lyon, "relation_id_4")
+                models.until("the lock", lambda: is_locked_out(lyon, shop))
+        serve(paris, "database:5", "wiki")  # Paris has applied its accounts by then
+        assert is_locked_out(paris, shop)
         models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
 
         models.remove_by_force()

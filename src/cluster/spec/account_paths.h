@@ -20,7 +20,8 @@ bool is_entry(const KeyPath& path);
 
 // Empty if there is none.
 const JsonObject& object_at(const JsonObject& config, const KeyPath& path);
-// Null also for false and for an empty list, which mean the same as a missing key.
+// Null also for what means the same as a missing key: an empty list other than `from`, and false for `absent`
+// and `required`.
 Json value_at(const JsonObject& config, const KeyPath& path);
 // Null removes the key.
 void put_at(JsonObject& config, const KeyPath& path, const Json& value);

@@ -14,8 +14,9 @@ bool replaces_exempt_user(const JsonObject& config, const JsonObject& accounts, 
     if (is_wanted(own))
         return theirs.is_object() && !is_wanted(theirs) && !is_released(accounts, name, theirs);
     // A removed relation drops only the user that the primary site has inherited from it.
-    return own != theirs &&
-           (!is_relation_user(accounts, name) || user_names(accounts, kOwnRelationUsers).contains(name));
+    const bool is_from_a_relation =
+        is_relation_user(accounts, name) || is_edited_relation_user(accounts, name);
+    return own != theirs && (!is_from_a_relation || user_names(accounts, kOwnRelationUsers).contains(name));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ bool refuses_adoption(const Json& entry);
 bool is_administrators_user(const JsonObject& accounts, const std::string& name);
 
 // Whether this entry is absent because the charm has released it, and not by an administrator's order. A
-// chosen name has `adopt: false`, and an edited user with the prefix remains in `relation_users`.
+// chosen name has `adopt: false`, and a user with the prefix remains in `relation_users`.
 bool is_released(const JsonObject& config, const std::string& name, const Json& entry);
 
 // Whether `entry` at `path` is a relation's user or database, and exempt from following the primary site.

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <set>
+#include <span>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -66,6 +68,10 @@ const std::array<KeyPath, 3>& access_rules() {
     return paths;
 }
 
+bool has_any(const JsonObject& entry, std::span<const char* const> keys) {
+    return std::ranges::any_of(keys, [&](const char* key) { return entry.contains(key); });
+}
+
 std::string digest_of(const Json& value) {
     return fmt::format("{:016x}", hash_of(to_text(value)));
 }
@@ -82,8 +88,8 @@ bool has_ended(const AccountOverride& entry, const JsonObject& config) {
     return own_digest(config, entry.path) != entry.replaces;
 }
 
-// The primary site's list decides for a user whose entry or `adopt` is overridden or copied, and this site's
-// list for all others.
+// The other site's list decides for a user whose entry or `adopt` is overridden, and this site's list for the
+// rest. A user also remains a relation's if an administrator repeats its `adopt: false` here.
 UserNames relation_users_in_force(const JsonObject& config, const InheritedAccounts& inherited) {
     const auto is_inherited = [&](const std::string& name) {
         return std::ranges::any_of(inherited.overrides, [&](const AccountOverride& entry) {
@@ -165,15 +171,20 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
     return overrides;
 }
 
-// On the replica site: the primary site's accounts, as far as they have a bearing here.
+// On the replica site: the primary site's accounts, without those that are exempt here. An exempt user
+// with a limit stays if that site has it too, because equal limits leave no override.
 JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inherited) {
+    const UserNames theirs = user_names(inherited.relations, kRelationUsers);
     std::set<KeyPath> overridden;
     for (const AccountOverride& entry : inherited.overrides)
         overridden.emplace(entry.path.begin(), entry.path.end() - 1);
     for (const KeyPath& list : account_lists())
         for (const std::string& name : keys_of_both(config, {}, list)) {
             const KeyPath path = below(list, name);
-            if (is_exempt(config, path, value_at(config, path)) && !overridden.contains(path))
+            const bool shares_a_limit =
+                theirs.contains(name) && has_any(object_at(config, path), kUserLimits);
+            if (is_exempt(config, path, value_at(config, path)) && !shares_a_limit &&
+                !overridden.contains(path))
                 put_at(config, path, nullptr);
         }
     for (const AccountOverride& entry : inherited.overrides) put_at(config, entry.path, entry.value);
@@ -198,54 +209,70 @@ std::vector<AccountOverride> overrides_against_edit(const JsonObject& before, co
 std::vector<const char*> kept_fields(const JsonObject& wanted, const std::string& name) {
     std::vector<const char*> kept{"password", "adopt"};
     kept.insert(kept.end(), kUserLimits.begin(), kUserLimits.end());
-    const auto is_given = [&](const char* field) {
-        return object_at(wanted, user_path(name)).contains(field);
-    };
-    if (is_other_sites_relation_user(wanted, name) && std::ranges::none_of(kUserPrivileges, is_given))
+    if (is_other_sites_relation_user(wanted, name) &&
+        !has_any(object_at(wanted, user_path(name)), kUserPrivileges))
         kept.insert(kept.end(), kUserPrivileges.begin(), kUserPrivileges.end());
     return kept;
+}
+
+// On the primary site: what an edit leaves of the override of a whole user.
+std::vector<AccountOverride> user_beside_edit(const JsonObject& before, const JsonObject& wanted,
+                                              AccountOverride entry) {
+    const std::string& name = entry.path.back();
+    const bool is_listed = is_wanted(value_at(wanted, entry.path));
+    const bool gets_listed = is_listed && !is_wanted(value_at(before, entry.path));
+    const bool gets_related =
+        is_other_sites_relation_user(before, name) && !is_other_sites_relation_user(wanted, name);
+    if (gets_listed || gets_related) {
+        if (!is_wanted(entry.value)) return {};
+        std::vector<AccountOverride> kept;
+        for (const char* field : kept_fields(wanted, name)) {
+            const KeyPath path = below(entry.path, field);
+            const Json* value = entry.value.get_object().if_contains(field);
+            if (value && value_at(wanted, path).is_null())
+                kept.push_back({path, *value, own_digest(wanted, path)});
+        }
+        return kept;
+    }
+    // An administrator's user outlasts a relation that had the same name.
+    if (!is_listed && is_relation_user(before, name) && is_inherited_from_administrator(before, name))
+        entry.replaces = own_digest(wanted, entry.path);
+    // A new limit applies although the entry that has it is overridden.
+    for (const char* limit : kUserLimits) {
+        const Json value = value_at(wanted, below(entry.path, limit));
+        if (is_wanted(entry.value) && !value.is_null() && value != value_at(before, below(entry.path, limit)))
+            entry.value.get_object()[limit] = value;
+    }
+    return {entry};
 }
 
 // On the primary site: the overrides that remain after an edit.
 std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, const JsonObject& wanted,
                                                    const InheritedAccounts& inherited) {
-    const UserNames were_related = user_names(before, kRelationUsers),
-                    related = user_names(wanted, kRelationUsers);
     std::vector<AccountOverride> overrides;
     for (const AccountOverride& entry : inherited.overrides) {
-        const std::string& name = entry.path.back();
-        const bool is_user = entry.path == user_path(name),
-                   is_listed = is_wanted(value_at(wanted, entry.path));
-        const bool gets_listed = is_listed && !is_wanted(value_at(before, entry.path));
-        const bool gets_related =
-            related.contains(name) && !were_related.contains(name) && is_edited_relation_user(before, name);
-        if (is_user && !is_listed && were_related.contains(name) &&
-            is_inherited_from_administrator(before, name)) {
-            // An administrator's user outlasts a relation that had the same name.
-            overrides.push_back({entry.path, entry.value, own_digest(wanted, entry.path)});
-        } else if (is_user && (gets_listed || gets_related)) {
-            if (!is_wanted(entry.value)) continue;
-            for (const char* field : kept_fields(wanted, name)) {
-                const KeyPath path = below(entry.path, field);
-                const Json* value = entry.value.get_object().if_contains(field);
-                if (value && value_at(wanted, path).is_null())
-                    overrides.push_back({path, *value, own_digest(wanted, path)});
-            }
-        } else {
+        const KeyPath parent(entry.path.begin(), entry.path.end() - 1);
+        const std::string& key = entry.path.back();
+        // An empty list has the digest of a missing key, but withdraws a privilege.
+        const bool is_new_field = is_entry(parent) && object_at(wanted, parent).contains(key) &&
+                                  !object_at(before, parent).contains(key);
+        if (entry.path == user_path(key))
+            std::ranges::move(user_beside_edit(before, wanted, entry), std::back_inserter(overrides));
+        else if (!is_new_field || std::ranges::count(kUserPrivileges, key) == 0)
             overrides.push_back(entry);
-        }
     }
     return overrides;
 }
 
-// On the primary site. The charm lists its own users, so an administrator has made any change to the others.
+// On the primary site. The charm lists each user that it adds, so an administrator has added any other.
 void record_edited_relation_users(const JsonObject& before, JsonObject& wanted) {
     const JsonObject in_force = with_site_accounts(before);
     const UserNames related = user_names(wanted, kRelationUsers);
     UserNames edited = user_names(before, kEditedRelationUsers);
     for (const auto& [name, entry] : object_at(wanted, account_lists().front())) {
         const Json earlier = value_at(before, user_path(name));
-        const bool is_own = related.contains(name) || (is_wanted(earlier) && is_relation_user(before, name));
+        const bool is_own = (is_wanted(entry) && related.contains(name)) ||
+                            (is_wanted(earlier) && is_relation_user(before, name));
         if (!is_own && entry != earlier && is_relation_user(in_force, name)) edited.emplace(name);
     }
     put_user_names(wanted, kEditedRelationUsers, edited);
@@ -277,7 +304,10 @@ JsonObject with_site_accounts(JsonObject config) {
 JsonObject accounts_in_force(const JsonObject& config) {
     JsonObject accounts = accounts_of(with_site_accounts(config));
     if (const Json* former = config.if_contains(kFormerUsers)) accounts[kFormerUsers] = *former;
-    put_user_names(accounts, kOwnRelationUsers, user_names(config, kRelationUsers));
+    UserNames own = user_names(config, kRelationUsers);
+    std::erase_if(own,
+                  [&](const std::string& name) { return !is_wanted(value_at(config, user_path(name))); });
+    put_user_names(accounts, kOwnRelationUsers, own);
     return accounts;
 }
 

@@ -133,7 +133,8 @@ void add_clients(const ClientWishes& clients, const JsonObject& configuration, c
 }
 
 // An administrator's limits stay with a relation's user, also while it is absent: the relation may only be
-// suspended. Those inherited from the other site end with the entry, so they are copied at that point.
+// suspended. Those inherited from the other site end with the entry, so they are copied when the user becomes
+// absent.
 void keep_limits(const ClientWishes& clients, const JsonObject& configuration, const Care& live, Care& care) {
     const Care in_force = read_care(with_site_accounts(configuration)).value_or(live);
     for (const auto& [name, client] : clients.users) {
@@ -152,10 +153,9 @@ void list_relation_users(const ClientWishes& clients, const Care& care, JsonObje
     for (const auto& [name, user] : clients.users)
         if (!name.starts_with(kClientPrefix) || is_or_was_a_site(configuration)) names.insert(name);
     std::erase_if(names, [&](const std::string& name) {
-        // Otherwise it would look as if an administrator had dropped the user.
-        const bool stays_if_absent =
-            name.starts_with(kClientPrefix) && is_edited_relation_user(configuration, name);
-        return !care.users.contains(name) || (care.users.at(name).absent && !stays_if_absent);
+        // A released user with the prefix stays listed, or it would look like one that an administrator has
+        // dropped.
+        return !care.users.contains(name) || (care.users.at(name).absent && !name.starts_with(kClientPrefix));
     });
     put_user_names(configuration, kRelationUsers, names);
 }

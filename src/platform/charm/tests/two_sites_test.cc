@@ -87,7 +87,6 @@ TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteLosesItsUserAtThePromotion) {
 
 TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteAlsoLosesAnEditedUser) {
     lyon.edit("connections: 5, adopt: false");
-    paris.follow(lyon);
     paris.remove_relation();
     paris.take_over_from(lyon);
     EXPECT_TRUE(paris.user().absent);
@@ -148,6 +147,38 @@ TEST_P(RelationAtTwoSites, IsServedBesideTheEntryOfAnEarlierEdit) {
     lyon.take_over_from(paris);
     lyon.relate();
     EXPECT_TRUE(lyon.serves());
+}
+
+TEST_P(RelationAtTwoSites, IsNotUnlockedByAnEditOnTheReplicaSite) {
+    paris.take_over_from(lyon);
+    paris.edit("login: false");
+    lyon.take_over_from(paris);
+    paris.edit("login: null");
+    EXPECT_FALSE(paris.user().login);
+}
+
+TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteLosesAUserThatThePrimarySiteNoLongerLists) {
+    lyon.edit("connections: 5");
+    JsonObject unlisted = lyon.config;
+    unlisted["pgherd"].as_object().erase("users");
+    lyon.write(unlisted);
+    paris.remove_relation();
+    paris.take_over_from(lyon);
+    EXPECT_TRUE(paris.user().absent);
+}
+
+TEST_P(RelationAtTwoSites, CanBeLockedWhereItsUserReplacesAReleasedOne) {
+    paris.remove_relation();
+    lyon.relate();
+    paris.take_over_from(lyon);
+    paris.edit("login: false");
+    EXPECT_FALSE(paris.user().login);
+}
+
+TEST_P(RelationAtTwoSites, LosesAnInheritedPrivilegeToAnEmptyList) {
+    lyon.edit("connections: 5");
+    lyon.edit("writes: []");
+    EXPECT_TRUE(lyon.user().writes.empty());
 }
 
 TEST(RelationAtASite, IsItsOwnAlthoughAnEarlierReleaseHasNotListedIt) {
