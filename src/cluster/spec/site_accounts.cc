@@ -171,6 +171,20 @@ std::vector<AccountOverride> overrides_for(const JsonObject& config, const JsonO
     return overrides;
 }
 
+// No spec has these keys, so they need no override.
+void inherit_top_level_keys(JsonObject& config, const JsonObject& accounts) {
+    for (const std::string_view key : {kFormerUsers, kEditedRelationUsers}) {
+        const KeyPath path{std::string(key)};
+        put_at(config, path, value_at(accounts, path));
+    }
+    // A user whose relation was removed here is a former user already.
+    for (const auto& [name, user] : object_at(accounts, account_lists().front())) {
+        const Json from = value_at(accounts, below(user_path(name), "from"));
+        if (!from.is_null() && is_released(config, name, value_at(config, user_path(name))))
+            put_at(config, {std::string(kFormerUsers), name, "from"}, from);
+    }
+}
+
 // On the replica site: the primary site's accounts, without those that are exempt here. An exempt user
 // with a limit stays if that site has it too, because equal limits leave no override.
 JsonObject inherited_accounts(JsonObject config, const InheritedAccounts& inherited) {
@@ -316,11 +330,7 @@ std::string accounts_digest(const JsonObject& accounts) {
 }
 
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position) {
-    // No spec has these keys, so they need no override.
-    for (const std::string_view key : {kFormerUsers, kEditedRelationUsers}) {
-        const KeyPath path{std::string(key)};
-        put_at(config, path, value_at(accounts, path));
-    }
+    inherit_top_level_keys(config, accounts);
     const InheritedAccounts before = inherited_in(config);
     InheritedAccounts next{.overrides = overrides_for(config, accounts),
                            .digest = accounts_digest(accounts),

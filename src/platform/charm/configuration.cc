@@ -144,7 +144,10 @@ void keep_limits(const ClientWishes& clients, const JsonObject& configuration, c
         const UserWish& limits =
             goes && in_force.users.contains(name) ? in_force.users.at(name) : own->second;
         care.users[name].connections = limits.connections;
-        care.users[name].login = limits.login;
+        // The charm removes the password of a user that it releases, so an administrator has dropped this
+        // one.
+        const bool is_withdrawn = own->second.absent && !own->second.password.empty();
+        care.users[name].login = limits.login && !is_withdrawn;
     }
 }
 

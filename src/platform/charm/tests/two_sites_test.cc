@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "cluster/spec/access.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/relation_users.h"
@@ -179,6 +180,21 @@ TEST_P(RelationAtTwoSites, LosesAnInheritedPrivilegeToAnEmptyList) {
     lyon.edit("connections: 5");
     lyon.edit("writes: []");
     EXPECT_TRUE(lyon.user().writes.empty());
+}
+
+TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteLeavesItsRestrictionToTheNextOne) {
+    lyon.edit("from: [10.0.0.0/8]");
+    paris.remove_relation();
+    paris.take_over_from(lyon);
+    paris.relate();
+    EXPECT_EQ(restrictions(paris.config, {}), (Restrictions{{GetParam(), {"10.0.0.0/8"}}}));
+}
+
+TEST_P(RelationAtTwoSites, CannotLogInAfterItsOwnSiteHasDroppedItsUser) {
+    paris.take_over_from(lyon);
+    paris.config["pgherd"].as_object().erase("databases");
+    paris.edit("absent: true");
+    EXPECT_FALSE(paris.user().login);
 }
 
 TEST(RelationAtASite, IsItsOwnAlthoughAnEarlierReleaseHasNotListedIt) {
