@@ -62,7 +62,9 @@ def move_the_shop(source, herd, user):
     writer = herd.writes(app_dsn(source.port, herd.ports["member-1"]["gateway_port"]), patience="2s")
     with application(source) as errors, imports.never_both_open(source, herd):
         said = herd.ctl(*import_words(source, user=user))
-        assert "lag" in said and "of WAL (limit 8.0 GB)" in said
+        # Both are measured once a second, and a small import can be ready before that.
+        figures = r"; lag \d+ MB; the source retains \d+ MB of WAL \(limit 8\.0 GB\)"
+        wait_for("the lag and the retained WAL", lambda: re.search(figures, " ".join(herd.try_ctl("status").stdout.split())), 10)
         assert server_reached(herd, source) == source.port
         source.sql("set role app", "select lo_unlink(7003), lo_from_bytea(7004, 'comes')", "truncate child")
         if user != "postgres":
