@@ -177,7 +177,8 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     const Care care = read_care(live).value_or(Care{});
     document.care = care;
     add_clients(clients, live, care, document.care);
-    keep_limits(clients, live, care, document.care);
+    // A leaving unit does not know the relations, and passes on all users as clients.
+    if (!facts.leaving) keep_limits(clients, live, care, document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);
@@ -187,7 +188,6 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care.backup = {};
     choose_backups(facts, document.care.backup);
     JsonObject wanted = apply_document(document, live);
-    // A leaving unit does not know the relations, and passes on all users as clients.
     if (!facts.leaving) list_relation_users(clients, document.care, wanted);
     wanted["synchronous_node_count"] = std::max(standbys, 1);
     wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");

@@ -7,6 +7,7 @@
 #include "cluster/spec/relation_users.h"
 #include "cluster/spec/site_accounts.h"
 #include "platform/charm/clients.h"
+#include "postgres/scram/scram.h"
 
 namespace pgherd::charm {
 namespace {
@@ -47,6 +48,15 @@ TEST(Configuration, OfALeavingUnitGivesNoUserToARelation) {
     facts.leaving = true;
     const ClientWishes unchanged{.users = {{"bob", {.adopt = false}}}};
     EXPECT_FALSE(is_relation_user(wanted_configuration(facts, unchanged, {}).value(), "bob"));
+}
+
+TEST(Configuration, OfALeavingUnitLocksNoUserOut) {
+    Facts facts{.unit = "pg/0"};
+    facts.leaving = true;
+    const std::string password = scram_verifier("secret", "salt", 1).value();
+    const ClientWishes unchanged{.users = {{"bob", {.password = password, .absent = true}}}};
+    const JsonObject live = wanted_configuration(facts, unchanged, {}).value();
+    EXPECT_EQ(wanted_configuration(facts, unchanged, live).value(), live);
 }
 
 TEST(Configuration, DropsTheUserOfARemovedRelationButNotAnEditedOneOfTheOtherSite) {
