@@ -14,7 +14,8 @@ namespace pgherd {
 
 // A relation's user has this prefix, unless the application has chosen its name.
 inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
-// The users of this cluster's relations. The charm lists those with the prefix only at a site.
+// The users of this cluster's relations. The charm lists those with the prefix only if the cluster is or was
+// one of two sites.
 inline constexpr std::string_view kRelationUsers = "relation_users";
 // The users of either site's relations that have lost the exemption. Both sites have the same list.
 inline constexpr std::string_view kEditedRelationUsers = "edited_relation_users";

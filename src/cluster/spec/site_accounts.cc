@@ -177,7 +177,7 @@ void inherit_top_level_keys(JsonObject& config, const JsonObject& accounts) {
         const KeyPath path{std::string(key)};
         put_at(config, path, value_at(accounts, path));
     }
-    // A user whose relation was removed here is a former user already.
+    // A user whose relation was removed here will be dropped at the promotion, but its `from` must stay.
     for (const auto& [name, user] : object_at(accounts, account_lists().front())) {
         const Json from = value_at(accounts, below(user_path(name), "from"));
         if (!from.is_null() && is_released(config, name, value_at(config, user_path(name))))
@@ -267,7 +267,7 @@ std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, con
     for (const AccountOverride& entry : inherited.overrides) {
         const KeyPath parent(entry.path.begin(), entry.path.end() - 1);
         const std::string& key = entry.path.back();
-        // An empty list has the digest of a missing key, but withdraws a privilege.
+        // A new `writes: []` must end the override, but has_ended() cannot tell it from a missing key.
         const bool is_new_field = is_entry(parent) && object_at(wanted, parent).contains(key) &&
                                   !object_at(before, parent).contains(key);
         if (entry.path == user_path(key))
@@ -278,7 +278,8 @@ std::vector<AccountOverride> overrides_beside_edit(const JsonObject& before, con
     return overrides;
 }
 
-// On the primary site. The charm lists each user that it adds, so an administrator has added any other.
+// On the primary site: records the users of the other site's relations whose entries this write changes. The
+// charm puts each user that it adds into `relation_users`, so any other entry is an administrator's.
 void record_edited_relation_users(const JsonObject& before, JsonObject& wanted) {
     const JsonObject in_force = with_site_accounts(before);
     const UserNames related = user_names(wanted, kRelationUsers);
