@@ -47,8 +47,8 @@ Table dynamic(DynamicConfig& config) {
          "maintains it. Not in Patroni"},
     }};
     table.others =
-        "postgresql standby_cluster slots pgherd former_users relation_users edited_relation_users "
-        "site_state site_accounts site_passwords";
+        "postgresql standby_cluster slots pgherd former_users relation_users own_relation_users "
+        "edited_relation_users site_state site_accounts site_passwords";
     return table;
 }
 

@@ -27,7 +27,8 @@ bool refuses_adoption(const Json& entry) {
 }
 
 bool is_released(const JsonObject& config, const std::string& name, const Json& entry) {
-    if (!entry.is_object() || is_wanted(entry)) return false;
+    if (!entry.is_object() || is_wanted(entry) || user_names(config, kOwnRelationUsers).contains(name))
+        return false;
     return name.starts_with(kRelationUserPrefix) ? !is_other_sites_relation_user(config, name)
                                                  : refuses_adoption(entry);
 }

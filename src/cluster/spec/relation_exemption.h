@@ -6,7 +6,6 @@
 
 #include <array>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/spec/account_paths.h"
@@ -16,14 +15,13 @@ namespace pgherd {
 
 // The fields of a user that only an administrator sets, never a relation.
 inline constexpr std::array kUserLimits{"from", "connections", "login"};
-// In the exchanged accounts: those of `relation_users` whose relation is at the primary site.
-inline constexpr std::string_view kOwnRelationUsers = "own_relation_users";
 
 bool refuses_adoption(const Json& entry);
 bool is_administrators_user(const JsonObject& accounts, const std::string& name);
 
 // Whether this entry is absent because the charm has released it, and not by an administrator's order. A
-// chosen name has `adopt: false`, and a user with the prefix remains in `relation_users`.
+// released user is not in `own_relation_users`. It has `adopt: false` if its name was chosen, and otherwise
+// remains in `relation_users`.
 bool is_released(const JsonObject& config, const std::string& name, const Json& entry);
 
 // Whether `entry` at `path` is a relation's user or database, and exempt from following the primary site.

@@ -17,6 +17,9 @@ inline constexpr std::string_view kRelationUserPrefix = "relation_id_";
 // The users of this cluster's relations. The charm lists those with the prefix only if the cluster is or was
 // one of two sites.
 inline constexpr std::string_view kRelationUsers = "relation_users";
+// The users whose relation exists, and is at this site. The charm removes a name in the same write that
+// drops the user, so that it can recognize a drop by an administrator.
+inline constexpr std::string_view kOwnRelationUsers = "own_relation_users";
 // The users of either site's relations that have lost the exemption. Both sites have the same list.
 inline constexpr std::string_view kEditedRelationUsers = "edited_relation_users";
 

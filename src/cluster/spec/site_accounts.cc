@@ -36,7 +36,7 @@ struct InheritedAccounts {
     std::string digest;        // of the accounts that were received last
     Lsn since;                 // the primary had them from this position on
     bool unconfirmed = false;  // the database may have later accounts than those
-    JsonObject relations;      // the primary site's `relation_users` and `own_relation_users`
+    JsonObject relations;      // the other site's `relation_users` and `own_relation_users`
 };
 
 void fields(Codec& codec, AccountOverride& entry) {
@@ -59,6 +59,11 @@ InheritedAccounts inherited_in(const JsonObject& config) {
     read_into(object_or_empty(config, kSiteAccountsKey), inherited);
     std::erase_if(inherited.overrides, [](const AccountOverride& entry) { return entry.path.size() < 2; });
     return inherited;
+}
+
+// As of the last time that the other site was the primary site.
+UserNames other_sites_own_users(const JsonObject& config) {
+    return user_names(inherited_in(config).relations, kOwnRelationUsers);
 }
 
 // The last one also has the lines that a site's own members need, so each site keeps its own.
@@ -120,7 +125,7 @@ JsonObject accounts_of(const JsonObject& config) {
     for (const KeyPath& path : account_lists())
         if (!object_at(config, path).empty()) put_at(accounts, path, value_at(config, path));
     for (const KeyPath& path : access_rules()) put_at(accounts, path, value_at(config, path));
-    for (const std::string_view key : {kRelationUsers, kEditedRelationUsers})
+    for (const std::string_view key : {kRelationUsers, kOwnRelationUsers, kEditedRelationUsers})
         put_user_names(accounts, key, user_names(config, key));
     return accounts;
 }
@@ -183,6 +188,20 @@ void inherit_top_level_keys(JsonObject& config, const JsonObject& accounts) {
         if (!from.is_null() && is_released(config, name, value_at(config, user_path(name))))
             put_at(config, {std::string(kFormerUsers), name, "from"}, from);
     }
+}
+
+void inherit(JsonObject& config, const JsonObject& accounts, std::string digest, Lsn position) {
+    inherit_top_level_keys(config, accounts);
+    const InheritedAccounts before = inherited_in(config);
+    InheritedAccounts next{.overrides = overrides_for(config, accounts),
+                           .digest = std::move(digest),
+                           .since = position,
+                           .unconfirmed = true};
+    copy_relation_lists(accounts, next.relations);
+    // A restore sets the position back.
+    if (next.digest == before.digest && (!position.valid() || before.since < position))
+        next.since = before.since;
+    config[kSiteAccountsKey] = to_object(next);
 }
 
 // On the replica site: the primary site's accounts, without those that are exempt here. An exempt user
@@ -319,10 +338,6 @@ JsonObject with_site_accounts(JsonObject config) {
 JsonObject accounts_in_force(const JsonObject& config) {
     JsonObject accounts = accounts_of(with_site_accounts(config));
     if (const Json* former = config.if_contains(kFormerUsers)) accounts[kFormerUsers] = *former;
-    UserNames own = user_names(config, kRelationUsers);
-    std::erase_if(own,
-                  [&](const std::string& name) { return !is_wanted(value_at(config, user_path(name))); });
-    put_user_names(accounts, kOwnRelationUsers, own);
     return accounts;
 }
 
@@ -331,17 +346,7 @@ std::string accounts_digest(const JsonObject& accounts) {
 }
 
 void inherit_accounts(JsonObject& config, const JsonObject& accounts, Lsn position) {
-    inherit_top_level_keys(config, accounts);
-    const InheritedAccounts before = inherited_in(config);
-    InheritedAccounts next{.overrides = overrides_for(config, accounts),
-                           .digest = accounts_digest(accounts),
-                           .since = position,
-                           .unconfirmed = true};
-    copy_relation_lists(accounts, next.relations);
-    // A restore sets the position back.
-    if (next.digest == before.digest && (!position.valid() || before.since < position))
-        next.since = before.since;
-    config[kSiteAccountsKey] = to_object(next);
+    inherit(config, accounts, accounts_digest(accounts), position);
 }
 
 void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
@@ -354,7 +359,11 @@ void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
 }
 
 void hand_over_accounts(JsonObject& config) {
-    inherit_accounts(config, accounts_in_force(config), Lsn{});
+    const JsonObject applied = accounts_in_force(config);
+    // The accounts change sites, but the relations do not.
+    JsonObject theirs = applied;
+    put_user_names(theirs, kOwnRelationUsers, other_sites_own_users(config));
+    inherit(config, theirs, accounts_digest(applied), Lsn{});
 }
 
 std::string inherited_digest(const JsonObject& config) {
@@ -386,6 +395,7 @@ bool is_withheld_user(const JsonObject& config, const std::string& name) {
 
 std::vector<std::string> account_differences(const JsonObject& config) {
     const JsonObject in_force = with_site_accounts(config);
+    const UserNames primary_sites_own = is_replica_site(config) ? other_sites_own_users(config) : UserNames();
     std::vector<std::string> keys;
     for (const auto& [path, value, replaces, edited] : inherited_in(config).overrides) {
         const bool is_password = path.size() == kFieldDepth && path.back() == "password" &&
@@ -397,12 +407,23 @@ std::vector<std::string> account_differences(const JsonObject& config) {
         if (!is_wanted(own) && !is_wanted(value) &&
             (is_released(config, name, own) || is_released(in_force, name, value)))
             continue;
+        // A relation that was removed here has left its role to the primary site's relation of that name.
+        if (is_released(config, name, own) && primary_sites_own.contains(name)) continue;
         const bool is_addition = is_entry(path) && own.is_null() && is_wanted(value);
         if (edited || (!is_password && !is_addition))
             keys.push_back(
                 fmt::format("{}", fmt::join(path.begin() + (path[0] == "pgherd" ? 1 : 0), path.end(), ".")));
     }
     return keys;
+}
+
+std::vector<std::string> shared_relation_users(const JsonObject& config) {
+    std::vector<std::string> names;
+    if (!is_replica_site(config)) return names;
+    const UserNames theirs = other_sites_own_users(config);
+    for (const std::string& name : user_names(config, kOwnRelationUsers))
+        if (name.starts_with(kRelationUserPrefix) && theirs.contains(name)) names.push_back(name);
+    return names;
 }
 
 bool accounts_are_unconfirmed(const JsonObject& config) {

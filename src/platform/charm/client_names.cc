@@ -60,11 +60,6 @@ bool is_noted(const Bag& bag, const std::string& name) {
         bag, [&](const auto& entry) { return entry.first.starts_with(kNote) && entry.second == name; });
 }
 
-bool has_user(const Care& live, const std::string& name) {
-    const auto user = live.users.find(name);
-    return user != live.users.end() && !user->second.absent;
-}
-
 // The name of a relation that is gone is free at once.
 bool is_taken(const Facts& facts, const Care& live, const Changes& changes, const std::string& name) {
     return is_reserved(name) || is_asked_for(facts, name) ||
@@ -80,6 +75,11 @@ bool knows_users(const Facts& facts) {
 }
 
 }  // namespace
+
+bool has_user(const Care& care, const std::string& name) {
+    const auto user = care.users.find(name);
+    return user != care.users.end() && !user->second.absent;
+}
 
 std::string user_of(const Facts& facts, const Request& request) {
     const std::string chosen = value_in(facts.peers->own, note_of(request));
@@ -120,7 +120,13 @@ Result<std::optional<std::string>> settle_chosen_login(const Facts& facts, const
 void release_chosen_names(const Facts& facts, const Care& live, ClientWishes& wishes, Changes& changes) {
     if (!knows_users(facts)) return;
     for (const auto& [key, name] : facts.peers->own) {
-        if (!key.starts_with(kNote) || is_note_in_use(facts, key)) continue;
+        if (!key.starts_with(kNote)) continue;
+        if (is_note_in_use(facts, key)) {
+            // A dropped user must get its lock although its request cannot be served now.
+            if (const auto user = live.users.find(name); user != live.users.end() && user->second.absent)
+                wishes.users.insert(*user);
+            continue;
+        }
         if (has_user(live, name) && !is_asked_for(facts, name))
             wishes.users[name] = {.adopt = false, .absent = true};
         else

@@ -10,6 +10,7 @@
 #include "cluster/spec/site_accounts.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
+#include "platform/charm/client_names.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/gateway.h"
 #include "platform/charm/options.h"
@@ -132,35 +133,43 @@ void add_clients(const ClientWishes& clients, const JsonObject& configuration, c
             care.users.emplace(name, user);
 }
 
+// The charm drops a user only when its relation is gone, and removes the password with it.
+bool is_dropped_by_administrator(const Facts& facts, const JsonObject& configuration, const std::string& name,
+                                 const UserWish& user) {
+    if (!user.absent) return false;
+    return !user.password.empty() ||
+           (user_names(configuration, kOwnRelationUsers).contains(name) && is_asked_for(facts, name));
+}
+
 // An administrator's limits stay with a relation's user, also while it is absent: the relation may only be
 // suspended. Those inherited from the other site end with the entry, so they are copied when the user becomes
 // absent.
-void keep_limits(const ClientWishes& clients, const JsonObject& configuration, const Care& live, Care& care) {
+void keep_limits(const Facts& facts, const ClientWishes& clients, const JsonObject& configuration,
+                 const Care& live, Care& care) {
     const Care in_force = read_care(with_site_accounts(configuration)).value_or(live);
     for (const auto& [name, client] : clients.users) {
         const auto own = live.users.find(name);
         if (own == live.users.end()) continue;
         const bool goes = client.absent && !own->second.absent;
-        const UserWish& limits =
-            goes && in_force.users.contains(name) ? in_force.users.at(name) : own->second;
+        const UserWish& limits = goes && has_user(in_force, name) ? in_force.users.at(name) : own->second;
         care.users[name].connections = limits.connections;
-        // The charm removes the password of a user that it releases, so an administrator has dropped this
-        // one.
-        const bool is_withdrawn = own->second.absent && !own->second.password.empty();
-        care.users[name].login = limits.login && !is_withdrawn;
+        care.users[name].login =
+            limits.login && !is_dropped_by_administrator(facts, configuration, name, own->second);
     }
 }
 
 void list_relation_users(const ClientWishes& clients, const Care& care, JsonObject& configuration) {
-    UserNames names = user_names(configuration, kRelationUsers);
-    for (const auto& [name, user] : clients.users)
-        if (!name.starts_with(kClientPrefix) || is_or_was_a_site(configuration)) names.insert(name);
+    UserNames names = user_names(configuration, kRelationUsers), served;
+    for (const auto& [name, user] : clients.users) names.insert(name);
+    for (const auto& [name, user] : care.users)
+        if (names.contains(name) && !user.absent) served.insert(name);
     std::erase_if(names, [&](const std::string& name) {
-        // A released user with the prefix stays listed, or it would look like one that an administrator has
-        // dropped.
-        return !care.users.contains(name) || (care.users.at(name).absent && !name.starts_with(kClientPrefix));
+        if (!name.starts_with(kClientPrefix)) return !served.contains(name);
+        // A released user stays listed, or it would look like an edited user of the other site.
+        return !care.users.contains(name) || !is_or_was_a_site(configuration);
     });
     put_user_names(configuration, kRelationUsers, names);
+    put_user_names(configuration, kOwnRelationUsers, served);
 }
 
 }  // namespace
@@ -178,7 +187,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care = care;
     add_clients(clients, live, care, document.care);
     // A leaving unit does not know the relations, and passes on all users as clients.
-    if (!facts.leaving) keep_limits(clients, live, care, document.care);
+    if (!facts.leaving) keep_limits(facts, clients, live, care, document.care);
     document.care.monitoring.enabled = true;
     document.care.restart_when_needed = true;
     document.care.gateway.enabled = uses_gateway(facts);

@@ -35,7 +35,7 @@ struct AccountsSite {
     void relate(const std::string& spec, const boost::json::array& users) {
         const JsonObject before = config;
         config["pgherd"] = section_of(spec);
-        config[kRelationUsers] = users;
+        config[kRelationUsers] = config[kOwnRelationUsers] = users;
         keep_restrictions(before, config);
     }
     void follow(const AccountsSite& primary, Lsn position = {1}) {

@@ -43,11 +43,14 @@ struct RelatedSite {
         run_hook();
         facts.peers->own.clear();
     }
-    void edit(std::string_view fields) {
+    void edit_without_hook(std::string_view fields) {
         JsonObject wanted = config;
         const std::string patch = fmt::format("pgherd: {{users: {{{}: {{{}}}}}}}", name, fields);
         merge_patch(wanted, parse_yaml(patch, "").value().as_object());
         write(std::move(wanted));
+    }
+    void edit(std::string_view fields) {
+        edit_without_hook(fields);
         run_hook();
     }
     void follow(const RelatedSite& primary) {
@@ -193,14 +196,100 @@ TEST_P(RelationAtTwoSites, RemovedOnTheReplicaSiteLeavesItsRestrictionToTheNextO
 TEST_P(RelationAtTwoSites, CannotLogInAfterItsOwnSiteHasDroppedItsUser) {
     paris.take_over_from(lyon);
     paris.config["pgherd"].as_object().erase("databases");
+    RelatedSite bare = paris, unlisted = paris;
     paris.edit("absent: true");
     EXPECT_FALSE(paris.user().login);
+    bare.edit("absent: true, password: null, writes: null");
+    EXPECT_FALSE(bare.user().login);
+    unlisted.config.erase(kOwnRelationUsers);  // as a configuration that is replaced with an older file
+    unlisted.edit("absent: true");
+    EXPECT_FALSE(unlisted.user().login);
+}
+
+TEST_P(RelationAtTwoSites, StaysLockedIfItsRequestIsInvalidAtTheDrop) {
+    paris.take_over_from(lyon);
+    paris.config["pgherd"].as_object().erase("databases");
+    paris.facts.relations.front().remote["database"] = "template1";
+    paris.edit("absent: true, password: null");
+    paris.relate();
+    EXPECT_FALSE(paris.user().login);
+}
+
+TEST_P(RelationAtTwoSites, StaysLockedIfTheSitesSwitchBetweenTheDropAndTheHook) {
+    lyon.relate();
+    lyon.config["pgherd"].as_object().erase("databases");
+    lyon.edit_without_hook("absent: true");
+    paris.take_over_from(lyon);
+    lyon.take_over_from(paris);
+    lyon.remove_relation();
+    lyon.relate();
+    EXPECT_FALSE(lyon.user().login);
+}
+
+TEST_P(RelationAtTwoSites, LosesASharedRoleThatThePrimarySiteHasDroppedJustBeforeItsLoss) {
+    lyon.relate();
+    lyon.config["pgherd"].as_object().erase("databases");
+    lyon.edit_without_hook("absent: true");
+    paris.follow(lyon);
+    paris.config.erase("standby_cluster");
+    paris.run_hook();
+    EXPECT_TRUE(paris.user().absent);
+}
+
+TEST_P(RelationAtTwoSites, CanLogInAfterASuspensionUnderAnEarlierRelease) {
+    paris.take_over_from(lyon);
+    paris.remove_relation();
+    put_user_names(paris.config, kOwnRelationUsers, {GetParam()});  // that release leaves the list as it is
+    paris.run_hook();
+    paris.relate();
+    EXPECT_TRUE(paris.serves() && paris.user().login);
+}
+
+TEST_P(RelationAtTwoSites, StaysAtItsSiteWhenThatSiteHandsOver) {
+    paris.take_over_from(lyon);
+    hand_over_accounts(paris.config);
+    paris.config["standby_cluster"] = JsonObject{};
+    EXPECT_TRUE(shared_relation_users(paris.config).empty());
+    paris.remove_relation();
+    paris.config.erase("standby_cluster");  // the other site was never heard again
+    EXPECT_TRUE(paris.user().absent);
+}
+
+TEST(RelationsOfBothSites, AreReportedOnTheReplicaSiteWhileTheyShareARole) {
+    const std::vector<std::string> shared{"relation_id_5"};
+    RelatedSite paris{"relation_id_5"}, lyon{"relation_id_5"};
+    paris.relate();
+    lyon.follow(paris);
+    EXPECT_TRUE(shared_relation_users(lyon.config).empty());
+    lyon.relate();
+    EXPECT_EQ(shared_relation_users(lyon.config), shared);
+    lyon.take_over_from(paris);
+    EXPECT_EQ(shared_relation_users(paris.config), shared);
+    EXPECT_TRUE(shared_relation_users(lyon.config).empty());
+
+    paris.remove_relation();
+    paris.name = "lee";
+    paris.relate();
+    paris.follow(lyon);
+    EXPECT_TRUE(shared_relation_users(paris.config).empty());
+    EXPECT_TRUE(account_differences(paris.config).empty());
+    paris.take_over_from(lyon);
+    EXPECT_EQ(account_differences(paris.config), std::vector<std::string>{"users.relation_id_5"});
+}
+
+TEST(RelationsOfBothSites, MayChooseTheSameName) {
+    RelatedSite paris{"kim"}, lyon{"kim"};
+    paris.relate();
+    lyon.relate();
+    lyon.follow(paris);
+    EXPECT_TRUE(shared_relation_users(lyon.config).empty());
 }
 
 TEST(RelationAtASite, IsItsOwnAlthoughAnEarlierReleaseHasNotListedIt) {
     RelatedSite paris{"relation_id_5"};
     paris.relate();
     paris.config.erase(kRelationUsers);
+    paris.config.erase(kOwnRelationUsers);
     paris.facts.relations.clear();
     paris.edit("connections: 5");
     EXPECT_TRUE(paris.user().absent);
