@@ -85,11 +85,27 @@ def is_locked_out(charm, uri):
     return "is not permitted to log in" in charm.psql(uri, "select 1").stderr
 
 
-def lock_out(charm, user):
-    edit = ["ctl", "edit-config", "--force", "--set", f"pgherd.users.{user}.login=false"]
-    done = charm.containers[UNIT].run([os.path.abspath(paths.PGHERD), *edit],
+def ctl(charm, *arguments):
+    return charm.containers[UNIT].run([os.path.abspath(paths.PGHERD), "ctl", *arguments],
                                       env={"PATRONICTL_CONFIG_FILE": "/run/pgherd/agent.d", "PATRONI_ETCD3_HOSTS": charm.etcd.endpoint})
+
+
+def lock_out(charm, user):
+    done = ctl(charm, "edit-config", "--force", "--set", f"pgherd.users.{user}.login=false")
     assert done.returncode == 0, done.stderr
+
+
+def assert_warns_until_the_role_is_not_shared(models):
+    """Paris is the primary site, and has the relation number 5."""
+    def relate_and_expect(key, *words):
+        models.lyon.juju.relate(key, "wiki", {"database": "wiki"})
+        models.lyon.hook(UNIT, "database-relation-changed", JUJU_RELATION_ID=key)
+        models.until(f"{words} in the status", lambda: any(line.startswith("accounts") and all(word in line for word in words)
+                                                           for line in ctl(models.lyon, "status").stdout.splitlines()))
+
+    relate_and_expect("database:5", "WARNING", "same role", "relation_id_5")
+    models.lyon.juju.unrelate("database:5")
+    relate_and_expect("database:6", "OK")
 
 
 def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
@@ -121,6 +137,7 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
                 models.until("the lock", lambda: is_locked_out(lyon, shop))
         serve(paris, "database:5", "wiki")  # Paris has applied its accounts by then
         assert is_locked_out(paris, shop)
+        assert_warns_until_the_role_is_not_shared(models)
         models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
 
         models.remove_by_force()

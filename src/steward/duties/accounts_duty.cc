@@ -63,23 +63,34 @@ std::string count_of(std::size_t count, std::string_view one) {
     return fmt::format("{} {}{}", count, one, count == 1 ? "" : "s");
 }
 
+Report with_site_warnings(Report report, const Situation& now) {
+    std::vector<std::string> texts, hints;
+    if (const auto keys = account_differences(now.config.document); !keys.empty()) {
+        texts.push_back("this site's spec differs from the accounts of the other site: " + some_of(keys));
+        hints.emplace_back(
+            now.beside_primary()
+                ? "Those are in force. Change this site's spec to match, or put it in force as it is "
+                  "with `pgherd ctl edit-config --set site_accounts=false`."
+                : "Apply a spec with the same databases, users and access rules on both sites.");
+    }
+    if (const auto users = shared_relation_users(now.config.document); !users.empty()) {
+        texts.push_back("relations of both sites use the same role, so only one application can log in: " +
+                        some_of(users));
+        hints.emplace_back("Remove the relation whose application cannot log in, and add it again.");
+    }
+    if (texts.empty()) return report;
+    return {.text = join(texts, "; "), .again = report.again, .warning = true, .hint = join(hints, " ")};
+}
+
 }  // namespace
 
 Async<Report> AccountsDuty::attend(News& news) {
     news_ = &news;
     PGHERD_CO_TRY(Report report, co_await apply_wishes(news));
     const SituationPtr now = news.latest();
-    const std::vector<std::string> differences = account_differences(now->config.document);
     const api::ClusterMember* leader = now->serving_leader();
-    if (report.trouble || differences.empty() || !leader || leader->name != now->self) co_return report;
-    co_return Report{
-        .text = "this site's spec differs from the accounts of the other site: " + some_of(differences),
-        .again = report.again,
-        .warning = true,
-        .hint = now->beside_primary()
-                    ? "Those are in force. Change this site's spec to match, or put it in force as it is "
-                      "with `pgherd ctl edit-config --set site_accounts=false`."
-                    : "Apply a spec with the same databases, users and access rules on both sites."};
+    if (report.trouble || !leader || leader->name != now->self) co_return report;
+    co_return with_site_warnings(std::move(report), *now);
 }
 
 Async<Report> AccountsDuty::apply_wishes(News& news) {
