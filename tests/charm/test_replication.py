@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import os
+import re
 
 from alone import Together
 
@@ -97,15 +98,19 @@ def lock_out(charm, user):
 
 def assert_warns_until_the_role_is_not_shared(models):
     """Paris is the primary site, and has the relation number 5."""
-    def relate_and_expect(key, *words):
+    def relate(key):
         models.lyon.juju.relate(key, "wiki", {"database": "wiki"})
         models.lyon.hook(UNIT, "database-relation-changed", JUJU_RELATION_ID=key)
-        models.until(f"{words} in the status", lambda: any(line.startswith("accounts") and all(word in line for word in words)
-                                                           for line in ctl(models.lyon, "status").stdout.splitlines()))
 
-    relate_and_expect("database:5", "WARNING", "same role", "relation_id_5")
+    def accounts():
+        (line,) = (line for line in ctl(models.lyon, "status").stdout.splitlines() if line.startswith("accounts"))
+        return line
+
+    relate("database:5")
+    models.until("the warning", lambda: re.search("WARNING.*same role.*relation_id_5", accounts()))
     models.lyon.juju.unrelate("database:5")
-    relate_and_expect("database:6", "OK")
+    relate("database:6")
+    models.until("the end of that warning", lambda: not re.search("relation_id_5|wiki", accounts()))
 
 
 def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
