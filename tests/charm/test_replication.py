@@ -97,7 +97,7 @@ def lock_out(charm, user):
 
 
 def assert_warns_until_the_role_is_not_shared(models):
-    """Paris is the primary site, and has the relation number 5."""
+    """Paris is the primary site, and has a relation with the ID 5."""
     def relate(key):
         models.lyon.juju.relate(key, "wiki", {"database": "wiki"})
         models.lyon.hook(UNIT, "database-relation-changed", JUJU_RELATION_ID=key)

@@ -407,8 +407,10 @@ std::vector<std::string> account_differences(const JsonObject& config) {
         if (!is_wanted(own) && !is_wanted(value) &&
             (is_released(config, name, own) || is_released(in_force, name, value)))
             continue;
-        // A relation that was removed here has left its role to the primary site's relation of that name.
-        if (is_released(config, name, own) && primary_sites_own.contains(name)) continue;
+        // The relation was removed here, but one of the primary site still uses the role.
+        if (is_released(config, name, own) && primary_sites_own.contains(name) &&
+            !has_any(own.get_object(), kUserLimits))
+            continue;
         const bool is_addition = is_entry(path) && own.is_null() && is_wanted(value);
         if (edited || (!is_password && !is_addition))
             keys.push_back(
@@ -421,8 +423,13 @@ std::vector<std::string> shared_relation_users(const JsonObject& config) {
     std::vector<std::string> names;
     if (!is_replica_site(config)) return names;
     const UserNames theirs = other_sites_own_users(config);
+    const JsonObject in_force = with_site_accounts(config);
+    const auto can_log_in = [&](const KeyPath& user) {
+        return is_wanted(value_at(in_force, user)) && value_at(in_force, below(user, "login")) != Json(false);
+    };
     for (const std::string& name : user_names(config, kOwnRelationUsers))
-        if (name.starts_with(kRelationUserPrefix) && theirs.contains(name)) names.push_back(name);
+        if (name.starts_with(kRelationUserPrefix) && theirs.contains(name) && can_log_in(user_path(name)))
+            names.push_back(name);
     return names;
 }
 

@@ -50,8 +50,9 @@ bool is_withheld_user(const JsonObject& config, const std::string& name);
 // one password differ, so a password counts only if it is a relation's, or was edited since the last contact.
 std::vector<std::string> account_differences(const JsonObject& config);
 
-// The users that both sites have because their relations have the same number. Chosen names do not count, as
-// they are shared on purpose. Empty on the primary site, which does not learn the other site's relations.
+// The users that both sites have because their relations have the same ID. Chosen names are shared on
+// purpose, and locked users serve neither site, so these do not count. Empty on the primary site, which does
+// not learn the other site's relations.
 std::vector<std::string> shared_relation_users(const JsonObject& config);
 
 // WAL can arrive while the sites cannot exchange reports. So after a failover, the accounts are neither

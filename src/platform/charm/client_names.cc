@@ -60,6 +60,11 @@ bool is_noted(const Bag& bag, const std::string& name) {
         bag, [&](const auto& entry) { return entry.first.starts_with(kNote) && entry.second == name; });
 }
 
+bool has_user(const Care& live, const std::string& name) {
+    const auto user = live.users.find(name);
+    return user != live.users.end() && !user->second.absent;
+}
+
 // The name of a relation that is gone is free at once.
 bool is_taken(const Facts& facts, const Care& live, const Changes& changes, const std::string& name) {
     return is_reserved(name) || is_asked_for(facts, name) ||
@@ -75,11 +80,6 @@ bool knows_users(const Facts& facts) {
 }
 
 }  // namespace
-
-bool has_user(const Care& care, const std::string& name) {
-    const auto user = care.users.find(name);
-    return user != care.users.end() && !user->second.absent;
-}
 
 std::string user_of(const Facts& facts, const Request& request) {
     const std::string chosen = value_in(facts.peers->own, note_of(request));

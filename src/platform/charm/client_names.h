@@ -13,9 +13,6 @@
 
 namespace pgherd::charm {
 
-// Whether the user is listed, and not marked absent.
-bool has_user(const Care& care, const std::string& name);
-
 std::string user_of(const Facts& facts, const Request& request);
 
 // Whether a request has this user, or may have it: what a relation asks for cannot always be read.

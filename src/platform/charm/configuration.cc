@@ -133,12 +133,21 @@ void add_clients(const ClientWishes& clients, const JsonObject& configuration, c
             care.users.emplace(name, user);
 }
 
-// The charm drops a user only when its relation is gone, and removes the password with it.
+// The charm drops a user only when its relation is gone, and also removes the password. So an absent user
+// that still has its password or its relation was dropped by an administrator.
 bool is_dropped_by_administrator(const Facts& facts, const JsonObject& configuration, const std::string& name,
                                  const UserWish& user) {
     if (!user.absent) return false;
     return !user.password.empty() ||
            (user_names(configuration, kOwnRelationUsers).contains(name) && is_asked_for(facts, name));
+}
+
+// The other site's entry can override this site's own. An entry that drops the user lifts no limit.
+UserWish limits_in_force(const UserWish& own, UserWish in_force) {
+    if (!in_force.absent) return in_force;
+    in_force.login = in_force.login && own.login;
+    if (in_force.connections == UserWish{}.connections) in_force.connections = own.connections;
+    return in_force;
 }
 
 // An administrator's limits stay with a relation's user, also while it is absent: the relation may only be
@@ -151,7 +160,9 @@ void keep_limits(const Facts& facts, const ClientWishes& clients, const JsonObje
         const auto own = live.users.find(name);
         if (own == live.users.end()) continue;
         const bool goes = client.absent && !own->second.absent;
-        const UserWish& limits = goes && has_user(in_force, name) ? in_force.users.at(name) : own->second;
+        const UserWish limits = goes && in_force.users.contains(name)
+                                    ? limits_in_force(own->second, in_force.users.at(name))
+                                    : own->second;
         care.users[name].connections = limits.connections;
         care.users[name].login =
             limits.login && !is_dropped_by_administrator(facts, configuration, name, own->second);

@@ -1,4 +1,6 @@
 // The users of relations at two sites, with the charm's hooks between the steps.
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -215,6 +217,26 @@ TEST_P(RelationAtTwoSites, StaysLockedIfItsRequestIsInvalidAtTheDrop) {
     EXPECT_FALSE(paris.user().login);
 }
 
+TEST_P(RelationAtTwoSites, KeepsTheLimitsOfAUserThatTheOtherSiteHasDropped) {
+    lyon.edit("login: false, connections: 5");
+    lyon.edit("absent: true");
+    paris.take_over_from(lyon);
+    paris.remove_relation();
+    paris.relate();
+    EXPECT_FALSE(paris.user().login);
+    EXPECT_EQ(paris.user().connections, 5);
+}
+
+TEST_P(RelationAtTwoSites, LeavesALockThatIsNamedIfTheOtherSiteReusesTheName) {
+    paris.take_over_from(lyon);
+    paris.edit("login: false");
+    paris.remove_relation();
+    lyon.take_over_from(paris);
+    lyon.relate();
+    paris.follow(lyon);
+    EXPECT_EQ(std::ranges::count(account_differences(paris.config), "users." + paris.name), 1);
+}
+
 TEST_P(RelationAtTwoSites, StaysLockedIfTheSitesSwitchBetweenTheDropAndTheHook) {
     lyon.relate();
     lyon.config["pgherd"].as_object().erase("databases");
@@ -275,6 +297,18 @@ TEST(RelationsOfBothSites, AreReportedOnTheReplicaSiteWhileTheyShareARole) {
     EXPECT_TRUE(account_differences(paris.config).empty());
     paris.take_over_from(lyon);
     EXPECT_EQ(account_differences(paris.config), std::vector<std::string>{"users.relation_id_5"});
+}
+
+TEST(RelationsOfBothSites, AreNotReportedIfNeitherMayLogIn) {
+    for (const char* edit : {"login: false", "absent: true"}) {
+        RelatedSite paris{"relation_id_5"}, lyon{"relation_id_5"};
+        paris.relate();
+        lyon.relate();
+        paris.config["pgherd"].as_object().erase("databases");
+        paris.edit_without_hook(edit);
+        lyon.follow(paris);
+        EXPECT_TRUE(shared_relation_users(lyon.config).empty()) << edit;
+    }
 }
 
 TEST(RelationsOfBothSites, MayChooseTheSameName) {
