@@ -61,7 +61,7 @@ InheritedAccounts inherited_in(const JsonObject& config) {
     return inherited;
 }
 
-// As of the last time that the other site was the primary site.
+// The other site's `own_relation_users`, which it sends only while it is the primary site.
 UserNames other_sites_own_users(const JsonObject& config) {
     return user_names(inherited_in(config).relations, kOwnRelationUsers);
 }
@@ -360,7 +360,7 @@ void keep_inherited_accounts(const JsonObject& before, JsonObject& wanted) {
 
 void hand_over_accounts(JsonObject& config) {
     const JsonObject applied = accounts_in_force(config);
-    // The accounts change sites, but the relations do not.
+    // The other site takes over these accounts, but this site's relations stay here.
     JsonObject theirs = applied;
     put_user_names(theirs, kOwnRelationUsers, other_sites_own_users(config));
     inherit(config, theirs, accounts_digest(applied), Lsn{});
@@ -407,7 +407,7 @@ std::vector<std::string> account_differences(const JsonObject& config) {
         if (!is_wanted(own) && !is_wanted(value) &&
             (is_released(config, name, own) || is_released(in_force, name, value)))
             continue;
-        // The relation was removed here, but one of the primary site still uses the role.
+        // This site's relation was removed, but a relation of the primary site still uses the role.
         if (is_released(config, name, own) && primary_sites_own.contains(name) &&
             !has_any(own.get_object(), kUserLimits))
             continue;

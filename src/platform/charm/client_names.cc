@@ -122,7 +122,7 @@ void release_chosen_names(const Facts& facts, const Care& live, ClientWishes& wi
     for (const auto& [key, name] : facts.peers->own) {
         if (!key.starts_with(kNote)) continue;
         if (is_note_in_use(facts, key)) {
-            // A dropped user must get its lock although its request cannot be served now.
+            // keep_limits() must see a dropped user, even if its request cannot be served now.
             if (const auto user = live.users.find(name); user != live.users.end() && user->second.absent)
                 wishes.users.insert(*user);
             continue;
