@@ -396,14 +396,19 @@ Async<Table> Connection::take_results(Instant deadline) {
             last = to_table(result.get());
             continue;
         }
-        last = std::unexpected(failure("query PostgreSQL"));
-        const char* sqlstate = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
-        if (!sqlstate) continue;
-        last.error().sqlstate = SqlState(sqlstate);
-        server_error_ = {sqlstate, std::string(trim(PQresultErrorMessage(result.get())))};
+        last = std::unexpected(refusal(result.get()));
     }
     ok_ = PQstatus(connection_) == CONNECTION_OK;
     co_return last;
+}
+
+Error Connection::refusal(const PGresult* result) {
+    Error error = failure("query PostgreSQL");
+    const char* sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    if (!sqlstate) return error;
+    error.sqlstate = SqlState(sqlstate);
+    server_error_ = {sqlstate, std::string(trim(PQresultErrorMessage(result)))};
+    return error;
 }
 
 Result<std::string> Connection::encrypt_password(const std::string& user, const std::string& password) {

@@ -18,6 +18,7 @@
 #include "postgres/sql/sqlstates.h"
 
 typedef struct pg_conn PGconn;
+typedef struct pg_result PGresult;
 
 namespace pgherd::sql {
 
@@ -94,6 +95,8 @@ class Connection {
 
   private:
     friend class CopyRelay;
+    friend class Pipeline;
+    friend class ReplicationReader;
     friend class Wire;
     explicit Connection(PGconn* connection) : connection_(connection) {}
     Async<void> connect(Instant deadline);
@@ -103,6 +106,7 @@ class Connection {
     Status begin_query();
     Status watch_socket(asio::any_io_executor executor);
     Error failure(std::string_view what) const;
+    Error refusal(const PGresult* result);  // also sets server_error()
     void find_server_ends();
 
     PGconn* connection_;

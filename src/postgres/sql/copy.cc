@@ -23,7 +23,7 @@ Async<void> CopyRelay::begin(Connection& session, std::string statements, Instan
         const ExecStatusType status = PQresultStatus(result.get());
         if (status == PGRES_COPY_OUT || status == PGRES_COPY_IN) co_return Status{};
         if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK)
-            co_return std::unexpected(session.failure("query PostgreSQL"));
+            co_return std::unexpected(session.refusal(result.get()));
     }
 }
 
