@@ -46,3 +46,14 @@ pgherd_use_precompiled(steward_sim_test asio)
 add_dependencies(pgherd_unit_tests steward_sim_test)
 add_test(NAME unit.sim/steward COMMAND steward_sim_test)
 set_tests_properties(unit.sim/steward PROPERTIES LABELS unit TIMEOUT 1800)
+
+# The import's duty on simulated servers.
+file(GLOB import_sources CONFIGURE_DEPENDS import/*.cc)
+pgherd_unite(import_sources ${CMAKE_CURRENT_SOURCE_DIR}/import)
+add_executable(import_sim_test ${import_sources})
+target_link_libraries(import_sim_test PRIVATE pgherd_sim_store pgherd::steward_import pgherd_warnings pgherd_small_code
+  GTest::gtest_main)
+pgherd_use_precompiled(import_sim_test asio)
+add_dependencies(pgherd_unit_tests import_sim_test)
+add_test(NAME unit.sim/import COMMAND import_sim_test)
+set_tests_properties(unit.sim/import PROPERTIES LABELS unit TIMEOUT 1800)

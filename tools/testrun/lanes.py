@@ -208,7 +208,8 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "sweep": [*_sweeps("sweep", 20000, 1000, 5000, 20000, 5000),
                   _histories("orders of hooks", 10000, "platform_charm_test"),
                   _histories("the operator's histories", 1000, "platform_operator_test"),
-                  _histories("the steward's histories", 20000, "steward_sim_test", "sim")],
+                  _histories("the steward's histories", 20000, "steward_sim_test", "sim"),
+                  _histories("the import's histories", 20000, "import_sim_test", "sim")],
         "strict": [_build("strict", "release", "pgherd_header_checks", covers=["src"]), _clang_tidy("strict", "--all")],
         "hunt": [dataclasses.replace(_fuzz("hunt", "300"), cores=2)],
     }

@@ -12,6 +12,10 @@ void fields(Codec& codec, ImportOptions& options) {
     codec.field("max_wal", options.max_wal);
     codec.field("max_pause_data", options.max_pause_data);
     codec.field("jobs", options.jobs);
+    codec.field("exclude_schemas", options.exclude_schemas);
+    codec.field("exclude_tables", options.exclude_tables);
+    codec.field("exclude_extensions", options.exclude_extensions);
+    codec.field("accept", options.accept);
 }
 
 void fields(Codec& codec, ImportSource& source) {
@@ -23,6 +27,7 @@ void fields(Codec& codec, ImportFinding& finding) {
     codec.always("obstacle", finding.obstacle);
     codec.always("text", finding.text);
     codec.field("remedy", finding.remedy);
+    codec.field("name", finding.name);
 }
 
 void fields(Codec& codec, ImportStatus& status) {

@@ -20,6 +20,11 @@ struct ImportOptions {
     std::string max_wal;         // that the source may retain for the import
     std::string max_pause_data;  // that may be copied while writes are stopped
     int jobs = 0;
+    // Patterns, in which `*` matches any characters.
+    std::vector<std::string> exclude_schemas = {};
+    std::vector<std::string> exclude_tables = {};
+    std::vector<std::string> exclude_extensions = {};
+    std::vector<std::string> accept = {};  // the names of differences that do not stop the import
     bool operator==(const ImportOptions&) const = default;
 };
 
@@ -34,6 +39,7 @@ struct ImportFinding {
     bool obstacle = false;  // otherwise a warning
     std::string text;
     std::string remedy = {};
+    std::string name = {};  // of a difference, by which it can be accepted
     bool operator==(const ImportFinding&) const = default;
 
     // "OBSTACLE: …", and a second line with the remedy.

@@ -85,7 +85,8 @@ struct Order {
     std::string claim;                 // the name of a repository that a backup may start anew or take over
     std::optional<ImportOptions> import = {};
     std::optional<ImportSource> secret = {};
-    bool forget = false;  // a cancelled import gives up cleaning its source
+    bool forget =
+        false;  // the source is lost: a cancelled import does not clean it, and a cut-over does without it
     bool operator==(const Order&) const = default;
 
     static Order of(OperationKind kind, std::string id);

@@ -18,6 +18,9 @@ void Crew::add(Async<void> work) {
 }
 
 Async<void> Crew::join() {
+    // At the end of the process, coroutines are destroyed in any order, so this one may outlast the crew.
+    const std::shared_ptr<State> kept = state_;
+    const bool threw = co_await asio::this_coro::throw_if_cancelled();
     co_await asio::this_coro::throw_if_cancelled(false);
     while (busy()) {
         const asio::cancellation_state caller = co_await asio::this_coro::cancellation_state;
@@ -26,7 +29,7 @@ Async<void> Crew::join() {
         if (!state_->result) cancel();
         if (busy()) co_await state_->changed.wait(Instant::max());
     }
-    co_await asio::this_coro::throw_if_cancelled(true);
+    co_await asio::this_coro::throw_if_cancelled(threw);
     co_return std::exchange(state_->result, {});
 }
 

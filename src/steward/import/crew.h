@@ -15,7 +15,8 @@ class Crew {
     bool busy() const { return state_->running > 0; }
     void cancel() { tasks_.close(); }
     // Gives the first failure. It waits for all of them even if the caller is cancelled, so they may refer to
-    // the caller's variables.
+    // the caller's variables. No co_await may precede it in the coroutine that has added them: a coroutine
+    // that was cancelled there would not get into this one.
     Async<void> join();
 
   private:

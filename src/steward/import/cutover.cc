@@ -3,14 +3,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "steward/import/accounts.h"
-#include "steward/import/crew.h"
-#include "steward/import/fence.h"
-#include "steward/import/functions.h"
-#include "steward/import/publication.h"
-#include "steward/import/staging.h"
-#include "steward/import/subscription.h"
-#include "steward/import/unreplicated.h"
 #include "steward/import_plan/texts.h"
 
 namespace pgherd::importing {
@@ -18,241 +10,226 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kSmallLag = 500ms;       // the pause begins only when the target is this close
-constexpr Duration kTimeToCatchUp = 60s;    // to that
-constexpr Duration kLongestPause = 10s;     // beyond what the rehearsal suggests
-constexpr Duration kTimeToDisconnect = 3s;  // for a passing session that the importing role may not end
+constexpr Duration kSmallLag = 500ms;    // the pause begins only when the copies are this close
+constexpr Duration kLongestPause = 10s;  // beyond what the rehearsal suggests
+constexpr Duration kTimeToUnpublish = 30s;
 
-// All but the renaming, for the transaction that opens the databases.
-Async<std::vector<std::string>> read_properties(Import& import, Session& cluster, std::vector<Link>& links) {
-    PGHERD_CO_TRY(auto statements, co_await import_roles(import, links.front().source, cluster));
-    for (Link& link : links) {
-        PGHERD_CO_CHECK(co_await reserve_name(import, cluster, link.database.staging));
-        PGHERD_CO_TRY(const auto properties,
-                      co_await read_database_properties(import.tools, link.source, cluster, link.database));
-        statements.insert(statements.end(), properties.statements.begin(), properties.statements.end());
+// The statements that open the copies, which are sealed.
+Async<std::string> prepare_opening(Import& import) {
+    Names statements = import.record().opening;
+    const std::vector<Database> databases = import.record().databases;
+    for (const Database& database : databases) {
+        PGHERD_CO_TRY(std::string renaming, co_await import.servers->prepare_renaming(database.staging));
+        statements.push_back(std::move(renaming));
     }
-    co_return statements;
+    co_return join(statements, "; ");
 }
 
-Async<void> add_renamings(Import& import, Session& cluster, std::vector<Link>& links,
-                          std::vector<std::string>& statements) {
-    for (Link& link : links) {
-        link.target = {};
-        PGHERD_CO_TRY(statements.emplace_back(),
-                      co_await prepare_renaming(cluster, import.database(link.database.staging)));
-    }
-    co_return Status{};
-}
-
-Async<void> commit_opening(Import& import, Phase from, Instant deadline, std::string outcome,
-                           std::vector<std::string> statements) {
-    co_return co_await import.ledger.try_change(
-        [&](Record& record) -> Status {
-            if (record.phase != from) return fail(ErrorCode::conflict, "the import was cancelled");
-            // After a long wait, an administrator may have opened the source.
-            if (boottime_now() > deadline) return fail(ErrorCode::timeout, "the pause took too long");
-            record.phase = Phase::opened;
-            record.operation.text = outcome;
-            return {};
-        },
-        join(statements, "; "));
-}
-
-std::string target_names(const Record& record) {
-    std::vector<std::string> names;
+Status mark_opened(Record& record, std::string_view outcome) {
+    if (!record.keeps_databases_closed()) return fail(ErrorCode::conflict, "the import was cancelled");
+    Names names;
     for (const Database& database : record.databases) names.push_back(fmt::format("\"{}\"", database.target));
-    return name_list(names);
+    record.phase = Phase::opened;
+    record.operation.text = fmt::format("imported {}; {}", name_list(names), outcome);
+    return {};
 }
 
 class Cutover {
   public:
-    Cutover(Import& import, Session& cluster, std::vector<Link>& links)
-        : import_(import), cluster_(cluster), links_(links) {}
+    Cutover(Import& import, std::list<Follower>& followers) : import_(import), followers_(followers) {}
 
-    Async<void> run() {
-        PGHERD_CO_CHECK(co_await prepare());
+    Async<std::string> run() {
         // The next steward ends this session before it opens the source, so a late statement does no harm.
-        PGHERD_CO_TRY(Session home, co_await import_.source(import_.record().home));
-        Fence fence(home, import_.record(), import_.application());
+        PGHERD_CO_TRY(const std::unique_ptr<Fence> fence, co_await import_.servers->fence());
+        PGHERD_CO_TRY(std::string why, co_await prepare());
+        if (!why.empty()) co_return why;
         PGHERD_CO_CHECK(co_await import_.ledger.try_change([](Record& record) -> Status {
             if (record.phase != Phase::following || !record.wants_cutover())
                 return fail(ErrorCode::cancelled, "the cut-over was cancelled");
             record.phase = Phase::pausing;
             return {};
         }));
-        import_.progress = "writes are stopped";
-        const Instant stopped = boottime_now();
+        import_.progress.tell("writes are stopped");
+        const Instant stopped = import_.now();
         const Instant deadline = stopped + kLongestPause + 3 * rehearsal_;
-        if (const Status paused = co_await pause(fence, home, deadline); !paused) {
+        const Result<std::string> opening = co_await pause(*fence, deadline);
+        if (!opening) {
             // The opening was never sent, so this need not wait for a cluster that may be unable to commit.
-            home.limit_to(Instant::max());
-            if (home.ok()) static_cast<void>(co_await fence.open());
-            co_return paused;
+            static_cast<void>(co_await fence->open());
+            co_return opening;
         }
-        PGHERD_CO_CHECK(co_await commit_opening(
-            import_, Phase::pausing, deadline,
-            fmt::format("imported {}; writes were stopped for about {:.1f} s, and the source stays closed",
-                        target_names(import_.record()),
-                        std::chrono::duration<double>(boottime_now() - stopped).count()),
-            statements_));
-        import_.progress = "the cluster accepts writes; cleaning up";
-        // No new session could do this.
-        for (Link& link : links_) {
-            link.source.limit_to(after(kPatience));
-            PGHERD_CO_CHECK(co_await unpublish(import_, link.source, link.database));
-            PGHERD_CO_CHECK(co_await import_.ledger.change_database(
-                link.database.staging, [](Database& one) { one.published = false; }));
-        }
-        co_return Status{};
+        PGHERD_CO_CHECK(co_await import_.ledger.try_change(
+            [&](Record& record) -> Status {
+                if (record.phase != Phase::pausing)
+                    return fail(ErrorCode::conflict, "the import was cancelled");
+                // After a long wait, an administrator may have opened the source.
+                if (import_.now() > deadline) return fail(ErrorCode::timeout, "the pause took too long");
+                return mark_opened(
+                    record, fmt::format("writes were stopped for about {:.1f} s, and the source stays closed",
+                                        std::chrono::duration<double>(import_.now() - stopped).count()));
+            },
+            *opening));
+        PGHERD_CO_CHECK(co_await unpublish());
+        co_return "";
     }
 
   private:
-    // The rehearsal finds a missing privilege while that costs nothing, and warms the caches of both sides.
-    Async<void> prepare() {
-        import_.progress = "preparing the cut-over";
-        PGHERD_CO_TRY(statements_, co_await read_properties(import_, cluster_, links_));
-        PGHERD_CO_CHECK(co_await check_obstacles());
-        for (Link& link : links_) {
-            PGHERD_CO_TRY(auto tables, co_await read_tables(link.source, link.database.staging));
-            PGHERD_CO_TRY(LateData late, co_await read_late_data(link.source, std::move(tables)));
-            if (const auto excess = late.excess(link.database.name, import_.record().limits))
-                co_return fail(ErrorCode::conflict, excess->text + ". " + excess->remedy);
-            late_[link.database.staging] = std::move(late.tables);
-            const Instant began = boottime_now();
-            PGHERD_CO_CHECK(co_await copy_unreplicated(link));
-            rehearsal_ += boottime_now() - began;
-            PGHERD_CO_CHECK(co_await refresh_views(import_, link));
+    // This copies most of what the pause would, and shows how long that takes.
+    Async<std::string> prepare() {
+        import_.progress.tell("preparing the cut-over");
+        for (Follower& follower : followers_) {
+            PGHERD_CO_CHECK(co_await follower.copy().copy_unreplicated(/*in_pause=*/false));
+            const Instant began = import_.now();
+            PGHERD_CO_CHECK(co_await follower.copy().copy_unreplicated(/*in_pause=*/false));
+            rehearsal_ += import_.now() - began;
         }
-        import_.progress = "waiting for the last changes";
-        PGHERD_CO_CHECK(co_await catch_up());
-        for (Link& link : links_) PGHERD_CO_CHECK(co_await check_unchanged(link));
-        co_return Status{};
-    }
-
-    Async<void> check_obstacles() {
-        for (const Instant deadline = after(kTimeToDisconnect);; co_await pause_for(200ms)) {
-            PGHERD_CO_TRY(import_.obstacles, co_await find_cutover_obstacles(import_, cluster_, links_));
-            if (import_.obstacles.empty()) co_return Status{};
-            if (boottime_now() > deadline)
-                co_return fail(ErrorCode::conflict,
-                               import_.obstacles.front().text + ". " + import_.obstacles.front().remedy);
+        import_.progress.tell("waiting for the last changes");
+        for (Follower& follower : followers_) {
+            PGHERD_CO_TRY(const bool reached, co_await follower.stream().catch_up(kLongestPause));
+            PGHERD_CO_TRY(const bool close, co_await follower.stream().catch_up(kSmallLag));
+            if (!reached || !close)
+                co_return fmt::format(
+                    "the cluster did not come within {} of it; try again when it is less busy",
+                    to_text(kSmallLag));
         }
-    }
-
-    Async<void> catch_up() {
-        for (const Instant deadline = after(kTimeToCatchUp); boottime_now() < deadline;) {
-            bool close = true;
-            for (Link& link : links_) {
-                PGHERD_CO_TRY(const bool applied, co_await await_applied(link, kSmallLag));
-                close = close && applied;
+        for (Follower& follower : followers_)
+            if (const Status same = co_await check_unchanged(follower); !same) {
+                if (same.error().code != ErrorCode::conflict) co_return std::unexpected(same.error());
+                co_return same.error().message;
             }
-            if (close) co_return Status{};
-        }
-        co_return fail(
-            ErrorCode::conflict,
-            fmt::format("the cluster did not come within {} of the source; try again when it is less busy",
-                        to_text(kSmallLag)));
+        co_return "";
     }
 
-    Async<void> check_unchanged(Link& link) {
-        PGHERD_CO_TRY(const std::string stamp, co_await read_stamp(link.source));
-        if (stamp != link.stamp)
+    static Async<void> check_unchanged(Follower& follower) {
+        const std::string& name = follower.database().name;
+        PGHERD_CO_TRY(const Backlog backlog, co_await follower.copy().backlog());
+        if (!backlog.stale.empty())
             co_return fail(
                 ErrorCode::conflict,
-                fmt::format("the schema of \"{}\" changed during the cut-over", link.database.name));
-        PGHERD_CO_TRY(const std::string worker, co_await apply_worker(link));
-        if (worker != import_.database(link.database.staging).compared_with)
+                fmt::format("a change to table {} of \"{}\" could not be applied: {}",
+                            name_list({backlog.stale.begin()->first}), name, backlog.stale.begin()->second));
+        PGHERD_CO_TRY(const bool unchanged, co_await follower.copy().source_is_unchanged());
+        if (!unchanged)
             co_return fail(ErrorCode::conflict,
-                           fmt::format("the replication of \"{}\" was interrupted during the cut-over",
-                                       link.database.name));
+                           fmt::format("the schema of \"{}\" changed during the cut-over", name));
         co_return Status{};
     }
 
-    Async<void> copy_unreplicated(Link& link) {
-        PGHERD_CO_CHECK(co_await copy_sequences(link));
-        PGHERD_CO_CHECK(co_await copy_late_tables(link, late_[link.database.staging]));
-        co_return co_await copy_large_objects(link);
+    Async<std::string> pause(Fence& fence, Instant deadline) {
+        PGHERD_CO_CHECK(co_await fence.close(deadline));
+        PGHERD_CO_CHECK(co_await complete_copies(deadline));
+        PGHERD_CO_TRY(std::string opening, co_await prepare_opening(import_));
+        PGHERD_CO_CHECK(co_await fence.check_closed());
+        co_return opening;
     }
 
-    Async<void> pause(Fence& fence, Session& home, Instant deadline) {
-        home.limit_to(deadline);
-        PGHERD_CO_CHECK(co_await fence.close());
-        Crew crew(import_.tools.loop.context());
-        for (Link& link : links_) crew.add(take_the_rest(link, deadline));
-        PGHERD_CO_CHECK(co_await crew.join());
-        PGHERD_CO_CHECK(co_await add_renamings(import_, cluster_, links_, statements_));
-        co_return co_await fence.check_closed();
+    Async<void> complete_copies(Instant deadline) {
+        Crew crew(import_.around.context);
+        for (Follower& follower : followers_) crew.add(take_the_rest(follower, deadline));
+        crew.add(check_accounts());
+        co_return co_await crew.join();
     }
 
-    Async<void> take_the_rest(Link& link, Instant deadline) {
-        link.source.limit_to(deadline);
-        link.target.limit_to(deadline);
-        PGHERD_CO_TRY(const bool applied, co_await await_applied(link, kLongestPause));
+    Async<void> check_accounts() {
+        PGHERD_CO_TRY(const bool unchanged, co_await import_.servers->source_is_unchanged());
+        if (!unchanged)
+            co_return fail(ErrorCode::conflict,
+                           "the source's roles or databases changed during the cut-over");
+        co_return Status{};
+    }
+
+    Async<void> take_the_rest(Follower& follower, Instant deadline) {
+        follower.copy().limit_to(deadline);
+        PGHERD_CO_TRY(const bool applied, co_await follower.stream().catch_up(deadline - import_.now()));
         if (!applied) co_return fail(ErrorCode::timeout, "the last changes did not arrive in time");
-        PGHERD_CO_CHECK(co_await check_unchanged(link));
-        PGHERD_CO_CHECK(co_await copy_unreplicated(link));
-        co_return co_await stop_applying(link);
+        PGHERD_CO_CHECK(co_await follower.stream().stop());
+        PGHERD_CO_CHECK(co_await check_unchanged(follower));
+        PGHERD_CO_CHECK(co_await follower.copy().copy_unreplicated(/*in_pause=*/true));
+        co_return co_await follower.copy().seal();
+    }
+
+    // No new session could do this.
+    Async<void> unpublish() {
+        import_.progress.tell("the cluster accepts writes; cleaning up");
+        for (Follower& follower : followers_) {
+            follower.copy().limit_to(import_.now() + kTimeToUnpublish);
+            PGHERD_CO_CHECK(co_await follower.copy().unpublish());
+            PGHERD_CO_CHECK(co_await import_.ledger.change_database(
+                follower.database().staging, [](Database& one) { one.published = false; }));
+        }
+        co_return Status{};
     }
 
     Import& import_;
-    Session& cluster_;
-    std::vector<Link>& links_;
-    std::vector<std::string> statements_;                   // that open the cluster's databases
-    std::map<std::string, std::vector<SourceTable>> late_;  // by staging database
+    std::list<Follower>& followers_;
     Duration rehearsal_{};
 };
 
 }  // namespace
 
-Async<std::vector<api::ImportFinding>> find_cutover_obstacles(Import& import, Session& cluster,
-                                                              std::vector<Link>& links) {
-    std::vector<api::ImportFinding> obstacles;
-    PGHERD_CO_TRY(const auto roles, co_await roles_without_password(import, cluster));
-    if (!roles.empty())
-        obstacles.push_back(
-            {true, "these roles have no password that the cluster accepts: " + name_list(roles),
-             "In `pgherd ctl psql`, run \\password NAME or ALTER ROLE NAME NOLOGIN for each."});
-    if (import.record().offline) co_return obstacles;
-    Fence fence(links.front().source, import.record(), import.application());
-    PGHERD_CO_TRY(const auto sessions, co_await fence.find_obstacle());
-    if (sessions) obstacles.push_back(*sessions);
-    co_return obstacles;
-}
-
-Async<void> cut_over(Import& import, Session& cluster, std::vector<Link>& links) {
+Async<std::string> cut_over(Import& import, std::list<Follower>& followers) {
     import.cutting_over = true;
-    Cutover cutover(import, cluster, links);
+    Cutover cutover(import, followers);
     co_return co_await cutover.run();
 }
 
-Async<void> open_offline_copy(Import& import, Session& cluster, std::vector<Link>& links) {
-    PGHERD_CO_TRY(auto statements, co_await read_properties(import, cluster, links));
-    for (Link& link : links) PGHERD_CO_CHECK(co_await take_back_search_path(link));
-    PGHERD_CO_CHECK(co_await add_renamings(import, cluster, links, statements));
-    co_return co_await commit_opening(import, Phase::following, Instant::max(),
-                                      fmt::format("imported {}; the source is still open, and what was "
-                                                  "written there since the copy began is not in the cluster",
-                                                  target_names(import.record())),
-                                      std::move(statements));
+Async<void> open_offline_copy(Import& import, std::list<Follower>& followers) {
+    for (Follower& follower : followers) {
+        PGHERD_CO_CHECK(co_await follower.copy().copy_unreplicated(/*in_pause=*/false));
+        PGHERD_CO_CHECK(co_await follower.copy().seal());
+    }
+    PGHERD_CO_TRY(std::string opening, co_await prepare_opening(import));
+    co_return co_await import.ledger.try_change(
+        [](Record& record) {
+            return mark_opened(record,
+                               "the source is still open, and what was written there since the copy began is "
+                               "not in the cluster");
+        },
+        std::move(opening));
+}
+
+Async<void> open_without_source(Import& import) {
+    import.progress.tell("opening the copy without its source");
+    PGHERD_CO_TRY(const bool lost, co_await import.servers->source_is_lost());
+    if (!lost)
+        co_return fail(ErrorCode::conflict,
+                       "the source answers, so both sides would accept writes; run an ordinary cut-over");
+    PGHERD_CO_CHECK(co_await import.servers->end_cluster_sessions());
+    const std::vector<Database> databases = import.record().databases;
+    std::vector<api::ImportFinding> findings;
+    for (const Database& database : databases) {
+        const std::unique_ptr<DatabaseCopy> copy = import.servers->copy_of(database);
+        PGHERD_CO_TRY(const Names lacks, co_await copy->seal_as_it_is());
+        for (const std::string& lack : lacks)
+            findings.push_back({false, fmt::format("database \"{}\": {}", database.target, lack)});
+    }
+    PGHERD_CO_TRY(std::string opening, co_await prepare_opening(import));
+    co_return co_await import.ledger.try_change(
+        [&](Record& record) -> Status {
+            if (!record.wants_opening_without_source())
+                return fail(ErrorCode::cancelled, "the cut-over was cancelled");
+            record.forgets_source = true;
+            for (const api::ImportFinding& finding : findings) record.note(finding);
+            return mark_opened(record,
+                               "the source was lost, so its last transactions may be missing, and it must "
+                               "not accept writes again");
+        },
+        std::move(opening));
 }
 
 // The slots are dropped after a cut-over. Without them, this record may be from a backup that was taken
 // during one that succeeded.
 Async<void> reopen_source(Import& import, std::string why) {
-    const Record record = import.record();
-    import.progress = "opening the source again";
-    PGHERD_CO_TRY(Session home, co_await import.source(record.home));
-    PGHERD_CO_CHECK(co_await home.terminate("application_name = " + quote_literal(import.application())));
-    PGHERD_CO_TRY(const std::string ours,
-                  co_await home.value(fmt::format(
-                      "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = ANY ({})) OR NOT "
-                      "EXISTS (SELECT FROM pg_database WHERE datname = ANY ({}) AND NOT datallowconn)",
-                      slot_names(record.databases), name_array(record.source_names()))));
-    if (ours != "t")
+    import.progress.tell("opening the source again");
+    PGHERD_CO_CHECK(co_await import.servers->end_source_sessions());
+    PGHERD_CO_TRY(const std::unique_ptr<Fence> fence, co_await import.servers->fence());
+    // A former steward that was frozen must not get further. Any later cut-over ends this session first.
+    PGHERD_CO_CHECK(co_await import.ledger.change([](Record& /*record*/) {}));
+    if (import.record().phase != Phase::pausing) co_return Status{};
+    PGHERD_CO_TRY(const bool ours, co_await import.servers->may_open_source());
+    if (!ours)
         co_return fail("it has no replication slots of this import, so another cluster may have taken over");
-    Fence fence(home, record, import.application());
-    PGHERD_CO_CHECK(co_await fence.open());
+    PGHERD_CO_CHECK(co_await fence->open());
     co_return co_await import.ledger.change([&](Record& stored) {
         if (stored.phase == Phase::pausing) stored.phase = Phase::following;
         stored.fail_cutover(fmt::format("the cut-over failed, and the source is open again: {}", why));

@@ -4,21 +4,21 @@
 // that transaction can no longer commit, so the two sides never accept writes together.
 #pragma once
 
-#include <vector>
+#include <list>
+#include <string>
 
-#include "steward/import/import.h"
+#include "steward/import/follower.h"
 
 namespace pgherd::importing {
 
-// What would make a cut-over fail or lock the application out, as things are now.
-Async<std::vector<api::ImportFinding>> find_cutover_obstacles(Import& import, Session& cluster,
-                                                              std::vector<Link>& links);
-
-// The databases have been compared, and their schemas are unchanged. The links cannot be used afterwards.
-// After an error the phase may be `pausing` or even `opened`; the next change of the record tells.
-Async<void> cut_over(Import& import, Session& cluster, std::vector<Link>& links);
+// The last round was complete and found no obstacles. Gives why the pause did not begin, if another round can
+// mend that, and an empty text after a cut-over. After an error the phase may be `pausing` or even `opened`;
+// the next change of the record tells.
+Async<std::string> cut_over(Import& import, std::list<Follower>& followers);
 // Ends an offline import, which leaves the source as it is.
-Async<void> open_offline_copy(Import& import, Session& cluster, std::vector<Link>& links);
+Async<void> open_offline_copy(Import& import, std::list<Follower>& followers);
+// Opens the copies as they are, for a source that is lost.
+Async<void> open_without_source(Import& import);
 
 // For the phase `pausing`.
 Async<void> reopen_source(Import& import, std::string why);

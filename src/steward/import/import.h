@@ -1,56 +1,58 @@
-// What the steps of a running import share.
+// What the phases of a running import share.
 #pragma once
 
-#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "steward/import/ledger.h"
-#include "steward/import/session.h"
-#include "steward/import_plan/apply_watch.h"
+#include "lib/ports/log.h"
+#include "steward/core/agent_api.h"
+#include "steward/import/ports.h"
 
 namespace pgherd::importing {
 
-// One session on each side, in one database.
-struct Link {
-    Database database;  // only its names are current
-    Session source;
-    Session target;
-    std::string stamp = {};  // of the source's catalogs, when its schema was last found unchanged
+// All of it outlives the duty.
+struct Surroundings {
+    asio::io_context& context;
+    Clock& clock;
+    Log& log;
+    steward::AgentApi& agent;
+    const std::string& cluster;  // its name
 };
 
 struct Import {
-    const steward::Tools& tools;
-    Ledger& ledger;
-
-    // What people are told.
-    std::string progress = "connecting";
-    std::string trouble = {};        // why the last attempt failed
-    bool trouble_is_outage = false;  // so it is over once both sides answer
-    bool ready = false;
-    bool cutting_over = false;                       // this attempt to follow the source has got that far
-    std::vector<api::ImportFinding> obstacles = {};  // to the cut-over
-
-    // What the guard has seen.
-    std::optional<std::int64_t> lag = {};
-    std::optional<std::int64_t> held_wal = {};
-    std::map<std::string, ApplyWatch> workers = {};  // by subscription
-    std::string guard_trouble = {};
+    Import(const Surroundings& surroundings, Workplace& workplace, Ledger& own_ledger)
+        : around(surroundings),
+          ledger(own_ledger),
+          progress(surroundings.clock),
+          servers(workplace.servers(ledger, progress)) {}
 
     const Record& record() const { return ledger.record(); }
-    Database database(const std::string& staging) const;
-    std::string application() const { return "pgherd import " + record().tag; }
-    Sides sides() const { return {tools, record().source, application()}; }
+    Instant now() const { return around.clock.now(); }
+    asio::awaitable<void> pause(Duration duration) const { return pause_for(around.clock, duration); }
 
-    Async<Session> source(std::string database);
-    Async<Session> cluster(std::string database = "postgres");
-    Async<Link> link(Database database);
-    // Calls `task` with each number below `count`, in as many links as the import has jobs. A task whose link
-    // breaks is repeated in a new one.
-    using Task = std::function<Async<void>(Link&, std::size_t)>;
-    Async<void> in_parallel(Database database, std::size_t count, Task task);
+    Surroundings around;
+    Ledger& ledger;
+    Progress progress;
+    std::unique_ptr<Servers> servers;
+    Notifier news;  // of an order, or of a stream that has failed
+
+    // What people are told.
+    std::string trouble;             // why the last attempt failed
+    bool trouble_is_outage = false;  // so it is over once both sides answer
+    bool ready = false;
+    std::string judged_order;   // the ID that the import had when its last complete round began
+    bool cutting_over = false;  // this attempt to follow the source has got that far
+    std::vector<api::ImportFinding> obstacles;  // to the cut-over
+    std::map<std::string, Lsn> applied;         // by staging database
+
+    // What the guard has seen.
+    std::optional<std::int64_t> lag;
+    std::optional<std::int64_t> held_wal;
+    std::string blocker;  // only one that has lasted
+    std::string guard_trouble;
 };
 
 }  // namespace pgherd::importing

@@ -16,6 +16,7 @@ using steward::Report;
 
 constexpr Duration kBetweenReports = 1s;
 constexpr Duration kWhileCuttingOver = 100ms;
+constexpr Duration kWaitWorthWarning = 20s;
 
 // For sizes that change all the time.
 std::string megabytes_text(std::int64_t bytes) {
@@ -25,11 +26,12 @@ std::string megabytes_text(std::int64_t bytes) {
 
 class ImportDuty final : public steward::Duty {
   public:
-    explicit ImportDuty(const steward::Tools& tools)
-        : tools_(tools),
-          ledger_(tools),
-          orders_(tools, ledger_, [this] { changed(); }),
-          crew_(tools.loop.context()) {}
+    ImportDuty(const Surroundings& around, std::unique_ptr<Workplace> workplace)
+        : around_(around),
+          workplace_(std::move(workplace)),
+          ledger_(workplace_->store()),
+          orders_(around, *workplace_, ledger_, [this] { changed(); }),
+          crew_(around.context) {}
 
     std::string_view name() const override { return api::kImportDuty; }
 
@@ -44,6 +46,9 @@ class ImportDuty final : public steward::Duty {
             std::exchange(timeline_, timeline) != timeline && !run_)
             loaded_ = false;  // A restore may have replaced the record.
         if (run_ && !crew_.busy()) co_await stop();
+        // The commit with which a former steward began an import may have arrived after the last load.
+        if (record().phase == Phase::ended && !run_ && orders_.has_waiting() && !orders_.is_checking())
+            loaded_ = false;
         if (!loaded_) {
             const Status loaded = co_await load();
             // That PostgreSQL does not run is for the agent to report.
@@ -51,9 +56,11 @@ class ImportDuty final : public steward::Duty {
                 co_return Report{.text = "", .again = kBetweenReports};
             PGHERD_CO_CHECK(loaded);
         }
-        PGHERD_CO_CHECK(co_await carry_out_orders());
+        // After an error the next call could be a minute away, which is too long for an order.
+        if (const Status done = co_await carry_out_orders(); !done)
+            co_return Report{.text = done.error().message, .again = kBetweenReports, .trouble = true};
         if (!run_ && record().phase != Phase::ended) {
-            run_.emplace(tools_, ledger_, news);
+            run_.emplace(around_, *workplace_, ledger_, news);
             crew_.add(run_and_tell());
         }
         co_return report();
@@ -76,11 +83,15 @@ class ImportDuty final : public steward::Duty {
         shown.import->lag = state.lag;
         shown.import->held_wal = state.held_wal;
         if (record().wants_cutover())
-            shown.orders[record().cutover.id].text = state.trouble.empty() ? state.progress : state.trouble;
+            shown.orders[record().cutover.id].text =
+                state.trouble.empty() ? state.progress.text() : state.trouble;
         if (!operation.open()) return;
         operation.text = trouble().empty() ? progress() : "retrying after an error: " + trouble();
-        operation.ready = state.ready && trouble().empty() && record().phase == Phase::following;
-        operation.findings.insert(operation.findings.end(), state.obstacles.begin(), state.obstacles.end());
+        operation.ready = state.ready && state.judged_order == operation.id && trouble().empty() &&
+                          record().phase == Phase::following;
+        if (state.judged_order.empty() || state.judged_order == operation.id)
+            operation.findings.insert(operation.findings.end(), state.obstacles.begin(),
+                                      state.obstacles.end());
     }
 
     void show_metrics(Exposition& out) const override {
@@ -92,7 +103,10 @@ class ImportDuty final : public steward::Duty {
 
   private:
     const Record& record() const { return ledger_.record(); }
-    void changed() { news_->look_again(); }
+    void changed() {
+        news_->look_again();
+        if (run_) run_->wake();
+    }
 
     // A cut-over that has closed the source is left to fail by itself, since it then opens the source at
     // once.
@@ -119,7 +133,7 @@ class ImportDuty final : public steward::Duty {
 
     Async<void> load() {
         PGHERD_CO_CHECK(co_await ledger_.load());
-        if (record().phase == Phase::following && record().wants_cutover())
+        if (record().phase == Phase::following && record().wants_cutover() && !record().without_source)
             PGHERD_CO_CHECK(co_await ledger_.change([](Record& stored) {
                 stored.fail_cutover("the source was not touched: the steward or the primary was restarted");
             }));
@@ -130,27 +144,29 @@ class ImportDuty final : public steward::Duty {
     Async<void> carry_out_orders() {
         if (!orders_.has_waiting()) co_return Status{};
         const auto course = [this] {
-            return std::pair(record().phase == Phase::abandoned, record().forgets_source);
+            return std::tuple(record().phase == Phase::abandoned, record().forgets_source,
+                              record().wants_opening_without_source());
         };
         const auto before = course();
-        PGHERD_CO_CHECK(co_await orders_.carry_out());
-        if (run_ && course() != before) {
+        const Status carried_out = co_await orders_.carry_out();
+        if (orders_.has_withdrawn() || (run_ && course() != before)) {
             co_await stop();
-            co_return co_await load();
+            PGHERD_CO_CHECK(co_await load());
         }
         if (run_) run_->wake();
-        co_return Status{};
+        co_return carried_out;
     }
 
     Async<void> run_and_tell() {
         const Status ended = co_await run_->run();
-        if (ended) tools_.log.info("import", record().operation.text);
+        if (ended) around_.log.info("import", record().operation.text);
         co_return ended;
     }
 
     std::string progress() const {
         const Import& state = run_->state();
-        std::string text = state.progress;
+        std::string text = state.progress.text();
+        if (!state.blocker.empty()) text += "; held up on the source by " + state.blocker;
         if (state.lag) text += "; lag " + megabytes_text(*state.lag);
         if (state.held_wal)
             text += fmt::format("; the source retains {} of WAL (limit {})", megabytes_text(*state.held_wal),
@@ -160,16 +176,7 @@ class ImportDuty final : public steward::Duty {
 
     std::string trouble() const {
         const Import& state = run_->state();
-        if (!state.trouble.empty()) return state.trouble;
-        if (!state.guard_trouble.empty()) return state.guard_trouble;
-        for (const Database& database : record().databases)
-            if (const auto worker = state.workers.find(database.staging); worker != state.workers.end() &&
-                                                                          worker->second.failing() &&
-                                                                          record().phase == Phase::following)
-                return fmt::format(
-                    "the subscription of \"{}\" keeps failing; see `pgherd ctl logs -s postgres`",
-                    database.name);
-        return {};
+        return state.trouble.empty() ? state.guard_trouble : state.trouble;
     }
 
     Report report() const {
@@ -189,13 +196,22 @@ class ImportDuty final : public steward::Duty {
             .text = fmt::format("from {}: {}", record().address, trouble().empty() ? progress() : trouble()),
             .again = hurries && trouble().empty() ? kWhileCuttingOver : kBetweenReports,
             .trouble = !trouble().empty(),
-            .gist =
-                trouble().empty() ? state.progress.substr(0, state.progress.find_first_of(":,")) : trouble()};
+            .gist = trouble().empty()
+                        ? state.progress.text().substr(0, state.progress.text().find_first_of(":,"))
+                        : trouble()};
         if (report.trouble) {
             report.hint = record().keeps_databases_closed()
-                              ? "Correct the cause, and the import continues. `pgherd ctl cancel` ends it."
+                              ? "Correct the cause, and the import continues. `pgherd ctl cancel` ends it "
+                                "and deletes the copy. If the source is lost, `pgherd ctl import --cutover "
+                                "--without-source` opens the copy."
                               : "pgherd keeps trying. If the source is gone for good, run `pgherd ctl import "
                                 "--forget`.";
+        } else if (!state.blocker.empty()) {
+            report.warning = true;
+            report.hint = "The import continues once that transaction has ended.";
+        } else if (state.progress.waited() > kWaitWorthWarning) {
+            report.warning = true;
+            report.hint = state.progress.hint();
         } else if (!state.obstacles.empty()) {
             report.text += "; " + state.obstacles.front().text;
             report.warning = true;
@@ -209,7 +225,8 @@ class ImportDuty final : public steward::Duty {
         return report;
     }
 
-    const steward::Tools& tools_;
+    Surroundings around_;
+    std::unique_ptr<Workplace> workplace_;
     steward::News* news_ = nullptr;
     Ledger ledger_;
     ImportOrders orders_;
@@ -221,12 +238,10 @@ class ImportDuty final : public steward::Duty {
 };
 
 }  // namespace
-}  // namespace pgherd::importing
 
-namespace pgherd::steward {
-
-std::unique_ptr<Duty> make_import_duty(const Tools& tools) {
-    return std::make_unique<importing::ImportDuty>(tools);
+std::unique_ptr<steward::Duty> make_import_duty(const Surroundings& around,
+                                                std::unique_ptr<Workplace> workplace) {
+    return std::make_unique<ImportDuty>(around, std::move(workplace));
 }
 
-}  // namespace pgherd::steward
+}  // namespace pgherd::importing

@@ -5,10 +5,11 @@
 #include <memory>
 
 #include "steward/core/duty.h"
-#include "steward/core/tools.h"
+#include "steward/import/import.h"
 
-namespace pgherd::steward {
+namespace pgherd::importing {
 
-std::unique_ptr<Duty> make_import_duty(const Tools& tools);
+std::unique_ptr<steward::Duty> make_import_duty(const Surroundings& around,
+                                                std::unique_ptr<Workplace> workplace);
 
-}  // namespace pgherd::steward
+}  // namespace pgherd::importing

@@ -4,9 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "steward/import/check.h"
-#include "steward/import/session.h"
-#include "steward/import/staging.h"
+#include "steward/import/source_address.h"
 #include "steward/import_plan/texts.h"
 
 namespace pgherd::importing {
@@ -16,6 +14,7 @@ using api::OperationKind;
 using api::OperationState;
 
 constexpr std::size_t kKeptOperations = 8;
+constexpr Duration kBetweenLoads = std::chrono::seconds(1);
 constexpr Duration kWaitForPrimary = std::chrono::seconds(20);
 
 }  // namespace
@@ -23,7 +22,7 @@ constexpr Duration kWaitForPrimary = std::chrono::seconds(20);
 void ImportOrders::take(const steward::Situation& now) {
     for (const api::Order& order : now.orders)
         if (order.duty == api::kImportDuty && !order.id.empty() && std::ranges::count(taken_, order) == 0)
-            waiting_.push_back({order, boottime_now()});
+            waiting_.push_back({order, around_.clock.now()});
     taken_ = now.orders;
 }
 
@@ -32,7 +31,7 @@ api::Operation& ImportOrders::operation(const api::Order& order) {
     if (found != operations_.end()) return *found;
     if (operations_.size() == kKeptOperations) operations_.pop_front();
     return operations_.emplace_back(
-        api::Operation{.id = order.id, .kind = order.kind, .began = to_iso(wall_now())});
+        api::Operation{.id = order.id, .kind = order.kind, .began = to_iso(around_.clock.wall())});
 }
 
 void ImportOrders::update(const api::Order& order, OperationState state, std::string text) {
@@ -51,7 +50,8 @@ Async<void> ImportOrders::refuse(std::string why, bool patiently) {
                     .state = OperationState::failed,
                     .text = why,
                     .began = open.began};
-    for (; !waiting_.empty() && (!patiently || boottime_now() > waiting_.front().since + kWaitForPrimary);
+    for (;
+         !waiting_.empty() && (!patiently || around_.clock.now() > waiting_.front().since + kWaitForPrimary);
          waiting_.pop_front())
         if (!waiting_.front().order.cancels) update(waiting_.front().order, OperationState::failed, why);
     co_return Status{};
@@ -92,6 +92,9 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
         if (order.id == checked_ && checks_.busy()) {
             checks_.cancel();
             static_cast<void>(co_await checks_.join());
+            co_return false;
+        }
+        if (order.id == checked_ && ledger_.unsettled()) {
             PGHERD_CO_CHECK(co_await ledger_.load());
             co_return false;
         }
@@ -111,7 +114,7 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
     }));
     if (order.id == ledger_.record().operation.id && ledger_.record().holds_names) {
         PGHERD_CO_CHECK(co_await ledger_.change([](Record& stored) { stored.holds_names = false; },
-                                                release_names(ledger_.record().databases)));
+                                                workplace_.release_names(ledger_.record().databases)));
         changed_();
     }
     co_return done;
@@ -119,38 +122,48 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
 
 // A cut-over is never postponed: the pause must come when somebody expects it.
 Async<void> ImportOrders::request_cutover(const api::Order& order) {
-    const auto refusal = [](const Record& record) -> Status {
+    const auto refusal = [&order](const Record& record) -> Status {
         if (!record.keeps_databases_closed()) return invalid("no import is in progress");
         if (record.offline)
             return invalid(
                 "an offline import has no cut-over; it opens the databases when it has copied them");
-        if (record.wants_cutover()) return invalid("a cut-over is already in progress");
+        // One that lost its source during the pause cannot end by itself.
+        if (record.wants_cutover() && !(order.forget && record.phase == Phase::pausing))
+            return invalid("a cut-over is already in progress");
         if (!std::ranges::all_of(record.databases, &Database::copied))
-            return invalid("the import is still copying; `pgherd ctl import` waits until it is ready");
+            return invalid(order.forget
+                               ? "the copy was never complete, so it cannot be opened"
+                               : "the import is still copying; `pgherd ctl import` waits until it is ready");
         return {};
     };
     Status accepted = refusal(ledger_.record());
     if (accepted)
         accepted = co_await ledger_.try_change([&](Record& record) {
+            if (record.cutover.id == order.id) return Status{};  // An earlier attempt has taken effect.
             const Status allowed = refusal(record);
             record.cutover = {.id = order.id,
                               .kind = order.kind,
                               .state = OperationState::running,
-                              .began = to_iso(wall_now())};
+                              .began = to_iso(around_.clock.wall())};
+            record.without_source = order.forget;
+            if (order.import) record.accept(order.import->accept);
             return allowed;
         });
     if (accepted) co_return accepted;
     if (accepted.error().code != ErrorCode::invalid &&
-        boottime_now() < waiting_.front().since + kWaitForPrimary)
+        around_.clock.now() < waiting_.front().since + kWaitForPrimary)
         co_return accepted;
+    if (accepted.error().code != ErrorCode::invalid && ledger_.unsettled()) withdrew_ = true;
     update(order, OperationState::failed, accepted.error().message);
     co_return Status{};
 }
 
 Async<void> ImportOrders::admit(api::Order order) {
     update(order, OperationState::waiting, "checking the source");
-    if (const Status admitted = co_await check_and_begin(order); !admitted)
-        update(order, OperationState::failed, admitted.error().message);
+    const Status admitted = co_await check_and_begin(order);
+    // A commit that has failed may have taken effect.
+    while (ledger_.unsettled() && !co_await ledger_.load()) co_await pause_for(around_.clock, kBetweenLoads);
+    if (!admitted) update(order, OperationState::failed, admitted.error().message);
     if (ledger_.record().operation.id == order.id)
         std::erase_if(operations_, [&](const api::Operation& one) { return one.id == order.id; });
     changed_();
@@ -161,7 +174,7 @@ Async<void> ImportOrders::check_and_begin(const api::Order& order) {
     if (order.kind != OperationKind::import && order.kind != OperationKind::import_check)
         co_return invalid("this steward does not know that kind of operation");
     auto source =
-        api::accepted_as<api::ImportSource>(co_await tools_.agent.call(api::take_order_secret(order.id)));
+        api::accepted_as<api::ImportSource>(co_await around_.agent.call(api::take_order_secret(order.id)));
     if (!source)
         co_return std::unexpected(
             with_context(source.error(), "cannot get the source from the agent; try again"));
@@ -177,7 +190,7 @@ Async<void> ImportOrders::check_and_begin(const api::Order& order) {
         repeats ? "; this cluster has already imported " + name_list(last.source_names()) + " from there"
                 : "";
     auto checked =
-        co_await check_import(tools_, std::move(*source), order.import.value_or(api::ImportOptions{}), held);
+        co_await workplace_.check(std::move(*source), order.import.value_or(api::ImportOptions{}), held);
     if (!checked) co_return fail(checked.error().message + reminder);
     Record& record = *checked;
     operation(order).findings = record.operation.findings;
@@ -192,14 +205,14 @@ Async<void> ImportOrders::check_and_begin(const api::Order& order) {
     }
     record.operation = operation(order);
     record.operation.state = OperationState::running;
-    tools_.log.info("import", "importing " + what);
+    around_.log.info("import", "importing " + what);
     std::erase_if(held, [&](const Database& one) {
         return std::ranges::count(record.databases, one.target, &Database::target) > 0;
     });
-    co_return co_await ledger_.begin(std::move(record), release_names(held));
+    co_return co_await ledger_.begin(std::move(record), workplace_.release_names(held));
 }
 
-// The same import, ordered again: it gets the password and the limits of this order.
+// The same import, ordered again: it gets the password, the limits and the exclusions of this order.
 Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource source) {
     const api::ImportOptions options = order.import.value_or(api::ImportOptions{});
     const Record running = ledger_.record();
@@ -217,12 +230,14 @@ Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource sour
             "another import from {} is in progress; finish it, or end it with `pgherd ctl cancel`",
             running.address));
     PGHERD_CO_TRY(const Limits limits, read_limits(options, running.limits));
-    const Sides sides(tools_, source, "pgherd import check");
-    PGHERD_CO_CHECK(co_await sides.source(running.offline ? running.databases.front().name : running.home));
+    PGHERD_CO_CHECK(co_await workplace_.try_login(
+        source, running.offline ? running.databases.front().name : running.home));
     co_return co_await ledger_.change([&](Record& record) {
         record.operation.id = order.id;
         record.source = source;
         record.limits = limits;
+        record.excluded = read_exclusions(options, record.excluded);
+        record.accept(options.accept);
     });
 }
 

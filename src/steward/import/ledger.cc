@@ -1,67 +1,18 @@
 #include "steward/import/ledger.h"
 
-#include <fmt/format.h>
-
-#include "lib/base/text.h"
-#include "postgres/sql/import_names.h"
-#include "steward/import/session.h"
+#include <algorithm>
 
 namespace pgherd::importing {
-namespace {
-
-// In the database postgres. It has one row.
-constexpr const char* kImportState = "pgherd_import.state";
-
-// A table that somebody else has created must not give orders to the steward.
-Async<bool> has_state(Session& session) {
-    PGHERD_CO_TRY(const std::string trusted,
-                  co_await session.value(fmt::format("SELECT rolsuper FROM pg_class c JOIN pg_roles r ON "
-                                                     "r.oid = relowner WHERE c.oid = to_regclass('{}')",
-                                                     kImportState)));
-    co_return trusted == "t";
-}
-
-// For postgres/sql/import_names.h.
-std::string announcement(const Record& record) {
-    std::string text =
-        "pgherd keeps the state of its import here. The databases that it has not opened follow.";
-    const std::string_view state = record.keeps_databases_closed() ? sql::kImporting
-                                   : record.holds_names            ? sql::kImportAbandoned
-                                                                   : sql::kImportCancelled;
-    if (record.phase != Phase::opened && record.operation.state != api::OperationState::done)
-        for (const Database& database : record.databases)
-            text += fmt::format("\n{} {}", state, database.target);
-    return fmt::format("COMMENT ON SCHEMA {} IS {}", kPrefix, quote_literal(text));
-}
-
-Async<Session> open_ledger(const steward::Tools& tools) {
-    const Sides sides(tools, {}, "pgherd steward");
-    co_return co_await sides.cluster();
-}
-
-Async<Record> read_record(Session& session, std::string_view lock) {
-    PGHERD_CO_TRY(const bool exists, co_await has_state(session));
-    if (!exists) co_return Record{};
-    PGHERD_CO_TRY(const std::string text,
-                  co_await session.value(fmt::format("SELECT record FROM {} {}", kImportState, lock)));
-    co_return parse_as<Record>(text).value_or(Record{});
-}
-
-}  // namespace
 
 Async<void> Ledger::load() {
-    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
-    PGHERD_CO_TRY(record_, co_await read_record(session, ""));
+    if (unsettled()) co_return co_await commit([](Record& /*stored*/) { return Status{}; }, {});
+    const std::uint64_t shown = shown_;
+    PGHERD_CO_TRY(Record stored, co_await store_.read());
+    if (shown == shown_) record_ = std::move(stored);
     co_return Status{};
 }
 
 Async<void> Ledger::begin(Record record, std::string statements) {
-    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
-    PGHERD_CO_TRY(const bool exists, co_await has_state(session));
-    if (!exists)
-        PGHERD_CO_CHECK(co_await session.run(fmt::format(
-            "CREATE SCHEMA {0}; CREATE TABLE {1} (record text NOT NULL); INSERT INTO {1} VALUES ('{{}}')",
-            kPrefix, kImportState)));
     co_return co_await try_change(
         [&](Record& stored) -> Status {
             if (stored.phase != Phase::ended)
@@ -73,17 +24,24 @@ Async<void> Ledger::begin(Record record, std::string statements) {
 }
 
 Async<void> Ledger::try_change(std::function<Status(Record&)> edit, std::string statements) {
-    PGHERD_CO_TRY(Session session, co_await open_ledger(tools_));
-    PGHERD_CO_CHECK(co_await session.run("BEGIN; SET LOCAL synchronous_commit = on"));
-    PGHERD_CO_TRY(Record next, co_await read_record(session, "FOR UPDATE"));
-    if (next.tag != record_.tag)
-        co_return fail(ErrorCode::not_found, "the record of the import is no longer in the cluster");
-    const std::uint64_t write = ++writes_;
-    PGHERD_CO_CHECK(edit(next));
-    if (next.phase == Phase::ended) next.source = {};
-    PGHERD_CO_CHECK(
-        co_await session.run(fmt::format("{}; UPDATE {} SET record = {}; {}; COMMIT", statements,
-                                         kImportState, quote_literal(write_json(next)), announcement(next))));
+    return commit(
+        [this, edit = std::move(edit)](Record& next) -> Status {
+            if (next.tag != record_.tag)
+                return fail(ErrorCode::not_found, "the record of the import is no longer in the cluster");
+            return edit(next);
+        },
+        std::move(statements));
+}
+
+Async<void> Ledger::commit(std::function<Status(Record&)> edit, std::string statements) {
+    std::uint64_t write = 0;
+    const auto edit_and_count = [&](Record& next) -> Status {
+        PGHERD_CHECK(edit(next));
+        write = ++writes_;
+        if (next.phase == Phase::ended) next.forget_secrets();
+        return {};
+    };
+    PGHERD_CO_TRY(Record next, co_await store_.write(edit_and_count, std::move(statements)));
     if (write > shown_) {
         shown_ = write;
         record_ = std::move(next);
@@ -104,6 +62,11 @@ Async<void> Ledger::change_database(std::string staging, std::function<void(Data
     return change([staging = std::move(staging), edit = std::move(edit)](Record& record) {
         edit(record.database(staging));
     });
+}
+
+Async<void> Ledger::note(api::ImportFinding finding) {
+    if (std::ranges::count(record_.operation.findings, finding) > 0) co_return Status{};
+    co_return co_await change([&](Record& record) { record.note(finding); });
 }
 
 }  // namespace pgherd::importing

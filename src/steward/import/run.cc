@@ -4,14 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "lib/base/text.h"
-#include "steward/import/accounts.h"
 #include "steward/import/crew.h"
 #include "steward/import/cutover.h"
 #include "steward/import/follow.h"
 #include "steward/import/guard.h"
-#include "steward/import/publication.h"
-#include "steward/import/staging.h"
 
 namespace pgherd::importing {
 namespace {
@@ -25,7 +21,7 @@ constexpr Duration kLongestRetry = 10s;
 
 Async<void> ImportRun::run() {
     if (import_.record().keeps_databases_closed()) {
-        Crew crew(import_.tools.loop.context());
+        Crew crew(import_.around.context);
         crew.add(keep_trying(/*while_closed=*/true));
         if (!import_.record().offline) crew.add(guard_source(import_));
         const Status ended = co_await crew.join();
@@ -38,7 +34,7 @@ Async<void> ImportRun::keep_trying(bool while_closed) {
     Duration pause = kFirstRetry;
     while (import_.record().phase != Phase::ended &&
            import_.record().keeps_databases_closed() == while_closed) {
-        const Instant began = boottime_now();
+        const Instant began = import_.now();
         // This also settles a change whose outcome is unknown, and one that a standby may lack.
         Status done = co_await import_.ledger.change([this](Record& record) {
             if (record.phase != Phase::following || cutover_failure_.empty()) return;
@@ -53,9 +49,9 @@ Async<void> ImportRun::keep_trying(bool while_closed) {
         import_.trouble = done ? "" : done.error().message;
         import_.trouble_is_outage =
             !done && done.error().code != ErrorCode::failed && done.error().code != ErrorCode::conflict;
-        if (boottime_now() - began > kLongestRetry || done) pause = kFirstRetry;
+        if (import_.now() - began > kLongestRetry || done) pause = kFirstRetry;
         if (done) continue;
-        co_await ordered_.wait(after(pause));
+        co_await import_.news.wait(import_.around.clock, import_.now() + pause);
         pause = std::min(2 * pause, import_.record().phase == Phase::pausing ? 1s : kLongestRetry);
     }
     co_return Status{};
@@ -63,13 +59,21 @@ Async<void> ImportRun::keep_trying(bool while_closed) {
 
 Async<void> ImportRun::step() {
     const Record& record = import_.record();
-    if (record.cluster != import_.tools.settings.agent.scope && !record.forgets_source)
+    if (record.cluster != import_.around.cluster && !record.forgets_source)
         co_return co_await import_.ledger.change([](Record& stored) {
             stored.forgets_source = true;
             stored.abandon(fmt::format(
                 "abandoned because it belongs to the cluster \"{}\", from whose backups this one was created",
                 stored.cluster));
         });
+    if (record.wants_opening_without_source()) {
+        const Status opened = co_await open_without_source(import_);
+        if (opened) co_return opened;
+        co_return co_await import_.ledger.change([&](Record& stored) {
+            if (stored.wants_opening_without_source())
+                stored.fail_cutover("the copy was not opened: " + opened.error().message);
+        });
+    }
     switch (record.phase) {
         case Phase::following: co_return co_await follow();
         case Phase::pausing: {
@@ -94,7 +98,7 @@ Async<void> ImportRun::step() {
 Async<void> ImportRun::follow() {
     cutover_failure_.clear();
     import_.cutting_over = false;
-    const Status followed = co_await follow_source(import_, ordered_);
+    const Status followed = co_await follow_source(import_);
     if (followed) co_return followed;
     if (!import_.record().wants_cutover()) {
         import_.ready = false;
@@ -114,7 +118,7 @@ Async<void> ImportRun::finish() {
     import_.ready = false;
     import_.obstacles.clear();
     import_.lag = import_.held_wal = std::nullopt;
-    import_.progress = "cleaning up";
+    import_.progress.tell("cleaning up");
     news_.look_again();  // The accounts duty has left these databases alone so far.
     const Status source =
         import_.record().offline || import_.record().forgets_source ? Status{} : co_await tidy_source();
@@ -137,7 +141,8 @@ Async<void> ImportRun::finish() {
                                  database.staging),
                      fmt::format(
                          "{}To remove them by hand, run \"SELECT pg_drop_replication_slot('{}')\". {}",
-                         source ? "" : "pgherd keeps trying. ", database.staging, manual_removal(database))});
+                         source ? "" : "pgherd keeps trying. ", database.staging,
+                         import_.servers->manual_removal(database))});
     }));
     if (!source)
         co_return std::unexpected(
@@ -147,29 +152,22 @@ Async<void> ImportRun::finish() {
 
 Async<void> ImportRun::tidy_source() {
     const Record record = import_.record();
-    PGHERD_CO_TRY(Session home, co_await import_.source(record.home));
-    PGHERD_CO_CHECK(co_await home.terminate("application_name = " + quote_literal(import_.application())));
-    PGHERD_CO_CHECK(co_await drop_slots(home, record.databases));
+    PGHERD_CO_CHECK(co_await import_.servers->end_source_sessions());
+    PGHERD_CO_CHECK(co_await import_.servers->drop_slots());
     for (const Database& database : record.databases) {
-        PGHERD_CO_TRY(const std::string open,
-                      co_await home.value("SELECT datallowconn FROM pg_database WHERE datname = " +
-                                          quote_literal(database.name)));
-        if (open == "t" && database.published) {
-            PGHERD_CO_TRY(Session source, co_await import_.source(database.name));
-            PGHERD_CO_CHECK(co_await unpublish(import_, source, database));
-        }
+        PGHERD_CO_TRY(const Servers::Left left, co_await import_.servers->unpublish(database));
         PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& stored) {
             stored.database(database.staging).published = false;
-            if (open == "t" && record.phase == Phase::opened)
+            if (left == Servers::Left::open && record.phase == Phase::opened)
                 stored.note({false, fmt::format("database \"{}\" was opened again on the source, and what is "
                                                 "written there does not reach the cluster",
                                                 database.name)});
-            if (open == "f" && database.published)
+            if (left == Servers::Left::closed && database.published)
                 stored.note({false,
                              fmt::format("the closed database \"{}\" on the source still has the import's "
                                          "publications, which retain no WAL",
                                          database.name),
-                             manual_removal(database)});
+                             import_.servers->manual_removal(database)});
         }));
     }
     co_return Status{};
@@ -178,22 +176,21 @@ Async<void> ImportRun::tidy_source() {
 Async<void> ImportRun::tidy_cluster() {
     const Record record = import_.record();
     const steward::SituationPtr now = news_.latest();
-    PGHERD_CO_TRY(Session cluster, co_await import_.cluster());
-    PGHERD_CO_CHECK(co_await cluster.terminate("application_name = " + quote_literal(import_.application())));
+    PGHERD_CO_CHECK(co_await import_.servers->end_cluster_sessions());
     if (record.phase == Phase::opened) {
         for (const Database& database : record.databases)
-            PGHERD_CO_CHECK(co_await tidy_opened(import_, database));
+            PGHERD_CO_CHECK(co_await import_.servers->tidy_opened(database));
         if (now->care.backup.repositories.empty()) co_return Status{};
         api::Order backup = api::Order::of(api::OperationKind::backup, "after-import-" + record.tag);
         backup.type = "full";
-        PGHERD_CO_CHECK(co_await import_.tools.agent.demand(api::post_order(backup)));
+        PGHERD_CO_CHECK(co_await import_.around.agent.demand(api::post_order(backup)));
         co_return Status{};
     }
     for (const Database& database : record.databases)
-        PGHERD_CO_CHECK(co_await drop_staging(import_, database));
+        PGHERD_CO_CHECK(co_await import_.servers->drop_copy(database));
     std::set<std::string> wished;
     for (const auto& [name, user] : now->care.users) wished.insert(name);
-    co_return co_await drop_imported_roles(import_, cluster, std::move(wished));
+    co_return co_await import_.servers->drop_imported_roles(std::move(wished));
 }
 
 }  // namespace pgherd::importing

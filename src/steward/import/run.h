@@ -10,14 +10,14 @@ namespace pgherd::importing {
 
 class ImportRun {
   public:
-    ImportRun(const steward::Tools& tools, Ledger& ledger, steward::News& news)
-        : import_{tools, ledger}, news_(news) {}
+    ImportRun(const Surroundings& around, Workplace& workplace, Ledger& ledger, steward::News& news)
+        : import_(around, workplace, ledger), news_(news) {}
 
     // Until the import has ended, or its record is gone.
     Async<void> run();
     const Import& state() const { return import_; }
     // The record has a new order.
-    void wake() { ordered_.notify(); }
+    void wake() { import_.news.notify(); }
 
   private:
     Async<void> keep_trying(bool while_closed);
@@ -29,7 +29,6 @@ class ImportRun {
 
     Import import_;
     steward::News& news_;
-    Notifier ordered_;
     std::string cutover_failure_;  // until it is in the record
     std::string retried_cutover_;  // its id
 };

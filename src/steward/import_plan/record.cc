@@ -54,7 +54,20 @@ Result<Limits> read_limits(const api::ImportOptions& options, Limits limits) {
     return limits;
 }
 
+Exclusions read_exclusions(const api::ImportOptions& options, Exclusions excluded) {
+    if (!options.exclude_schemas.empty()) excluded.schemas = options.exclude_schemas;
+    if (!options.exclude_tables.empty()) excluded.tables = options.exclude_tables;
+    if (!options.exclude_extensions.empty()) excluded.extensions = options.exclude_extensions;
+    return excluded;
+}
+
 Database& Record::database(const std::string& staging) {
+    const auto found = std::ranges::find(databases, staging, &Database::staging);
+    PGHERD_ASSERT(found != databases.end(), staging);
+    return *found;
+}
+
+const Database& Record::database(const std::string& staging) const {
     const auto found = std::ranges::find(databases, staging, &Database::staging);
     PGHERD_ASSERT(found != databases.end(), staging);
     return *found;
@@ -81,6 +94,17 @@ void Record::note(const api::ImportFinding& finding) {
     findings.push_back(finding);
 }
 
+void Record::accept(const std::vector<std::string>& patterns) {
+    for (const std::string& pattern : patterns)
+        if (std::ranges::count(accepted, pattern) == 0) accepted.push_back(pattern);
+}
+
+// The settings of a database can hold keys.
+void Record::forget_secrets() {
+    source = {};
+    opening.clear();
+}
+
 void Record::fail_cutover(std::string why) {
     if (!wants_cutover()) return;
     cutover.state = api::OperationState::failed;
@@ -100,18 +124,15 @@ void fields(Codec& codec, Database& database) {
     codec.always("target", database.target);
     codec.always("staging", database.staging);
     codec.field("copied", database.copied);
-    codec.field("analyzed", database.analyzed);
     codec.field("published", database.published);
-    codec.field("outdated_copies", database.outdated_copies);
     codec.field("failed_copies", database.failed_copies);
-    codec.field("compared_with", database.compared_with);
-    codec.field("views", database.views);
     codec.field("placeholder", database.placeholder);
 }
 
 void fields(Codec& codec, Role& role) {
     codec.always("digest", role.digest);
     codec.field("awaits_password", role.awaits_password);
+    codec.field("had_password", role.had_password);
 }
 
 void fields(Codec& codec, Record& record) {
@@ -122,12 +143,19 @@ void fields(Codec& codec, Record& record) {
     codec.always("address", record.address);
     codec.field("home", record.home);
     codec.field("chosen", record.chosen);
+    codec.field("takes_all", record.takes_all);
     codec.field("offline", record.offline);
     codec.field("forgets_source", record.forgets_source);
     codec.field("holds_names", record.holds_names);
     codec.always("max_wal", record.limits.max_wal);
     codec.always("max_pause_data", record.limits.max_pause_data);
     codec.always("jobs", record.limits.jobs);
+    codec.field("without_source", record.without_source);
+    codec.field("excluded_schemas", record.excluded.schemas);
+    codec.field("excluded_tables", record.excluded.tables);
+    codec.field("excluded_extensions", record.excluded.extensions);
+    codec.field("accepted", record.accepted);
+    codec.field("opening", record.opening);
     codec.always("databases", record.databases);
     codec.field("roles", record.roles);
     codec.always("id", record.operation.id);

@@ -29,17 +29,11 @@ std::string_view to_string(Phase phase);
 struct Database {
     std::string name;    // on the source
     std::string target;  // in the cluster, after the cut-over
-    // The name of its slot, its publication, its subscription, and of the database before the cut-over.
+    // The name of its slot, its publication, and of the database before the cut-over.
     std::string staging = {};
-    bool copied = false;
-    bool analyzed = false;
-    bool published = false;  // the source may have its publication
-    // Copies that were discarded since one was last found equal: for DDL, and for other reasons.
-    int outdated_copies = 0;
-    int failed_copies = 0;
-    // The apply worker that ran when both sides were found equal. No change can be lost while it runs.
-    std::string compared_with = {};
-    std::string views = {};        // changes when the source refreshes a materialized view
+    bool copied = false;           // it has been complete, and has not been replaced since
+    bool published = false;        // the source may have its publication
+    int failed_copies = 0;         // that had to be replaced since one was last complete
     std::string placeholder = {};  // the OID of the empty database `target`, which the import has closed
 };
 
@@ -47,6 +41,7 @@ struct Database {
 struct Role {
     std::string digest;            // of its definition on the source
     bool awaits_password = false;  // the source's could not be read, or is an MD5 hash
+    bool had_password = false;     // on the source
     bool operator==(const Role&) const = default;
 };
 
@@ -58,6 +53,16 @@ struct Limits {
 // What `options` leaves open is as in `limits`.
 Result<Limits> read_limits(const api::ImportOptions& options, Limits limits = {});
 
+// Patterns for what is left out of each database. `*` matches any characters.
+struct Exclusions {
+    std::vector<std::string> schemas;
+    std::vector<std::string> tables;  // NAME or SCHEMA.NAME
+    std::vector<std::string> extensions;
+    bool operator==(const Exclusions&) const = default;
+};
+// A kind that `options` leaves open is as in `excluded`.
+Exclusions read_exclusions(const api::ImportOptions& options, Exclusions excluded = {});
+
 struct Record {
     std::string tag;      // random; tells this import's objects from those of any other
     std::string cluster;  // a cluster that was created from this one's backups must leave the source alone
@@ -66,10 +71,15 @@ struct Record {
     std::string address;  // of the source, for people
     std::string home;     // a database of the source that is not imported, from which the others are closed
     std::vector<std::string> chosen;  // as in the order
+    bool takes_all = false;           // of the source's databases
     bool offline = false;
     bool forgets_source = false;
-    bool holds_names = false;  // it was abandoned, and nobody has cancelled it since
+    bool holds_names = false;     // it was abandoned, and nobody has cancelled it since
+    bool without_source = false;  // the latest cut-over was ordered for a source that is lost
     Limits limits;
+    Exclusions excluded;
+    std::vector<std::string> accepted;  // patterns for the names of differences
+    std::vector<std::string> opening;   // statements for roles and databases, from the last rehearsal
     std::vector<Database> databases;
     std::map<std::string, Role> roles;
     api::Operation operation;
@@ -77,13 +87,19 @@ struct Record {
 
     bool keeps_databases_closed() const { return phase == Phase::following || phase == Phase::pausing; }
     bool wants_cutover() const { return !cutover.id.empty() && cutover.open(); }
+    bool wants_opening_without_source() const {
+        return keeps_databases_closed() && wants_cutover() && without_source;
+    }
     Database& database(const std::string& staging);
+    const Database& database(const std::string& staging) const;
     std::vector<std::string> source_names() const;
     // Lets clients into the source's databases, or keeps them out.
     std::string allow_connections(bool allowed) const;
 
     // Each is shown once. The oldest give way.
     void note(const api::ImportFinding& finding);
+    void accept(const std::vector<std::string>& patterns);
+    void forget_secrets();
     void fail_cutover(std::string why);
     // Does nothing once the cluster's databases are open.
     void abandon(std::string why);

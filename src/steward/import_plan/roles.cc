@@ -18,13 +18,37 @@ constexpr auto kQuotedLists = std::to_array<std::string_view>(
     {"search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"});
 
 // The roles with which a managed service, or another pgherd, runs the source.
-constexpr auto kServiceRoles = std::to_array<std::string_view>(
-    {"rds_", "rdsadmin", "rdsproxyadmin", "rdsrepladmin", "rdstopmgr", "rdswriteforwarduser", "cloudsql",
-     "azure_", "azuresu", "cloud_admin", "pgherd_"});
+constexpr auto kServiceRoles = std::to_array<std::string_view>({"rds_ad",
+                                                                "rds_extension",
+                                                                "rds_iam",
+                                                                "rds_password",
+                                                                "rds_replication",
+                                                                "rds_reserved",
+                                                                "rds_superuser",
+                                                                "rdsadmin",
+                                                                "rdsproxyadmin",
+                                                                "rdsrepladmin",
+                                                                "rdstopmgr",
+                                                                "rdswriteforwarduser",
+                                                                "cloudsqladmin",
+                                                                "cloudsqlagent",
+                                                                "cloudsqlconnpooladmin",
+                                                                "cloudsqliam*",
+                                                                "cloudsqlimportexport",
+                                                                "cloudsqlinactiveuser",
+                                                                "cloudsqllogical",
+                                                                "cloudsqlobservability",
+                                                                "cloudsqlreplica",
+                                                                "cloudsqlsuperuser",
+                                                                "azure_pg_admin",
+                                                                "azure_superuser",
+                                                                "azuresu",
+                                                                "cloud_admin",
+                                                                "pgherd_*"});
 
 bool is_service_role(const std::string& name) {
     return std::ranges::any_of(kServiceRoles,
-                               [&](std::string_view prefix) { return name.starts_with(prefix); });
+                               [&](std::string_view pattern) { return matches(pattern, name); });
 }
 
 bool is_md5(const std::string& stored) {
@@ -54,8 +78,10 @@ class RolePlanner {
 
     RolePlan plan() {
         std::vector<std::string> changed;
-        for (const auto& [name, role] : facts_.source)
+        for (const auto& [name, role] : facts_.source) {
+            if (role.imports) plan_.importer = name;
             if (!existed(name) && define(name, role)) changed.push_back(name);
+        }
         for (const std::string& name : changed) take_back(name);
         for (const std::string& name : changed) equip(name, plan_.statements);
         for (const auto& [name, role] : facts_.source) {
@@ -80,6 +106,9 @@ class RolePlanner {
         const std::string now = present == facts_.cluster.end() ? "" : present->second.password;
         std::string stored = role.password.value_or("");
         if (!role.known_password.empty() && (!role.password || is_md5(stored))) stored = role.known_password;
+        const auto former = facts_.created.find(name);
+        if (stored.empty() && role.password && former != facts_.created.end() && former->second.had_password)
+            return " PASSWORD NULL";
         if (stored.empty() || (is_md5(stored) && !now.empty() && !is_md5(now))) return {};
         return " PASSWORD " + quote_literal(stored);
     }
@@ -89,10 +118,11 @@ class RolePlanner {
         const bool service = is_service_role(name);
         const std::string definition =
             fmt::format("{} {} {} {} {}", role.attributes, role.password.value_or(""), role.groups,
-                        role.settings, role.comment);
+                        role.settings, role.comment + join(role.privileges, ""));
         const Role next{.digest = fmt::format("{:016x}", hash_of(definition)),
                         .awaits_password = role.login && !service && role.known_password.empty() &&
-                                           (!role.password || is_md5(*role.password))};
+                                           (!role.password || is_md5(*role.password)),
+                        .had_password = !role.password.value_or("").empty()};
         const bool is_new = !facts_.cluster.contains(name);
         if (service && role.login) demoted_.push_back(name);
         if (std::exchange(plan_.created[name], next) == next && !is_new) return false;
@@ -111,6 +141,8 @@ class RolePlanner {
         for (const std::string& group : present->second.groups)
             plan_.statements.push_back(
                 fmt::format("REVOKE {} FROM {}", quote_identifier(group), quote_identifier(name)));
+        for (const std::string& privilege : present->second.privileges)
+            plan_.statements.push_back(fmt::format("REVOKE {} FROM {}", privilege, quote_identifier(name)));
     }
 
     bool may_join(const std::string& group) const {
@@ -126,9 +158,9 @@ class RolePlanner {
                 statements.push_back(fmt::format("GRANT {} TO {}{}", quote_identifier(group),
                                                  quote_identifier(name),
                                                  options.empty() ? "" : " WITH " + options));
-            else if (!group.starts_with("pgherd_"))
-                refused_.push_back(fmt::format("{} in {}", name, group));
         }
+        for (const std::string& privilege : role.privileges)
+            statements.push_back(fmt::format("GRANT {} TO {}", privilege, quote_identifier(name)));
         for (const std::string& setting : role.settings)
             statements.push_back(
                 fmt::format("ALTER ROLE {} {}", quote_identifier(name), set_clause(setting)));
@@ -163,15 +195,12 @@ class RolePlanner {
              "");
         warn(demoted_,
              "these roles belong to the source's service, and are created without login or attributes", "");
-        warn(refused_, "these memberships are left out, because the cluster lacks the role or reserves it",
-             "Grant the privileges that the application needs after the cut-over.");
     }
 
     const RoleFacts& facts_;
     RolePlan plan_;
     std::vector<std::string> kept_;
     std::vector<std::string> demoted_;
-    std::vector<std::string> refused_;
 };
 
 }  // namespace
@@ -188,6 +217,30 @@ std::string set_clause(const std::string& entry) {
 
 RolePlan plan_roles(const RoleFacts& facts) {
     return RolePlanner(facts).plan();
+}
+
+std::vector<Difference> compare_roles(Inventory source, Inventory cluster, const RolePlan& plan) {
+    constexpr std::string_view kRole = "role ";
+    const auto is_of_service = [&](const auto& entry) {
+        const std::string& role = entry.second.part_of.empty() ? entry.first : entry.second.part_of;
+        return role.starts_with(kRole) && is_service_role(role.substr(kRole.size()));
+    };
+    std::erase_if(source, [&](const auto& entry) {
+        return is_of_service(entry) ||
+               (!cluster.contains(entry.first) &&
+                entry.first.starts_with(plain_name("membership of " + plan.importer + " in ")));
+    });
+    std::erase_if(cluster, [&](const auto& entry) {
+        const std::string& name = entry.first;
+        return is_of_service(entry) ||
+               (!source.contains(name) &&
+                (name.starts_with(kRole) || name.starts_with("setting ") || entry.second.part_of.empty()));
+    });
+    for (const auto& [name, role] : plan.created)
+        if (const auto item = cluster.find(plain_name("role " + name));
+            role.awaits_password && item != cluster.end() && item->second.aspects["login"] == "NOLOGIN")
+            item->second.aspects.erase("login");
+    return compare_inventories(source, cluster);
 }
 
 }  // namespace pgherd::importing

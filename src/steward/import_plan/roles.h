@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "steward/import_plan/differences.h"
 #include "steward/import_plan/record.h"
 
 namespace pgherd::importing {
@@ -25,13 +26,16 @@ struct SourceRole {
     std::string known_password = {};                 // a verifier, for the role that imports
     std::map<std::string, std::string> groups = {};  // with the options of each membership
     std::vector<std::string> settings = {};
+    std::vector<std::string> privileges = {};  // "SET ON PARAMETER work_mem"
     std::string comment = {};
+    bool imports = false;
 };
 
 struct ClusterRole {
     bool superuser = false;
     std::string password = {};
     std::set<std::string> groups = {};  // without those that the cluster spec has given
+    std::vector<std::string> privileges = {};
 };
 
 struct RoleFacts {
@@ -46,7 +50,13 @@ struct RolePlan {
     std::vector<std::string> at_cutover;  // for the roles that the cluster had before
     std::map<std::string, Role> created;  // after `statements`
     std::vector<api::ImportFinding> findings;
+    std::string importer;
 };
 RolePlan plan_roles(const RoleFacts& facts);
+
+// For the inventories of both sides once the plan has run. It passes over what differs on purpose: the
+// cluster's own roles and settings, the roles of a managed service, a login that an administrator has taken
+// away for want of a password, and the memberships that the importing role has lost.
+std::vector<Difference> compare_roles(Inventory source, Inventory cluster, const RolePlan& plan);
 
 }  // namespace pgherd::importing

@@ -18,7 +18,7 @@
 #include "steward/duties/sequences_duty.h"
 #include "steward/duties/server_log_duty.h"
 #include "steward/gateway/gateway_duty.h"
-#include "steward/import/import_duty.h"
+#include "steward/import_sql/workplace.h"
 #include "steward/pooler/pooler_duty.h"
 #include "steward/upgrade/upgrade_duty.h"
 

@@ -2,10 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/text.h"
-#include "steward/import_plan/apply_watch.h"
 #include "steward/import_plan/choice.h"
 #include "steward/import_plan/comparison.h"
-#include "steward/import_plan/schema_digest.h"
 
 namespace pgherd::importing {
 namespace {
@@ -52,7 +50,8 @@ TEST(Record, CannotBeAbandonedOnceTheClusterIsOpen) {
 }
 
 TEST(Comparison, ProvesABusyTableOverSeveralRounds) {
-    TableComparison comparison(std::int64_t{1} << 30);
+    TableComparison comparison;
+    comparison.add_round({{0, "all"}}, {{0, "nearly all"}});
     comparison.add_round({{1, "a"}, {2, "b"}}, {{1, "changed"}, {2, "b"}});
     EXPECT_FALSE(comparison.equal());
     comparison.add_round({{1, "c"}, {2, "b"}}, {{1, "c"}, {3, "moved"}});
@@ -61,7 +60,7 @@ TEST(Comparison, ProvesABusyTableOverSeveralRounds) {
 
 TEST(Comparison, NeverProvesABucketThatOneSideLacks) {
     for (const bool on_source : {true, false}) {
-        TableComparison comparison(0);
+        TableComparison comparison;
         const TableComparison::Sums coarse{{0, "row"}};
         const TableComparison::Sums fine{{77, "row"}};
         for (int round = 0; round < TableComparison::kRounds; ++round) {
@@ -73,35 +72,13 @@ TEST(Comparison, NeverProvesABucketThatOneSideLacks) {
     }
 }
 
-SchemaDigest digest_of(std::string_view dump, std::size_t piece) {
-    SchemaDigest digest;
-    for (std::size_t at = 0; at < dump.size(); at += piece) digest.read_dump(dump.substr(at, piece));
-    return digest;
-}
-
-TEST(SchemaDigest, NamesWhatIsNewGoneOrDifferent) {
-    const SchemaDigest before = digest_of(
-        "\\restrict one\n-- Dumped from database version 15.1\n"
-        "-- Name: gone; Type: SCHEMA; Schema: -; Owner: a\nCREATE SCHEMA gone;\n"
-        "-- Name: t; Type: TABLE; Schema: public; Owner: a\nCREATE TABLE t (a int);\n"
-        "-- Name: same; Type: TABLE; Schema: public; Owner: a\nCREATE TABLE same ();\n\\unrestrict one\n",
-        7);
-    const SchemaDigest now = digest_of(
-        "\\restrict two\n-- Dumped from database version 15.2\n"
-        "-- Name: t; Type: TABLE; Schema: public; Owner: a\nCREATE TABLE t (a bigint);\n"
-        "-- Name: same; Type: TABLE; Schema: public; Owner: a\nCREATE TABLE same ();\n\n--\n"
-        "-- Name: f(); Type: FUNCTION; Schema: public; Owner: a\nCREATE FUNCTION f();\n\\unrestrict two\n",
-        1000);
-    EXPECT_EQ(now.changes_since(SchemaDigest::from_text(before.text())),
-              (Names{"FUNCTION public.f()", "TABLE public.t", "SCHEMA gone"}));
-}
-
-TEST(ApplyWatch, GivesUpOnlyOnAWorkerThatNeverLasts) {
-    ApplyWatch watch;
-    for (int second = 0; second < 200; ++second) watch.look(second % 2 == 0 ? "" : std::to_string(second));
-    EXPECT_TRUE(watch.hopeless());
-    watch.look("199");
-    EXPECT_FALSE(watch.failing());
+TEST(Comparison, LearnsNothingFromATableThatWasTruncatedAfterTheSnapshot) {
+    const TableComparison::Sums truncated{{0, ""}, {TableComparison::kTruncated, ""}};
+    TableComparison comparison;
+    for (int round = 1; round < TableComparison::kRounds; ++round) comparison.add_round(truncated, truncated);
+    EXPECT_FALSE(comparison.equal());
+    comparison.add_round(truncated, {{0, "row"}});
+    EXPECT_TRUE(comparison.equal());
 }
 
 }  // namespace

@@ -39,8 +39,6 @@ TEST(Roles, NobodyJoinsASuperuserOrAnAgentOfTheCluster) {
         script(plan),
         R"(CREATE ROLE "app" ; COMMENT ON ROLE "app" IS ''; GRANT "pg_monitor" TO "app" WITH ADMIN OPTION)");
     EXPECT_TRUE(plan.at_cutover.empty());
-    EXPECT_TRUE(plan.findings.back().text.ends_with(
-        "app in boss, app in pg_later, app in postgres, app in replicator"));
 }
 
 TEST(Roles, ThoseOfAManagedServiceCannotLogIn) {
@@ -48,6 +46,55 @@ TEST(Roles, ThoseOfAManagedServiceCannotLogIn) {
         plan_roles(with_cluster({{"rdsadmin", {.attributes = "LOGIN SUPERUSER", .login = true}}}));
     EXPECT_EQ(plan.statements.front(), R"(CREATE ROLE "rdsadmin" NOLOGIN)");
     EXPECT_FALSE(plan.created.at("rdsadmin").awaits_password);
+}
+
+TEST(Roles, OneThatOnlyResemblesThoseOfAServiceIsTheUsers) {
+    for (const char* name : {"azure_functions", "rds_app", "cloudsql_reader"})
+        EXPECT_TRUE(script(plan_roles(with_cluster({{name, {.attributes = "LOGIN", .login = true}}})))
+                        .contains("\" LOGIN"))
+            << name;
+}
+
+TEST(Roles, APasswordThatTheSourceHasRemovedIsRemoved) {
+    RoleFacts facts = with_cluster({{"app", {.password = "SCRAM-1"}}, {"certified", {.password = ""}}});
+    facts.created = plan_roles(facts).created;
+    facts.cluster["app"] = {.password = "SCRAM-1"};
+    facts.cluster["certified"] = {.password = "SCRAM-by-hand"};
+    facts.source["app"].password = "";
+    facts.source["certified"].comment = "changed";
+    const std::string statements = script(plan_roles(facts));
+    EXPECT_TRUE(statements.contains(R"(ALTER ROLE "app"  PASSWORD NULL;)"));
+    EXPECT_TRUE(statements.contains(R"(ALTER ROLE "certified" ;)"));
+}
+
+TEST(Roles, DifferOnlyWhereNobodyHasMeantIt) {
+    const auto role = [](std::string attributes, std::string login = "LOGIN") {
+        return Item{.aspects = {{"attributes", std::move(attributes)}, {"login", std::move(login)}}};
+    };
+    const Inventory source{{"role postgres", role("NOSUPERUSER")},
+                           {"role app", role("")},
+                           {"role leaver", role("")},
+                           {"role rdsadmin", role("SUPERUSER")},
+                           {"role importer", role("")},
+                           {"membership of app in postgres", {.part_of = "role app"}},
+                           {"membership of importer in postgres", {.part_of = "role importer"}},
+                           {"setting work_mem of role ALL", {}}};
+    const Inventory cluster{{"role postgres", role("SUPERUSER")},
+                            {"role app", role("")},
+                            {"role leaver", role("", "NOLOGIN")},
+                            {"role rdsadmin", role("", "NOLOGIN")},
+                            {"role importer", role("")},
+                            {"role analyst", role("")},
+                            {"membership of analyst in pg_monitor", {.part_of = "role analyst"}},
+                            {"membership of app in pg_read_all_data", {.part_of = "role app"}},
+                            {"setting work_mem of role app", {.part_of = "role app"}}};
+    std::vector<std::string> names;
+    for (const Difference& one : compare_roles(
+             source, cluster, {.created = {{"leaver", {.awaits_password = true}}}, .importer = "importer"}))
+        names.push_back(one.name);
+    EXPECT_EQ(join(names, "; "),
+              "membership of app in postgres; role postgres; setting work_mem of role ALL; membership of app "
+              "in pg_read_all_data");
 }
 
 TEST(Roles, APasswordIsAwaitedIfItIsUnreadableOrMd5) {

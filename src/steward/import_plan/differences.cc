@@ -1,0 +1,119 @@
+#include "steward/import_plan/differences.h"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+#include "lib/base/utf8.h"
+#include "steward/import_plan/texts.h"
+
+namespace pgherd::importing {
+namespace {
+
+constexpr std::size_t kLongestShownAspect = 200;
+constexpr std::size_t kMostShownDifferences = 40;
+
+bool is_extension(const std::string& name) {
+    return name.starts_with("extension ");
+}
+
+std::set<std::string> extensions_of(const Inventory& inventory) {
+    std::set<std::string> extensions;
+    for (const auto& [name, item] : inventory)
+        if (is_extension(name)) extensions.insert(item.extension);
+    return extensions;
+}
+
+std::string differing_aspects(const Item& source, const Item& cluster) {
+    std::vector<std::string> details;
+    for (const auto& [aspect, there] : source.aspects) {
+        const auto here = cluster.aspects.find(aspect);
+        if (here == cluster.aspects.end() || here->second == there) continue;
+        if (std::max(there.size(), here->second.size()) > kLongestShownAspect)
+            details.push_back(fmt::format("it differs in its {}", aspect));
+        else
+            details.push_back(fmt::format("it has the {} \"{}\" on the source, and \"{}\" in the cluster",
+                                          aspect, there, here->second));
+    }
+    return to_utf8(join(details, "; "));
+}
+
+std::string shell_word(const std::string& text) {
+    std::string word = "'";
+    for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
+    return word + "'";
+}
+
+}  // namespace
+
+std::string plain_name(std::string_view name) {
+    std::string plain(name);
+    std::erase(plain, '"');
+    return to_utf8(plain);
+}
+
+bool matches(std::string_view pattern, std::string_view name) {
+    const std::vector<std::string> parts = split(pattern, '*');
+    if (parts.size() == 1) return pattern == name;
+    if (!name.starts_with(parts.front())) return false;
+    name.remove_prefix(parts.front().size());
+    for (std::size_t at = 1; at + 1 < parts.size(); ++at) {
+        const std::size_t found = name.find(parts[at]);
+        if (found == std::string_view::npos) return false;
+        name.remove_prefix(found + parts[at].size());
+    }
+    return name.ends_with(parts.back());
+}
+
+std::vector<Difference> compare_inventories(const Inventory& source, const Inventory& cluster) {
+    std::vector<Difference> differences;
+    for (const auto& [one, other] : {std::pair(&source, &cluster), std::pair(&cluster, &source)}) {
+        const std::set<std::string> extensions = extensions_of(*other);
+        for (const auto& [name, item] : *one) {
+            if (!item.extension.empty() && !is_extension(name) && !extensions.contains(item.extension))
+                continue;
+            const auto twin = other->find(name);
+            std::string detail;
+            if (twin != other->end()) {
+                if (one == &source) detail = differing_aspects(item, twin->second);
+            } else if (item.part_of.empty() || other->contains(item.part_of)) {
+                detail = one == &source ? "the cluster lacks it" : "only the cluster has it";
+            }
+            if (!detail.empty()) differences.push_back({name, std::move(detail)});
+        }
+    }
+    return differences;
+}
+
+std::vector<api::ImportFinding> judge(const std::vector<Difference>& differences,
+                                      const std::vector<std::string>& accepted) {
+    std::vector<api::ImportFinding> findings;
+    std::vector<std::string> allowed;
+    std::vector<std::string> others;
+    for (const Difference& one : differences) {
+        const auto names_it = [&](const std::string& pattern) {
+            return matches(plain_name(pattern), one.name);
+        };
+        const std::string place = one.database.empty() ? "" : fmt::format("database \"{}\": ", one.database);
+        if (std::ranges::any_of(accepted, names_it))
+            allowed.push_back(one.name);
+        else if (findings.size() == kMostShownDifferences)
+            others.push_back(one.name);
+        else
+            findings.push_back(
+                {true, fmt::format("{}{}: {}", place, one.name, one.detail),
+                 fmt::format("Make both sides equal, or accept the difference with --accept {}.",
+                             shell_word(one.name)),
+                 one.name});
+    }
+    if (!others.empty())
+        findings.push_back({true, "these objects differ too: " + name_list(others),
+                            "In the names for --accept, * matches any characters."});
+    if (!allowed.empty())
+        findings.push_back({false, "these differences are accepted: " + name_list(allowed)});
+    return findings;
+}
+
+}  // namespace pgherd::importing

@@ -1,0 +1,244 @@
+#include "steward/import_plan/schema.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "lib/base/hash.h"
+#include "lib/base/text.h"
+#include "steward/import_plan/differences.h"
+#include "steward/import_plan/record.h"
+#include "steward/import_plan/undo.h"
+
+namespace pgherd::importing {
+namespace {
+
+using Section = ArchiveEntry::Section;
+
+constexpr auto kNoObjects = std::to_array<std::string_view>(
+    {"ENCODING", "STDSTRINGS", "SEARCHPATH", "DATABASE", "DATABASE PROPERTIES"});
+
+bool is_left_out(const ArchiveEntry& entry, const SchemaFacts& facts) {
+    if (entry.kind == "EXTENSION") return std::ranges::count(facts.excluded_extensions, entry.tag) > 0;
+    if (entry.kind.starts_with("PUBLICATION")) return entry.tag.starts_with(kPrefix);
+    return std::ranges::count(kNoObjects, entry.kind) > 0;
+}
+
+// A partition is attached after its indexes exist, or its parent would create them under other names.
+Stage own_stage(const ArchiveEntry& entry) {
+    if (entry.kind.starts_with("PUBLICATION") || entry.kind == "EVENT TRIGGER" || entry.kind == "DEFAULT ACL")
+        return Stage::sealing;
+    if ((entry.kind == "TRIGGER" || entry.kind == "RULE") &&
+        (entry.create.contains(" ENABLE ALWAYS ") || entry.create.contains(" ENABLE REPLICA ")))
+        return Stage::sealing;
+    return entry.section == Section::post_data || entry.kind == "TABLE ATTACH" ? Stage::after_rows
+                                                                               : Stage::before_rows;
+}
+
+std::string create_statements(const ArchiveEntry& entry, const SchemaFacts& facts) {
+    std::string sql;
+    if (facts.tablespaces && !entry.tablespace.empty())
+        sql += fmt::format("SET LOCAL default_tablespace = {};\n", quote_identifier(entry.tablespace));
+    if (!entry.access_method.empty() && entry.access_method != "heap")
+        sql += fmt::format("SET LOCAL default_table_access_method = {};\n",
+                           quote_identifier(entry.access_method));
+    return sql + entry.create;
+}
+
+void restore_identity(std::string& create, const std::string& former) {
+    constexpr std::string_view kFull = " REPLICA IDENTITY FULL;\n";
+    const std::size_t end = create.rfind(kFull);
+    if (former.empty() || end == std::string::npos) return;
+    if (former == "default") {
+        const std::size_t begin = create.rfind("\nALTER TABLE ONLY ", end);
+        create.erase(begin, end + kFull.size() - begin);
+    } else {
+        create.replace(end, kFull.size(), " REPLICA IDENTITY NOTHING;\n");
+    }
+}
+
+SchemaObject object_of(const ArchiveEntry& entry, const SchemaFacts& facts) {
+    SchemaObject object{.kind = entry.kind,
+                        .name = entry.schema.empty() || entry.section == Section::none
+                                    ? entry.tag + (entry.schema.empty() ? "" : " in " + entry.schema)
+                                    : entry.schema + "." + entry.tag,
+                        .id = entry.catalog + " " + entry.oid,
+                        .stage = own_stage(entry),
+                        .create = create_statements(entry, facts),
+                        .set_owner = owner_statement(entry),
+                        .undo = undo_statement(entry)};
+    std::string incarnation;
+    if (entry.kind == "TABLE" || entry.kind == "MATERIALIZED VIEW") object.table = entry.oid;
+    if (const auto table = facts.tables.find(object.table); table != facts.tables.end()) {
+        restore_identity(object.create, table->second.former_identity);
+        incarnation = table->second.incarnation;
+    }
+    object.key = fmt::format("{:016x}", hash_of(fmt::format("{}\n{}\n{}\n{}", object.kind, object.name,
+                                                            object.create, incarnation)));
+    return object;
+}
+
+void add(const std::vector<SchemaFacts::Addition>& additions, Schema& schema) {
+    std::map<std::string, std::string> keys;
+    for (const SchemaObject& object : schema) keys[object.id] = object.key;
+    for (const SchemaFacts::Addition& one : additions) {
+        schema.push_back({.key = fmt::format("{:016x}", hash_of(one.kind + one.create)),
+                          .kind = one.kind,
+                          .name = one.name,
+                          .id = "0 0",
+                          .stage = one.stage,
+                          .create = one.create,
+                          .undo = one.undo});
+        if (const auto key = keys.find(one.of); key != keys.end()) schema.back().needs.push_back(key->second);
+    }
+}
+
+// An event trigger would see the other sealing objects being created.
+int rank_of(const SchemaObject& object, const std::set<std::string>& event_triggers) {
+    if (object.kind == "TABLE ATTACH") return 0;
+    const auto is_trigger = [&](const std::string& key) { return event_triggers.contains(key); };
+    return is_trigger(object.key) || std::ranges::any_of(object.needs, is_trigger) ? 2 : 1;
+}
+
+// An object that has no statement to undo it goes with the one of its name, or else with its table.
+std::vector<const SchemaObject*> wholes_of(const SchemaObject& part,
+                                           const std::map<std::string_view, const SchemaObject*>& by_key) {
+    std::vector<const SchemaObject*> tables;
+    for (const std::string& key : part.needs) {
+        const SchemaObject* need = by_key.at(key);
+        if (need->name == part.name || (part.kind == "INDEX ATTACH" && need->stage == Stage::index))
+            return {need};
+        if (need->kind == "TABLE" && part.kind != "INDEX ATTACH") tables.push_back(need);
+    }
+    return tables;
+}
+
+}  // namespace
+
+std::string SchemaObject::title() const {
+    return plain_name(fmt::format("{} {}", kind == "ACL" ? "privileges on" : to_lower(kind), name));
+}
+
+Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& facts) {
+    std::set<std::int64_t> left_out;
+    std::map<std::int64_t, std::size_t> places;
+    Schema schema;
+    std::vector<const ArchiveEntry*> origins;
+    for (const ArchiveEntry& entry : entries) {
+        const auto is_gone = [&](std::int64_t number) { return left_out.contains(number); };
+        if (is_left_out(entry, facts) ||
+            (entry.section == Section::none && std::ranges::any_of(entry.needs, is_gone))) {
+            left_out.insert(entry.number);
+            continue;
+        }
+        places[entry.number] = schema.size();
+        schema.push_back(object_of(entry, facts));
+        origins.push_back(&entry);
+    }
+    std::set<std::string> event_triggers;
+    for (std::size_t at = 0; at < schema.size(); ++at) {
+        SchemaObject& object = schema[at];
+        if (object.kind == "EVENT TRIGGER") event_triggers.insert(object.key);
+        std::string indexed;
+        for (const std::int64_t number : origins[at]->needs) {
+            const auto place = places.find(number);
+            if (place == places.end()) continue;
+            const SchemaObject& need = schema[place->second];
+            object.needs.push_back(need.key);
+            object.stage =
+                std::max(object.stage, need.stage == Stage::index ? Stage::after_rows : need.stage);
+            if (const auto table = facts.tables.find(need.table); need.kind == "TABLE" &&
+                                                                  table != facts.tables.end() &&
+                                                                  table->second.followed && indexed.empty())
+                indexed = need.table;
+        }
+        if ((object.kind == "INDEX" || object.kind == "CONSTRAINT") && !indexed.empty()) {
+            object.stage = Stage::index;
+            object.table = indexed;
+        }
+    }
+    add(facts.additions, schema);
+    std::map<std::pair<Stage, int>, Schema> groups;
+    for (SchemaObject& object : schema)
+        groups[{object.stage, rank_of(object, event_triggers)}].push_back(std::move(object));
+    schema.clear();
+    for (auto& [place, group] : groups) std::ranges::move(group, std::back_inserter(schema));
+    return schema;
+}
+
+std::vector<std::string> changes_between(const Schema& former, const Schema& next) {
+    std::set<std::string> titles;
+    for (const auto& [one, other] : {std::pair(&former, &next), std::pair(&next, &former)}) {
+        std::set<std::pair<std::string_view, std::string_view>> known;
+        for (const SchemaObject& object : *other) known.emplace(object.key, object.set_owner);
+        for (const SchemaObject& object : *one)
+            if (!known.contains({object.key, object.set_owner})) titles.insert(object.title());
+    }
+    return {titles.begin(), titles.end()};
+}
+
+std::vector<const SchemaObject*> objects_to_undo(const Schema& former, const Schema& next,
+                                                 const std::set<std::string>& stale) {
+    std::map<std::string_view, const SchemaObject*> by_key;
+    std::multimap<std::string_view, const SchemaObject*> dependents;
+    for (const SchemaObject& object : former) {
+        by_key.emplace(object.key, &object);
+        for (const std::string& key : object.needs) dependents.emplace(key, &object);
+    }
+    std::set<std::string_view> kept;
+    std::set<std::string_view> gaining_partitions;
+    for (const SchemaObject& object : next) {
+        kept.insert(object.key);
+        if (object.kind == "TABLE ATTACH" && !by_key.contains(object.key))
+            gaining_partitions.insert(object.needs.begin(), object.needs.end());
+    }
+    std::vector<const SchemaObject*> pending;
+    for (const SchemaObject& object : former) {
+        // A dump leaves a NOT VALID check out of the partition's definition, so the parent must pass it on.
+        const bool recurses = object.kind == "CHECK CONSTRAINT" &&
+                              std::ranges::any_of(object.needs, [&](const std::string& key) {
+                                  return gaining_partitions.contains(key);
+                              });
+        if (!kept.contains(object.key) || object.stage == Stage::sealing || recurses ||
+            (object.kind == "TABLE" && stale.contains(object.table)))
+            pending.push_back(&object);
+    }
+    std::set<const SchemaObject*> doomed;
+    while (!pending.empty()) {
+        const SchemaObject* object = pending.back();
+        pending.pop_back();
+        if (!doomed.insert(object).second) continue;
+        for (auto [at, end] = dependents.equal_range(object->key); at != end; ++at)
+            pending.push_back(at->second);
+        if (object->undo.empty() && object->stage != Stage::sealing)
+            std::ranges::copy(wholes_of(*object, by_key), std::back_inserter(pending));
+    }
+    return {doomed.rbegin(), doomed.rend()};
+}
+
+// No statement or name can contain a zero byte.
+std::string schema_text(const Schema& schema) {
+    std::string text;
+    for (const SchemaObject& one : schema)
+        for (const std::string& field :
+             {one.key, one.kind, one.name, one.id, std::to_string(std::to_underlying(one.stage)), one.table,
+              one.create, one.set_owner, one.undo, join(one.needs, " ")})
+            text.append(field).push_back('\0');
+    return base64_encode(text);
+}
+
+Result<Schema> parse_schema(std::string_view text) {
+    constexpr std::size_t kFields = 10;
+    PGHERD_TRY(const std::string bytes, base64_decode(text));
+    const std::vector<std::string> fields = split(bytes, '\0');
+    if (fields.size() % kFields != 1) return fail("the stored schema is damaged");
+    Schema schema;
+    for (auto field = fields.begin(); field + 1 != fields.end(); field += kFields)
+        schema.push_back({field[0], field[1], field[2], field[3],
+                          static_cast<Stage>(parse_int(field[4]).value_or(0)), field[5], field[6], field[7],
+                          field[8], field[9].empty() ? std::vector<std::string>() : split(field[9], ' ')});
+    return schema;
+}
+
+}  // namespace pgherd::importing

@@ -1,0 +1,193 @@
+#include "steward/import_sql/inventory.h"
+
+#include <array>
+
+#include <fmt/format.h>
+
+#include "steward/import_sql/catalog.h"
+
+namespace pgherd::importing {
+namespace {
+
+constexpr Duration kTimeToList = std::chrono::minutes(10);
+
+// SQL expressions on the catalog's row `c`.
+struct Catalog {
+    std::string_view name;
+    std::string_view owner = "NULL";
+    std::string_view acl = "NULL";
+    std::string_view definition = "NULL";
+    std::string_view relation = "NULL";  // that it is a part of
+    std::string_view condition = "true";
+};
+
+// clang-format off
+constexpr auto kCatalogs = std::to_array<Catalog>({
+    {"pg_namespace", "nspowner", "coalesce(nspacl, acldefault('n', nspowner))"},
+    {"pg_class", "relowner", R"(coalesce(relacl, acldefault(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END::"char", relowner)))",
+     R"(concat_ws(', ', CASE WHEN relpersistence = 'u' AND relkind = 'r' THEN 'unlogged' END,
+          CASE WHEN relrowsecurity THEN 'row security' END, CASE WHEN relforcerowsecurity THEN 'forced' END,
+          (SELECT string_agg(option, ', ' ORDER BY option COLLATE "C") FROM unnest(reloptions) option WHERE option !~ '^(vacuum_cleanup|recheck_on)'),
+          CASE WHEN relkind = 'r' THEN 'replica identity ' || coalesce(left({identity}, 1), relreplident::text) END,
+          (SELECT 'inherits ' || string_agg(inhparent::regclass::text, ' and ' ORDER BY inhseqno) FROM pg_inherits WHERE inhrelid = c.oid),
+          (SELECT concat_ws(' ', seqtypid::regtype, 'from', seqmin, 'to', seqmax, 'by', seqincrement, seqcycle) FROM pg_sequence WHERE seqrelid = c.oid)))",
+     "(SELECT min(refobjid::bigint) FROM pg_depend WHERE (classid, objid, refclassid) = (c.tableoid, c.oid, c.tableoid) AND relkind = 'S' AND deptype IN ('a', 'i'))",
+     "relkind IN ('r', 'p', 'v', 'm', 'S', 'f')"},
+    {"pg_class", "NULL", "NULL",
+     "(SELECT concat_ws(', ', CASE WHEN indisunique THEN 'unique' END, indnatts || ' columns', CASE WHEN indpred IS NOT NULL THEN 'partial' END) FROM pg_index WHERE indexrelid = c.oid)",
+     "(SELECT indrelid FROM pg_index WHERE indexrelid = c.oid)",
+     R"(relnamespace <> 'pg_toast'::regnamespace AND (relkind = 'I' OR c.oid IN (SELECT indexrelid FROM pg_index WHERE indisvalid))
+        AND c.oid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x')))"},
+    {"pg_constraint", "NULL", "NULL",
+     "concat_ws(', ', contype, CASE WHEN NOT convalidated THEN 'not valid' END, CASE WHEN condeferrable THEN 'deferrable' END, nullif(confrelid, 0)::regclass)",
+     "nullif(conrelid, 0)", "contype NOT IN ('n', 't') AND (conparentid = 0 OR contype <> 'f')"},
+    {"pg_trigger", "NULL", "NULL", "concat_ws(', ', tgfoid::regproc, tgtype, tgenabled)", "tgrelid",
+     "NOT tgisinternal OR tgconstraint = 0"},
+    {"pg_rewrite", "NULL", "NULL", "concat_ws(', ', ev_type, ev_enabled, is_instead)", "ev_class", "ev_type <> '1'"},
+    {"pg_policy", "NULL", "NULL",
+     R"(concat_ws(', ', polcmd, polpermissive, (SELECT string_agg(role::regrole::text, ' ' ORDER BY role::regrole::text COLLATE "C") FROM unnest(polroles) role)))",
+     "polrelid"},
+    {"pg_proc", "proowner", "coalesce(proacl, acldefault('f', proowner))",
+     "concat_ws(', ', format_type(prorettype, NULL), provolatile, CASE WHEN prosecdef THEN 'security definer' END, left(md5(prosrc || coalesce(proconfig::text, '')), 8))",
+     "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')"},
+    {"pg_type", "typowner", "coalesce(typacl, acldefault('T', typowner))",
+     R"(concat_ws(', ', typtype, format_type(nullif(typbasetype, 0), typtypmod), CASE WHEN typnotnull THEN 'not null' END,
+          (SELECT string_agg(enumlabel, ' ' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = c.oid)))",
+     "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_type'::regclass AND deptype = 'i')"},
+    {"pg_default_acl", "NULL", "defaclacl"},
+    {"pg_event_trigger", "evtowner", "NULL", "concat_ws(', ', evtevent, evtfoid::regproc, evtenabled, evttags)"},
+    {"pg_publication", "pubowner", "NULL", "concat_ws(', ', puballtables, pubinsert, pubupdate, pubdelete, pubtruncate)", "NULL",
+     "pubname !~ '^pgherd_import_'"},
+    {"pg_publication_rel", "NULL", "NULL", "NULL", "prrelid", "prpubid IN (SELECT oid FROM pg_publication WHERE pubname !~ '^pgherd_import_')"},
+    {"pg_foreign_data_wrapper", "fdwowner", "coalesce(fdwacl, acldefault('F', fdwowner))"},
+    {"pg_foreign_server", "srvowner", "coalesce(srvacl, acldefault('S', srvowner))", "left(md5(srvoptions::text), 8)"},
+    {"pg_language", "lanowner", "coalesce(lanacl, acldefault('l', lanowner))"},
+    {"pg_statistic_ext", "stxowner", "NULL", "NULL", "stxrelid"},
+    {"pg_collation", "collowner", "NULL", "NULL", "NULL", "collnamespace <> 'pg_catalog'::regnamespace"},
+    {"pg_conversion", "conowner"},
+    {"pg_operator", "oprowner", "NULL", "NULL", "NULL", "oprcode::oid <> 0"},
+    {"pg_opclass", "opcowner"},
+    {"pg_opfamily", "opfowner"},
+    {"pg_ts_config", "cfgowner"},
+    {"pg_ts_dict", "dictowner"},
+    {"pg_ts_parser"},
+    {"pg_ts_template"},
+    {"pg_cast", "NULL", "NULL", "castcontext", "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_cast'::regclass AND deptype = 'i')"},
+    {"pg_transform"},
+    {"pg_am"},
+    {"pg_extension"},
+});
+// clang-format on
+
+// An extension's objects belong to whoever has created it, and its script decides on their definitions. An
+// owner's own privileges are left out, as it can change them at will, and PostgreSQL 17 has added one.
+constexpr std::string_view kDatabaseItems = R"(,
+objects(classid, objid, owner, acl, definition, relation) AS ({}),
+members AS (
+  SELECT classid, objid, extname || ' ' || extversion AS extension FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
+    WHERE deptype = 'e' AND refclassid = e.tableoid
+  UNION ALL SELECT tableoid, oid, extname || ' ' || extversion FROM pg_extension),
+listed AS MATERIALIZED (
+  SELECT o.*, coalesce(own.extension, whole.extension) AS extension,
+    CASE WHEN classid = 'pg_class'::regclass AND owner IS NOT NULL THEN objid
+         WHEN classid = 'pg_type'::regclass THEN (SELECT typrelid FROM pg_type WHERE oid = objid) END AS shape
+  FROM objects o LEFT JOIN members own USING (classid, objid)
+  LEFT JOIN (SELECT objid AS relation, extension FROM members WHERE classid = 'pg_class'::regclass) whole USING (relation)
+  WHERE (classid, objid) NOT IN (TABLE excluded))
+SELECT type || ' ' || identity AS name, classid || ' ' || objid AS id,
+  CASE WHEN type <> 'table' THEN extension END AS extension,
+  (SELECT type || ' ' || identity FROM pg_identify_object('pg_class'::regclass, relation, 0)) AS part_of,
+  CASE WHEN extension IS NULL THEN pg_get_userbyid(owner) END AS owner,
+  CASE WHEN extension IS NULL THEN coalesce(definition, '') END AS definition,
+  CASE WHEN extension IS NULL THEN coalesce(left(md5((SELECT description FROM pg_description
+    WHERE (objoid, classoid, objsubid) = (objid, classid, 0) AND objid >= 16384 AND identity <> 'public')), 8), '') END AS comment,
+  CASE WHEN extension IS NULL THEN (SELECT coalesce(string_agg(concat_ws(' ', attname, format_type(atttypid, atttypmod),
+      (SELECT collname FROM pg_collation WHERE oid = attcollation AND collname <> 'default'), CASE WHEN attnotnull THEN 'not null' END,
+      CASE WHEN attidentity <> '' THEN 'identity' WHEN attgenerated <> '' THEN 'generated' WHEN atthasdef THEN 'default' END),
+    ', ' ORDER BY attnum), '') FROM pg_attribute WHERE attrelid = shape AND attnum > 0 AND NOT attisdropped) END AS columns,
+  (SELECT coalesce(string_agg(DISTINCT concat(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(grantee) END, ' ', privilege_type,
+      '(' || attname || ')', CASE WHEN is_grantable THEN '*' END) COLLATE "C", ', '), '')
+   FROM (SELECT NULL AS attname, acl UNION ALL SELECT attname, attacl FROM pg_attribute WHERE attrelid = shape AND attacl IS NOT NULL
+           AND NOT attisdropped) acls, aclexplode(nullif(acls.acl, '{{}}'))
+   WHERE grantee IS DISTINCT FROM owner AND (classid <> 'pg_default_acl'::regclass OR privilege_type <> 'MAINTAIN')) AS privileges
+FROM listed, pg_identify_object(classid, objid, 0))";
+
+// Values of settings can be keys, and anybody may read the steward's reports.
+constexpr const char* kDatabaseItself = R"(
+SELECT 'database properties' AS name, pg_get_userbyid(datdba) AS owner,
+  concat_ws(', ', pg_encoding_to_char(encoding), datcollate, datctype, datconnlimit, datistemplate) AS definition,
+  (SELECT coalesce(string_agg(DISTINCT concat(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(grantee) END, ' ', privilege_type) COLLATE "C", ', '), '')
+   FROM aclexplode(nullif(coalesce(datacl, acldefault('d', datdba)), '{}')) WHERE grantee <> datdba) AS privileges, NULL AS "value with the hash"
+FROM pg_database WHERE datname = current_database()
+UNION ALL SELECT concat('setting ', split_part(entry, '=', 1), ' of ', 'role ' || rolname || ' in ', 'the database'), NULL, NULL, NULL, left(md5(entry), 4)
+FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) entry
+WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
+UNION ALL SELECT format('user mapping for %s on server %s', usename, srvname), NULL, NULL, NULL, NULL FROM pg_user_mappings)";
+
+// Since PostgreSQL 16 a membership has options, and one row for each grantor. The memberships that the
+// cluster spec gives are wanted, whatever the source has.
+constexpr const char* kRoleItems = R"(
+SELECT 'role ' || rolname AS name, NULL AS part_of, CASE WHEN rolsuper THEN 'SUPERUSER' ELSE concat_ws(' ', 'NOSUPERUSER',
+    CASE WHEN NOT rolinherit THEN 'NOINHERIT' END, CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END,
+    CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END,
+    'CONNECTION LIMIT ' || nullif(rolconnlimit, -1)) END || coalesce(' VALID UNTIL ' || nullif(rolvaliduntil, 'infinity'), '') AS attributes,
+  CASE WHEN rolcanlogin THEN 'LOGIN' ELSE 'NOLOGIN' END AS login, NULL AS "admin option", NULL AS options, NULL AS "value with the hash"
+FROM pg_roles WHERE rolname !~ '^pg_'
+UNION ALL SELECT format('membership of %s in %s', pg_get_userbyid(member), pg_get_userbyid(roleid)), 'role ' || pg_get_userbyid(member), NULL, NULL,
+  bool_or(admin_option)::text, 'INHERIT ' || bool_or((columns->>'inherit_option')::boolean) || ', SET ' || bool_or((columns->>'set_option')::boolean), NULL
+FROM pg_auth_members m, to_json(m) columns WHERE pg_get_userbyid(member) !~ '^pg_' AND pg_get_userbyid(roleid) !~ '^pgherd_' GROUP BY member, roleid
+UNION ALL SELECT format('setting %s of role %s', split_part(entry, '=', 1), coalesce(rolname, 'ALL')), 'role ' || rolname, NULL, NULL, NULL, NULL, left(md5(entry), 4)
+FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) entry WHERE setdatabase = 0)";
+
+constexpr const char* kParameterItems = R"(
+SELECT DISTINCT format('privilege %s on parameter %s for %s', privilege_type, parname, coalesce(rolname, 'PUBLIC')) AS name,
+  'role ' || rolname AS part_of
+FROM pg_parameter_acl, aclexplode(paracl) LEFT JOIN pg_roles r ON r.oid = grantee WHERE grantee <> 10)";
+
+// The columns that have no field in Item are aspects.
+Async<void> add_items(Session& session, std::string query, Inventory& inventory) {
+    PGHERD_CO_TRY(sql::Table rows, co_await session.query(std::move(query), kTimeToList));
+    for (std::size_t row = 0; row < rows.rows.size(); ++row) {
+        Item& item = inventory[plain_name(rows.at(row, "name"))];
+        for (std::size_t at = 0; at < rows.columns.size(); ++at) {
+            const std::string& column = rows.columns[at];
+            const std::optional<std::string>& value = rows.rows[row][at];
+            if (!value || column == "name") continue;
+            (column == "id"          ? item.id
+             : column == "extension" ? item.extension
+             : column == "part_of"   ? item.part_of
+                                     : item.aspects[column]) = plain_name(*value);
+        }
+    }
+    co_return Status{};
+}
+
+}  // namespace
+
+Async<Inventory> read_database_inventory(Session& session, Exclusions excluded) {
+    std::string objects;
+    for (const Catalog& catalog : kCatalogs)
+        objects += fmt::format(
+            "{} SELECT tableoid, oid, {}::oid, {}::aclitem[], {}::text, {}::oid FROM {} c WHERE (oid >= "
+            "16384 OR {}) AND ({})",
+            objects.empty() ? "" : " UNION ALL", catalog.owner, catalog.acl,
+            fmt::format(fmt::runtime(catalog.definition), fmt::arg("identity", kFormerIdentity)),
+            catalog.relation, catalog.name, catalog.name == "pg_namespace" ? "nspname = 'public'" : "false",
+            catalog.condition);
+    Inventory inventory;
+    PGHERD_CO_CHECK(co_await add_items(
+        session, with_relations(excluded) + fmt::format(kDatabaseItems, objects), inventory));
+    PGHERD_CO_CHECK(co_await add_items(session, kDatabaseItself, inventory));
+    co_return inventory;
+}
+
+Async<Inventory> read_role_inventory(Session& session) {
+    Inventory inventory;
+    PGHERD_CO_CHECK(co_await add_items(session, kRoleItems, inventory));
+    PGHERD_CO_TRY(const std::string parameters,
+                  co_await session.value("SELECT to_regclass('pg_parameter_acl')"));
+    if (!parameters.empty()) PGHERD_CO_CHECK(co_await add_items(session, kParameterItems, inventory));
+    co_return inventory;
+}
+
+}  // namespace pgherd::importing

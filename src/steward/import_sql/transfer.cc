@@ -1,0 +1,56 @@
+#include "steward/import_sql/transfer.h"
+
+#include "steward/import/crew.h"
+
+namespace pgherd::importing {
+namespace {
+
+constexpr int kAttemptsOfTask = 3;
+
+Async<void> work_off(const std::function<Async<Link>()>& connect, std::size_t& next, std::size_t count,
+                     const Transfer::Task& task) {
+    Link link;
+    while (next < count) {
+        const std::size_t number = next++;
+        for (int attempt = 1;; ++attempt) {
+            if (!link.target.ok()) {
+                link = {};
+                PGHERD_CO_TRY(link, co_await connect());
+            }
+            const Status done = co_await task(link, number);
+            if (done) break;
+            link = {};
+            if (done.error().code != ErrorCode::unavailable || attempt == kAttemptsOfTask) co_return done;
+        }
+    }
+    co_return Status{};
+}
+
+}  // namespace
+
+Async<Session> Transfer::source(std::string database) const {
+    const Sides both = sides();
+    co_return co_await both.source(std::move(database));
+}
+
+Async<Session> Transfer::cluster(std::string database) const {
+    const Sides both = sides();
+    co_return co_await both.cluster(std::move(database));
+}
+
+Async<Link> Transfer::link(Database database, std::optional<std::string> settings) const {
+    const Sides both = sides();
+    PGHERD_CO_TRY(Session from, co_await both.source(database.name));
+    PGHERD_CO_TRY(Session to, co_await (settings ? both.writer(database.staging, *settings)
+                                                 : both.cluster(database.staging)));
+    co_return Link{std::move(from), std::move(to)};
+}
+
+Async<void> Transfer::in_parallel(std::function<Async<Link>()> connect, std::size_t count, Task task) const {
+    Crew crew(tools.loop.context());
+    std::size_t next = 0;
+    for (int job = 0; job < record.limits.jobs; ++job) crew.add(work_off(connect, next, count, task));
+    co_return co_await crew.join();
+}
+
+}  // namespace pgherd::importing
