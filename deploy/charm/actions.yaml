@@ -102,6 +102,18 @@ import:
     databases:
       type: string
       description: Comma-separated databases, each NAME or NAME=NEW_NAME. Defaults to the one in the source, or else to all.
+    exclude-schemas:
+      type: string
+      description: Comma-separated schemas to leave out. In all patterns, * matches any characters.
+    exclude-tables:
+      type: string
+      description: Comma-separated tables and views to leave out, each NAME or SCHEMA.NAME.
+    exclude-extensions:
+      type: string
+      description: Comma-separated extensions to leave out.
+    accept:
+      type: string
+      description: The names of differences between the source and the cluster that do not stop the import, separated by semicolons.
     check:
       type: boolean
       default: false
@@ -126,6 +138,14 @@ import-status:
 
 cutover:
   description: Closes the import's source, and opens the imported databases. If it fails, the source is opened again.
+  params:
+    accept:
+      type: string
+      description: The names of differences between the source and the cluster that do not stop the import, separated by semicolons.
+    without-source:
+      type: boolean
+      default: false
+      description: Open the copy although the source is lost. Its last transactions may be missing.
 
 cancel-import:
   description: Ends the import, and removes its copy, its replication slots and its publications.
@@ -133,4 +153,4 @@ cancel-import:
     forget:
       type: boolean
       default: false
-      description: Do not clean up the source, because it is gone.
+      description: Do not clean up the source, because it is gone. To keep the copy, run cutover with without-source instead.

@@ -1242,6 +1242,26 @@ spec:
                     items:
                       type: string
                     description: The databases, each as NAME or NAME=NEW_NAME. If omitted, the one in the source is imported, or else all.
+                  excludeSchemas:
+                    type: array
+                    items:
+                      type: string
+                    description: Schemas to leave out. In all patterns, * matches any characters.
+                  excludeTables:
+                    type: array
+                    items:
+                      type: string
+                    description: Tables and views to leave out, each as NAME or SCHEMA.NAME.
+                  excludeExtensions:
+                    type: array
+                    items:
+                      type: string
+                    description: Extensions to leave out.
+                  accept:
+                    type: array
+                    items:
+                      type: string
+                    description: The names of differences between the source and the cluster that do not stop the import.
                   offline:
                     type: boolean
                     description: "Copies one snapshot and opens it, without logical replication. Default: false."

@@ -19,6 +19,7 @@ struct ImportArguments {
     api::ImportOptions options;
     bool check = false;
     bool cutover = false;
+    bool without_source = false;
     bool forget = false;
     bool force = false;
 };
@@ -63,12 +64,16 @@ Result<CurrentImport> current_import(LeaderWaiter& leader) {
     return current;
 }
 
-void tell_outcome(Context& context, const api::Operation& operation) {
+Status tell_outcome(Context& context, const api::Operation& operation, bool offline) {
+    if (offline && operation.open())
+        return fail(ErrorCode::conflict,
+                    operation.text + "; remove them, or repeat the import with --accept");
     context.say("{}", operation.text);
-    if (!operation.ready) return;
+    if (!operation.ready) return {};
     const bool blocked = std::ranges::any_of(operation.findings, &api::ImportFinding::obstacle);
     context.say("The cluster keeps following the source. To move over, {}run `pgherd ctl import --cutover`.",
                 blocked ? "remove the obstacles above, and then " : "");
+    return {};
 }
 
 Status begin_import(Context& context, const ImportArguments& arguments) {
@@ -86,16 +91,14 @@ Status begin_import(Context& context, const ImportArguments& arguments) {
         context.say("The import continues if you press Ctrl-C. `pgherd ctl cancel` ends it.");
     LeaderWaiter leader(context);
     PGHERD_TRY(const api::Operation operation, api::run_order(leader, kTheLeader, order));
-    tell_outcome(context, operation);
-    return {};
+    return tell_outcome(context, operation, arguments.options.offline);
 }
 
 Status follow_import(Context& context) {
     LeaderWaiter leader(context);
     PGHERD_TRY(const CurrentImport current, current_import(leader));
     PGHERD_TRY(const api::Operation operation, api::follow_until_ready(leader, current.operation));
-    tell_outcome(context, operation);
-    return {};
+    return tell_outcome(context, operation, current.status.reopen.empty());
 }
 
 // What the import has noted during the cut-over, such as something that it could not remove.
@@ -107,21 +110,31 @@ void show_later_findings(Context& context, LeaderWaiter& leader, const api::Oper
             context.say("{}", finding.lines());
 }
 
-Status cut_over(Context& context, bool force) {
+Status cut_over(Context& context, const ImportArguments& arguments) {
     LeaderWaiter leader(context);
     PGHERD_TRY(const CurrentImport current, current_import(leader));
     if (!current.operation.open())
         return fail(ErrorCode::conflict, "the import has already ended: " + current.operation.text);
-    if (!current.status.reopen.empty()) {
+    if (arguments.without_source) {
+        context.say(
+            "The copy of {} lacks what {} committed last. If that server comes back, both accept writes.",
+            join(current.status.databases, ", "), current.status.source);
+        if (!arguments.force)
+            PGHERD_CHECK(confirm(context.terminal,
+                                 "Is the source lost for good, and shall the copy be opened?", "cut-over"));
+    } else if (!current.status.reopen.empty()) {
         context.say("The cut-over closes {} on {}, and ends all sessions there.",
                     join(current.status.databases, ", "), current.status.source);
         context.say("To open the source by hand, connect to another database there and run:\n  {}",
                     current.status.reopen);
-        if (!force)
+        if (!arguments.force)
             PGHERD_CHECK(confirm(context.terminal, fmt::format("Cut over to cluster {} now?", context.scope),
                                  "cut-over"));
     }
-    const auto done = api::run_order(leader, kTheLeader, new_order(api::OperationKind::cutover));
+    api::Order order = new_order(api::OperationKind::cutover);
+    order.forget = arguments.without_source;
+    if (!arguments.options.accept.empty()) order.import = arguments.options;
+    const auto done = api::run_order(leader, kTheLeader, order);
     if (!done) return std::unexpected(done.error());
     show_later_findings(context, leader, current.operation);
     context.say("Now remove the source from the application's connection string.");
@@ -132,12 +145,19 @@ Status cut_over(Context& context, bool force) {
 Status forget_source(Context& context, bool force) {
     LeaderWaiter leader(context);
     PGHERD_TRY(const CurrentImport current, current_import(leader));
+    const bool has_copy = current.operation.open();
+    if (has_copy)
+        context.say(
+            "This deletes the cluster's copy of {}. To open it instead, run `pgherd ctl import --cutover "
+            "--without-source`.",
+            join(current.status.databases, ", "));
     if (!force)
-        PGHERD_CHECK(confirm(context.terminal,
-                             fmt::format("End the import without cleaning up {}? Its replication slots would "
-                                         "retain WAL until you drop them.",
-                                         current.status.source),
-                             "change"));
+        PGHERD_CHECK(
+            confirm(context.terminal,
+                    fmt::format("{} the import without cleaning up {}? Its replication slots would "
+                                "retain WAL until you drop them.",
+                                has_copy ? "Delete the copy, and end" : "End", current.status.source),
+                    "change"));
     api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
     order.forget = true;
     const auto ended = api::run_order(leader, kTheLeader, order);
@@ -150,11 +170,14 @@ Status import_verb(Context& context, const ImportArguments& arguments) {
     const bool begins = !arguments.source.empty();
     if (int{begins} + int{arguments.cutover} + int{arguments.forget} > 1)
         return invalid("a source, --cutover and --forget cannot be used together");
+    if (arguments.without_source && !arguments.cutover) return invalid("--without-source needs --cutover");
     if (begins) return begin_import(context, arguments);
-    if (arguments.check || arguments.options != api::ImportOptions{} || !arguments.jobs.empty() ||
+    const api::ImportOptions allowed{.accept = arguments.cutover ? arguments.options.accept
+                                                                 : std::vector<std::string>()};
+    if (arguments.check || arguments.options != allowed || !arguments.jobs.empty() ||
         !arguments.password_file.empty())
         return invalid("these options need a source, such as \"host=db.example.com user=admin dbname=shop\"");
-    if (arguments.cutover) return cut_over(context, arguments.force);
+    if (arguments.cutover) return cut_over(context, arguments);
     return arguments.forget ? forget_source(context, arguments.force) : follow_import(context);
 }
 
@@ -174,6 +197,14 @@ void add_import(CommandLine& line) {
                "Database to import, optionally under a new name; repeatable; default: the one in SOURCE, or "
                "else all",
                "NAME[=NEW]");
+    verb.texts("--exclude-schema", options.exclude_schemas,
+               "Schema to leave out; repeatable; * matches any characters", "PATTERN");
+    verb.texts("--exclude-table", options.exclude_tables,
+               "Table or view to leave out, as NAME or SCHEMA.NAME; repeatable", "PATTERN");
+    verb.texts("--exclude-extension", options.exclude_extensions, "Extension to leave out; repeatable",
+               "PATTERN");
+    verb.texts("--accept", options.accept,
+               "Name of a difference that does not stop the import or the cut-over; repeatable", "PATTERN");
     verb.flag("--check", arguments->check, "Only list the obstacles; nothing is changed");
     verb.flag("--offline", options.offline, "Copy one snapshot and open it, without logical replication");
     verb.text("--jobs", arguments->jobs, "Number of tables to copy at a time; default: 4", "N");
@@ -184,7 +215,10 @@ void add_import(CommandLine& line) {
               "are stopped; default: 16MB",
               "SIZE");
     verb.flag("--cutover", arguments->cutover, "Close the source, and open the imported databases");
-    verb.flag("--forget", arguments->forget, "End the import without cleaning up a source that is gone");
+    verb.flag("--without-source", arguments->without_source,
+              "With --cutover: open the copy of a source that is lost");
+    verb.flag("--forget", arguments->forget,
+              "End the import and delete its copy, without cleaning up a source that is gone");
     verb.flag("--force", arguments->force, "Do not ask for confirmation");
     verb.examples(
         "  pgherd ctl import postgresql://admin@old/shop --check   lists the obstacles\n"

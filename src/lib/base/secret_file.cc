@@ -22,12 +22,16 @@ std::string doubt_about(std::string_view secret, std::string_view rest) {
 
 }  // namespace
 
+std::string first_line(const std::string& bytes) {
+    const std::string text = decode_text(bytes);
+    return text.substr(0, text.find_first_of("\r\n"));
+}
+
 Result<SecretFile> read_secret_file(const std::string& path, std::string_view what) {
     PGHERD_TRY(const std::string bytes, read_file(path, what, kLargestSecretFile));
     const std::string text = decode_text(bytes);
     const std::string& exact = bytes.starts_with(kByteOrderMark) ? bytes : text;
-    SecretFile file{.secret = text.substr(0, text.find_first_of("\r\n")),
-                    .exact_line = exact.substr(0, exact.find('\n'))};
+    SecretFile file{.secret = first_line(bytes), .exact_line = exact.substr(0, exact.find('\n'))};
     if (file.secret.empty()) return invalid(fmt::format("the first line of {} is empty", path));
     if (file.secret.contains('\0'))
         return invalid(fmt::format("{} {} contains a zero byte; save it as UTF-8 text", what, path));

@@ -20,6 +20,9 @@ struct SecretFile {
     std::string exact_line;
 };
 
+// The same rule for a secret of Kubernetes or Juju, since most are made from files or by `echo`.
+std::string first_line(const std::string& bytes);
+
 // `what` is how messages call the file, such as "password file". The codes are those of read_file().
 Result<SecretFile> read_secret_file(const std::string& path, std::string_view what);
 

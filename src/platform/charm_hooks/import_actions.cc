@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 
 namespace pgherd::juju {
@@ -13,10 +14,23 @@ Result<std::string> source_password(Call& call) {
     if (uri.empty()) return std::string();
     charm::Facts facts;
     PGHERD_CHECK(call.world.answer({charm::Question::About::foreign_secret, uri}, facts));
-    if (const std::string& password = facts.contents[uri]["password"]; !password.empty()) return password;
+    if (std::string password = first_line(facts.contents[uri]["password"]); !password.empty())
+        return password;
     return fail(
         "password-secret must be the URI of a secret that has the key \"password\" and is granted to this "
         "application.");
+}
+
+std::vector<std::string> list_in(Call& call, std::string_view parameter, char separator = ',') {
+    std::vector<std::string> names;
+    for (const std::string& name : split(call.text(parameter), separator))
+        if (!trim(name).empty()) names.emplace_back(trim(name));
+    return names;
+}
+
+// The names of functions contain commas.
+std::vector<std::string> accepted_differences(Call& call) {
+    return list_in(call, "accept", ';');
 }
 
 struct CurrentImport {
@@ -35,12 +49,15 @@ Result<CurrentImport> current_import(Call& call) {
 Result<Results> start_import(Call& call) {
     const bool check = flag_in(call.parameters, "check");
     api::Order order = new_order(check ? api::OperationKind::import_check : api::OperationKind::import);
-    order.import = {.offline = flag_in(call.parameters, "offline"),
+    order.import = {.databases = list_in(call, "databases"),
+                    .offline = flag_in(call.parameters, "offline"),
                     .max_wal = call.text("max-wal"),
                     .max_pause_data = call.text("max-pause-data"),
-                    .jobs = static_cast<int>(number_in(call.parameters, "jobs"))};
-    for (const std::string& name : split(call.text("databases"), ','))
-        if (!trim(name).empty()) order.import->databases.emplace_back(trim(name));
+                    .jobs = static_cast<int>(number_in(call.parameters, "jobs")),
+                    .exclude_schemas = list_in(call, "exclude-schemas"),
+                    .exclude_tables = list_in(call, "exclude-tables"),
+                    .exclude_extensions = list_in(call, "exclude-extensions"),
+                    .accept = accepted_differences(call)};
     PGHERD_TRY(std::string password, source_password(call));
     order.secret = {call.text("source"), std::move(password)};
     PGHERD_TRY(
@@ -68,8 +85,10 @@ Result<Results> cut_over(Call& call) {
             call.tools.run({"action-log", "--",
                             "To open the source by hand, connect to another database there and run: " +
                                 current.status.reopen}));
-    PGHERD_TRY(const api::Operation done,
-               order_at_primary(call, new_order(api::OperationKind::cutover), api::OperationState::done));
+    api::Order order = new_order(api::OperationKind::cutover);
+    order.forget = flag_in(call.parameters, "without-source");
+    order.import = {.accept = accepted_differences(call)};
+    PGHERD_TRY(const api::Operation done, order_at_primary(call, order, api::OperationState::done));
     return Results{{"result", done.text}, {"reopen-source", current.status.reopen}};
 }
 

@@ -7,6 +7,7 @@
 
 #include "cluster/api/operation_client.h"
 #include "lib/base/hash.h"
+#include "lib/base/secret_file.h"
 #include "platform/operator/secrets.h"
 
 namespace pgherd::kube_operator {

@@ -196,6 +196,13 @@ std::vector<ResourceKey> import_keys(ImportWish& wish) {
         {"import.databases", &wish.options.databases,
          "The databases, each as NAME or NAME=NEW_NAME. If omitted, the one in the source is imported, or "
          "else all."},
+        {"import.excludeSchemas", &wish.options.exclude_schemas,
+         "Schemas to leave out. In all patterns, * matches any characters."},
+        {"import.excludeTables", &wish.options.exclude_tables,
+         "Tables and views to leave out, each as NAME or SCHEMA.NAME."},
+        {"import.excludeExtensions", &wish.options.exclude_extensions, "Extensions to leave out."},
+        {"import.accept", &wish.options.accept,
+         "The names of differences between the source and the cluster that do not stop the import."},
         {"import.offline", &wish.options.offline,
          "Copies one snapshot and opens it, without logical replication."},
         {"import.jobs", &wish.options.jobs,

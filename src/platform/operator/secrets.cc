@@ -10,6 +10,7 @@
 #include "cluster/patroni/site_state.h"
 #include "cluster/spec/password_plan.h"
 #include "lib/base/characters.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/objects.h"
@@ -160,11 +161,6 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
 }
 
 }  // namespace
-
-std::string first_line(const std::string& bytes) {
-    const std::string text = decode_text(bytes);
-    return text.substr(0, text.find_first_of("\r\n"));
-}
 
 JsonObject new_secret(const Observed& observed, const std::string& name) {
     JsonObject secret = kubernetes::cluster_object(Kind::secret, observed.name, name);

@@ -16,10 +16,6 @@
 
 namespace pgherd::kube_operator {
 
-// The password in a key of a Secret. Most keys are made from files or by `echo`, so the rule for such files
-// applies.
-std::string first_line(const std::string& bytes);
-
 using SecretValues = std::map<std::string, std::string>;  // an empty value = no such key
 JsonObject new_secret(const Observed& observed, const std::string& name);
 // Sets these keys, and leaves the others. `fresh` is the object to create if the Secret does not exist.

@@ -7,6 +7,7 @@
 #include "cluster/spec/care.h"
 #include "lib/base/endpoint.h"
 #include "lib/base/random_password.h"
+#include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "platform/operator/gateway.h"
 #include "platform/operator/ownership.h"
