@@ -28,7 +28,7 @@ def test_a_database_is_checked_imported_cancelled_and_moved():
                  "password-secret": charm.juju.put_secret("hidden", {"password": PASSWORD}, granted=False)}
         assert "granted to this application" in charm.juju.action(UNIT, "import", **order)[1]
         assert "no import" in charm.juju.action(UNIT, "cutover")[1]
-        order["password-secret"] = charm.juju.put_secret("old", {"password": PASSWORD})
+        order["password-secret"] = charm.juju.put_secret("old", {"password": PASSWORD + "\n"})  # as `password#file=` stores it
         assert "nothing prevents" in action("import", check=True, **order)["result"]
         start_and_wait()
         assert "public.notes" in action("import-status")["findings"]

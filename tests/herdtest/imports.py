@@ -18,6 +18,8 @@ from .waiting import CommandFailed, meanwhile, wait_for
 PASSWORD = "s3cret 'of\\ the source"
 APP_PASSWORD = "app-password"
 SHOP = pathlib.Path(paths.ROOT, "tests/real/import/shop.sql")
+SMALL = ("create table notes (id serial primary key, note text)", "insert into notes (note) select n from generate_series(1, 100) n",
+         "create table log (line text)", "insert into log values ('a')")
 # Without a superuser, as on a managed service.
 ROLES = ("create role readers", "create role reader login password 'reader-password' in role readers connection limit 7",
          f"create role app login password '{APP_PASSWORD}'", "alter role app set work_mem = '7MB'",
@@ -172,6 +174,26 @@ class Link:
 def import_words(source, *more, user="admin", port=None, database="shop"):
     return ("import", f"host=127.0.0.1 port={port or source.port} user={user} dbname={database} sslmode=disable",
             "--password-file", str(source.password_file), *more)
+
+
+def superuser_import(source, herd, *more):
+    return herd.ctl(*import_words(source, *more, user="postgres"))
+
+
+def refusal(herd, *words):
+    done = herd.try_ctl(*words)
+    assert done.returncode != 0, done.stdout
+    return done.stdout + done.stderr
+
+
+def staging(herd):
+    return herd.sql("select datname from pg_database where datname like 'pgherd_import%'")
+
+
+def table_files(herd, database=None):
+    """A table that is copied again gets another file."""
+    return json.loads(herd.sql("select json_object_agg(relname, relfilenode) from pg_class where relkind = 'r' and "
+                               "relnamespace = 'public'::regnamespace", database=database or staging(herd)))
 
 
 def app_dsn(*ports):

@@ -1,6 +1,5 @@
 """`pgherd ctl import` from a plain PostgreSQL server into a cluster of `pgherd up`."""
 import contextlib
-import itertools
 import json
 import re
 import time
@@ -9,12 +8,9 @@ import urllib.request
 import pytest
 
 from herdtest import backed_up, imports, paths, programs, soaks
-from herdtest.imports import APP_PASSWORD, PASSWORD, Source, app_dsn, application, import_words
-from herdtest.libpq import Connection, Refused
-from herdtest.waiting import meanwhile, wait_for
-
-SMALL = ("create table notes (id serial primary key, note text)", "insert into notes (note) select n from generate_series(1, 100) n",
-         "create table log (line text)", "insert into log values ('a')")
+from herdtest.imports import APP_PASSWORD, PASSWORD, SMALL, Source, app_dsn, application, import_words, refusal, staging, superuser_import
+from herdtest.libpq import Connection
+from herdtest.waiting import wait_for
 
 
 @pytest.fixture(scope="module")
@@ -34,20 +30,6 @@ def both(server, cluster):
     server.create(*SMALL)
     yield server, cluster
     imports.reset(server, cluster)
-
-
-def superuser_import(source, herd, *more):
-    return herd.ctl(*import_words(source, *more, user="postgres"))
-
-
-def staging(herd):
-    return herd.sql("select datname from pg_database where datname like 'pgherd_import%'")
-
-
-def refusal(herd, *words):
-    done = herd.try_ctl(*words)
-    assert done.returncode != 0, done.stdout
-    return done.stdout + done.stderr
 
 
 def server_reached(herd, source):
@@ -83,7 +65,7 @@ def move_the_shop(source, herd, user):
                from pg_roles r where rolname ~ '^(admin|app|reader)' order by 1"""
     assert herd.sql(roles) == source.sql(roles)
     assert herd.sql("select count(*) > 0 from pg_stats where tablename = 'orders'", database="shop") == "t"
-    assert herd.sql("select pairs > 5000 from all_busy", database="shop") == "t"
+    assert herd.sql("table all_busy", database="shop") == "5000"  # as it was last refreshed
     return said
 
 
@@ -94,7 +76,7 @@ def test_a_busy_database_moves_without_a_superuser(repository):
                               users={"analyst": {"reads": ["shop"]}}) as herd:
         herd.wait_backed_up()
         said = move_the_shop(source, herd, "admin")
-        for name in ("public.events", "public.deferred", "public.anonymous", "public.derived", "public.sessions", "public.busy",
+        for name in ("public.events", "public.deferred", "public.anonymous", "public.derived", "public.sessions",
                      "large objects"):
             assert re.search(rf"WARNING: .*{name}", said), said
         wait_for("the spec's reader",
@@ -102,7 +84,7 @@ def test_a_busy_database_moves_without_a_superuser(repository):
         wait_for("a backup", lambda: [row["State"] for row in json.loads(herd.ctl("operations", "-f", "json"))
                                       if row["ID"].startswith("after-import")] == ["done"])
         wait_for("a healthy cluster", lambda: herd.ctl("status"))
-        assert staging(herd) == "" and herd.sql("select count(*) from pg_subscription") == "0"
+        assert staging(herd) == "" and herd.sql("select to_regnamespace('pgherd_import')", database="shop") == ""
 
 
 @pytest.mark.programs(postgres="newest", pgbackrest="newest")
@@ -177,74 +159,9 @@ def test_the_password_is_in_no_event_report_or_file(both):
     assert "s3cret" not in herd.sql("table pgherd_import.state")
 
 
-@pytest.mark.parametrize(("change", "name"), [
-    (("alter table notes add column n int default 5", "insert into notes (note, n) values ('x', 6)"), "TABLE public.notes"),
-    (("create table later as select 1 as n",), "TABLE public.later"),
-    (("begin", "drop table log", "create table log (line text)", "insert into log values ('b')", "commit"), "TABLE public.log"),
-    (("alter table notes alter note type text using note || '!'",), "TABLE public.notes"),
-    (("create function one() returns int language sql as 'select 1'", ), "FUNCTION public.one()")])
-def test_ddl_just_before_the_cutover_is_named_and_carried_over(both, change, name):
-    source, herd = both
-    superuser_import(source, herd)
-    source.sql("set role app", *change)
-    if herd.try_ctl("import", "--cutover", "--force").returncode != 0:
-        assert source.databases()["shop"]
-        herd.ctl("import")
-        herd.ctl("import", "--cutover", "--force")
-    assert any(name in finding["text"] for finding in herd.duty("import")["orders"][herd.duty("import")["import"]["id"]]["findings"])
-    imports.assert_same_contents(source, herd)
-
-
-def test_a_long_migration_costs_one_more_copy(both):
-    source, herd = both
-    superuser_import(source, herd)
-    numbers = itertools.count()
-
-    def migrate(ended):
-        while not ended.wait(0.3):
-            source.sql(f"alter table notes add column c{next(numbers)} int")
-    with meanwhile(migrate):
-        herd.wait_report("import", "waiting for the DDL")
-    assert herd.ctl("import").count('copying "shop" again') == 1
-    herd.ctl("import", "--cutover", "--force")
-    imports.assert_same_contents(source, herd)
-
-
-def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both):
-    source, herd = both
-    source.sql("set role app", "create materialized view counted as select count(*) from notes")
-    superuser_import(source, herd)
-    copy = herd.sql("select oid from pg_database where datname like 'pgherd_import%'")
-    source.sql("reindex table concurrently notes", "vacuum full notes", "delete from notes where id > 7",
-               "refresh materialized view counted", "create role newcomer login password 'x'", "alter role reader connection limit 9")
-
-    def churn(ended):
-        with Connection(source.dsn()) as session, contextlib.suppress(Refused):
-            while not ended.wait(0.02):
-                session.command("create temp table t (id serial primary key, x text); drop table t")
-                session.command("truncate log; insert into log values ('c')")
-    with meanwhile(churn):
-        herd.ctl("import", "--cutover", "--force")
-    assert herd.sql("select oid from pg_database where datname = 'shop'") == copy
-    assert herd.sql("select count, rolconnlimit from counted, pg_roles where rolname = 'reader'", database="shop") == "7|9"
-    imports.assert_same_contents(source, herd)
-    herd.sql("drop role newcomer")
-    source.sql("drop role newcomer")
-
-
-def test_a_row_that_was_lost_is_found_before_the_pause(both):
-    source, herd = both
-    superuser_import(source, herd)
-    herd.sql("delete from notes where id = 42", "select pg_terminate_backend(pid) from pg_stat_subscription", database=staging(herd))
-    assert re.search("not touched.*rows of these tables differ: public.notes", refusal(herd, "import", "--cutover", "--force"))
-    herd.ctl("import")
-    herd.ctl("import", "--cutover", "--force")
-    imports.assert_same_contents(source, herd)
-
-
 def test_a_dropped_key_does_not_keep_the_source_from_updating(both):
     source, herd = both
-    with contextlib.closing(imports.Link(source)) as link, link.holding("of_row") as comparing:
+    with contextlib.closing(imports.Link(source)) as link, link.holding("AS bucket") as comparing:
         client = herd.begin_ctl(*import_words(source, port=link.port))
         comparing()
         source.sql("alter table notes drop constraint notes_pkey")
@@ -287,6 +204,7 @@ def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both):
         assert "could not end the sessions of these roles on the source: postgres" in refusal(herd, "import", "--cutover", "--force")
     source.sql("begin", "insert into notes (note) values ('prepared')", "prepare transaction 'half'")
     assert re.search("source is open again.*transaction 'half' is prepared", refusal(herd, "import", "--cutover", "--force"))
+    herd.wait_report("import", "could commit on the source after the cut-over: 'half'")
     source.sql("commit prepared 'half'")
     assert "--force" in refusal(herd, "import", "--cutover") and source.databases()["shop"]
     herd.ctl("import", "--cutover", "--force")
@@ -298,7 +216,7 @@ def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both):
     with contextlib.closing(imports.Link(source)) as link:
         herd.ctl(*import_words(source, user="postgres", port=link.port))
         with Connection(herd.dsn()) as blocker:
-            with link.holding("pg_prepared_xacts", 1) as last_check:
+            with link.holding("is prepared", 1) as last_check:
                 client = herd.begin_ctl("import", "--cutover", "--force")
                 last_check()
                 blocker.command("begin; lock table pgherd_import.state")
@@ -392,11 +310,10 @@ def test_functions_may_rely_on_the_search_path(offline):
 
 def test_the_import_gives_way_to_a_statement_that_waits_for_its_lock(both):
     source, herd = both
-    # The first two end the check and the copy.
     with contextlib.closing(imports.Link(source)) as link:
-        with link.holding("\x0bCOMMIT\x00", 2) as compared:
+        with link.holding("TO STDOUT") as copying:
             client = herd.begin_ctl(*import_words(source, port=link.port))
-            compared()
+            copying()
             assert source.sql("select count(*) > 0 from pg_locks where relation in ('notes'::regclass, 'log'::regclass)") == "t"
             source.sql("set lock_timeout = '20s'", "truncate notes, log")
         assert "--cutover" in client.communicate()[0]

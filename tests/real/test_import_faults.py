@@ -14,9 +14,9 @@ from herdtest.local import kill
 from herdtest.waiting import wait_for
 
 # Words of a statement, and how many with these words come before it.
-COPYING = (("pg_database_size", 0), ("REPLICA IDENTITY FULL", 1), ("CREATE_REPLICATION_SLOT", 0), ("TO STDOUT", 3),
-           ("is_called", 0), ("of_row", 2))
-CUTTING_OVER = (("is_called", 0), ("ALLOW_CONNECTIONS false", 0), ("pg_prepared_xacts", 0), ("is_called", 1), ("pg_prepared_xacts", 1))
+COPYING = (("pg_database_size", 0), ("pg_create_logical_replication_slot", 0), ("REPLICA IDENTITY FULL", 1), ("TO STDOUT", 3),
+           ("pg_replication_slot_advance", 0), ("AS bucket", 2))
+CUTTING_OVER = (("ALLOW_CONNECTIONS false", 0), ("ALLOW_CONNECTIONS false", 1), ("is prepared", 0), ("lo_get", 2), ("is prepared", 1))
 OPENED = ("DROP PUBLICATION", 0)
 
 

@@ -1,0 +1,225 @@
+"""An import follows what happens to a living source, keeps the tables that it has copied, and does the source no harm."""
+import contextlib
+import itertools
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from herdtest import backed_up, imports, paths, programs
+from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import, table_files
+from herdtest.libpq import Connection, Refused
+from herdtest.local import kill
+from herdtest.waiting import meanwhile, wait_for
+
+
+@pytest.fixture(scope="module")
+def server():
+    with contextlib.closing(Source(paths.postgres_bin())) as source:
+        yield source
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with backed_up.cluster() as herd:
+        yield herd
+
+
+@pytest.fixture
+def both(server, cluster):
+    server.create(*SMALL)
+    yield server, cluster
+    imports.reset(server, cluster)
+
+
+def cut_over_and_compare(source, herd):
+    herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def copied_again(before, herd):
+    return {name for name, file in table_files(herd, "shop").items() if before.get(name, file) != file}
+
+
+def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(both):
+    source, herd = both
+    source.sql("set role app", "create type mood as enum ('low')", "create table parts (n int primary key) partition by range (n)",
+               "create table part_0 partition of parts for values from (0) to (10)", "create table part_rest partition of parts default",
+               "alter table parts add check (n > 0) not valid", "insert into parts values (1), (15)",
+               *(f"create table {name} (id int primary key, x text)" for name in ("added", "renamed", "rewritten", "gone", "moved")),
+               "create table felt (id int primary key references notes, mood mood)", "insert into rewritten values (1, 'a')",
+               "create view shown as select id from added", "grant select on notes to reader", "comment on table notes is 'old'")
+    superuser_import(source, herd)
+    before = table_files(herd)
+    source.sql("set role app",
+               "alter table added add n int default 5", "insert into added values (1, 'x', 6)",
+               "insert into renamed values (1, 'old')", "alter table renamed rename x to y", "insert into renamed values (2, 'new')",
+               "alter table rewritten alter x type text using x || '!'", "insert into gone values (1)", "drop table gone",
+               "alter table moved rename to arrived", "insert into arrived values (1)", "create table later as select 1 as n",
+               "begin", "drop table log", "create table log (line text)", "insert into log values ('b')", "commit",
+               "alter type mood add value 'high'", "insert into felt values (1, 'high')",
+               "delete from parts where n = 15", "create table part_1 partition of parts for values from (10) to (20)",
+               "insert into parts values (16)", "create function one() returns int language sql as 'select 1'",
+               "revoke select on notes from reader", "grant insert on notes to readers", "comment on table notes is null",
+               "update notes set note = id", "create unique index on notes (note)", "reset role", "alter table notes owner to admin",
+               "alter database shop set work_mem = '5MB'")
+    cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == {"added", "renamed", "rewritten", "log", "felt"}
+
+
+def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(both):
+    source, herd = both
+    source.sql("set role app", "create table parts (n int, note int references notes, primary key (n, note)) partition by list (n)")
+
+    def grow(ended):
+        with Connection(imports.app_dsn(source.port)) as session, contextlib.suppress(Refused):
+            for n in itertools.count():
+                session.command(f"create table part_{n} partition of parts for values in ({n}); insert into parts values ({n}, 1)")
+                session.command("drop table if exists scratch; create table scratch as select 1 as n")
+                if ended.wait(10):
+                    return
+    with meanwhile(grow):
+        superuser_import(source, herd)
+        wait_for("a new partition", lambda: herd.sql("select count(*) > 1 from parts", database=staging(herd)) == "t", 60)
+        before = {name: file for name, file in table_files(herd).items() if name in ("notes", "log", "part_0", "part_1")}
+        # DDL in the last milliseconds before the source is closed makes a cut-over fail.
+        if (first := herd.try_ctl("import", "--cutover", "--force")).returncode:
+            assert "changed during the cut-over" in first.stderr
+            herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+    assert copied_again(before, herd) == set()
+
+
+def test_an_interrupted_copy_keeps_its_finished_tables(both):
+    source, herd = both
+    with contextlib.closing(imports.Link(source)) as link:
+        with link.holding("COPY public.log") as reached:
+            client = herd.begin_ctl(*import_words(source, user="postgres", port=link.port))
+            reached()
+            wait_for("the other table", lambda: herd.sql("select count(*) from notes", database=staging(herd)) == "100")
+            before = table_files(herd)
+            source.sql("update notes set note = 'later' where id < 5", "insert into log values ('b')")
+            kill(herd.stewards())
+        client.communicate()
+        herd.ctl("import")
+        cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == {"log"}
+
+
+def test_a_transaction_that_spans_the_publishing_of_a_table_is_not_lost(both):
+    source, herd = both
+    source.sql("create table hidden (n int primary key)")
+    superuser_import(source, herd, "--exclude-table", "hidden")
+    with Connection(source.dsn()) as writer:
+        writer.command("begin; insert into hidden values (1)")
+        client = herd.begin_ctl(*import_words(source, "--exclude-table", "nothing", user="postgres"))
+        warning = r"import WARNING .* waiting for process \d+"
+        wait_for("a warning", lambda: re.search(warning, " ".join(herd.try_ctl("status").stdout.split())), 60)
+        writer.command("insert into hidden values (2); commit")
+    client.communicate()
+    before = table_files(herd)
+    source.sql("insert into hidden values (3)")
+    cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == set()
+
+
+def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both):
+    source, herd = both
+    source.sql("set role app", "create materialized view counted as select count(*) from notes", "create unique index on counted (count)")
+    superuser_import(source, herd)
+    before = table_files(herd)
+    source.sql("reindex table concurrently notes", "vacuum full notes", "delete from notes where id > 7",
+               "refresh materialized view concurrently counted", "delete from notes where id > 5",
+               "create role newcomer login password 'x'", "alter role reader connection limit 9")
+
+    def churn(ended):
+        with Connection(source.dsn()) as session, contextlib.suppress(Refused):
+            while not ended.wait(0.02):
+                session.command("create temp table t (id serial primary key, x text); drop table t")
+                session.command("truncate log; insert into log values ('c')")
+    with meanwhile(churn):
+        herd.ctl("import", "--cutover", "--force")
+    assert copied_again(before, herd) == {"log"}
+    assert herd.sql("select count, rolconnlimit from counted, pg_roles where rolname = 'reader'", database="shop") == "7|9"
+    imports.assert_same_contents(source, herd)
+    herd.sql("drop role newcomer")
+    source.sql("drop role newcomer")
+
+
+def test_a_row_that_was_lost_is_found_and_mended_before_the_pause(both):
+    source, herd = both
+    superuser_import(source, herd)
+    herd.sql("delete from notes where id = 42", database=staging(herd))
+    assert "differed, so they are copied again: public.notes" in herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def test_changes_find_exactly_their_rows(both):
+    source, herd = both
+    source.sql("create extension citext", "set role app", "create table alike (n numeric, word citext, doc json)",
+               "insert into alike values (1.0, 'a', '1'), (1.00, 'a', '1'), (1.0, 'A', '1'), (null, null, null)",
+               "create type mood as enum ('low')", "create domain feeling as mood",
+               "create table odd (id int generated always as identity, mood feeling, big text, primary key (id, mood))",
+               "alter table odd alter big set storage external", "insert into odd (mood, big) values ('low', repeat('x', 9000))",
+               "create table unique_only as select generate_series(1, 50000) as n", "create unique index on unique_only (n)")
+    superuser_import(source, herd)
+    before = table_files(herd)
+    source.sql("delete from alike where n::text = '1.00'", "update alike set doc = '2' where word::text = 'A' or n is null",
+               "update odd set id = default", "update odd set mood = 'low'", "delete from unique_only where n % 10 = 0")
+    cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == set()
+    scanned = "select seq_tup_read < 1000000 from pg_stat_user_tables where relname = 'unique_only'"
+    assert herd.sql(scanned, database="shop") == "t"
+
+
+def test_the_import_never_confirms_a_commit_for_a_synchronous_standby(both):
+    source, herd = both
+    superuser_import(source, herd)
+    source.sql("alter system set synchronous_standby_names = '*'", "select pg_reload_conf()")
+    try:
+        waiting = subprocess.Popen([paths.psql(), "-Xq", source.dsn(), "-c", "insert into notes (note) values ('waits')"])
+        wait_for("the row in the copy", lambda: herd.sql("select count(*) from notes", database=staging(herd)) == "101")
+        wait_for("the report to the source", lambda: source.sql("select write_lsn = sent_lsn from pg_stat_replication") == "t")
+        assert (source.sql("select sync_state, flush_lsn from pg_stat_replication"), waiting.poll()) == ("async|", None)
+    finally:
+        source.sql("alter system reset synchronous_standby_names", "select pg_reload_conf()")
+    waiting.wait()
+
+
+@pytest.mark.parametrize("ignored", ["", "options"])
+def test_a_pooler_is_refused_before_anything_is_set(both, ignored):
+    source, herd = both
+    port = imports.free_ports(1)[0]
+    config = pathlib.Path(source.folder, "pooler.ini")
+    pathlib.Path(source.folder, "users").write_text(f'"app" "{imports.APP_PASSWORD}"\n')
+    config.write_text(f"[databases]\n* = host=127.0.0.1 port={source.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n"
+                      f"unix_socket_dir =\nauth_type = trust\nauth_file = {source.folder}/users\npool_mode = transaction\n"
+                      f"default_pool_size = 1\nuser = postgres\nignore_startup_parameters = {ignored}\n")
+    settings = "select current_setting('search_path'), current_setting('row_security')"
+    with subprocess.Popen([programs.TABLE["pgbouncer"].path, "-q", config]) as pooler:
+        try:
+            before = wait_for("the pooler", lambda: herd.psql(imports.app_dsn(port), settings))
+            assert "leads through a pooler" in refusal(herd, *import_words(source, "--check", user="app", port=port))
+            assert herd.psql(imports.app_dsn(port), settings) == before
+        finally:
+            pooler.kill()
+
+
+def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(cluster):
+    herd = cluster
+    with contextlib.closing(Source(paths.postgres_bin())) as source:
+        source.create(*SMALL, "alter database shop set work_mem = '5MB'", "alter default privileges grant select on tables to reader")
+        superuser_import(source, herd)
+        assert "the source answers" in refusal(herd, "import", "--cutover", "--without-source", "--force")
+        herd.ctl("import")
+        source.sql("insert into notes (note) values ('last')")
+        wait_for("the last row", lambda: herd.sql("select count(*) from notes", database=staging(herd)) == "101")
+        source.control("stop", "-m", "immediate")
+        assert "deletes the cluster's copy of shop" in refusal(herd, "import", "--forget")
+        assert "--force" in refusal(herd, "import", "--cutover", "--without-source")
+        assert "its last transactions may be missing" in herd.ctl("import", "--cutover", "--without-source", "--force")
+        source.control("start")
+    facts = "insert into notes (note) values ('new') returning id > 101, current_setting('work_mem'), (select count(*) from pg_default_acl)"
+    assert herd.sql(facts, database="shop") == "t|5MB|1"
+    herd.sql("drop database shop with (force)", "drop role admin, app, reader, readers")

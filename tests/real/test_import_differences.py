@@ -1,0 +1,163 @@
+"""What an import cannot carry over exactly is named by the check, and stops it until it is accepted or left out."""
+import contextlib
+import re
+
+import pytest
+
+from herdtest import backed_up, imports, paths, programs
+from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import
+
+
+@pytest.fixture(scope="module")
+def server():
+    with contextlib.closing(Source(paths.postgres_bin())) as source:
+        yield source
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with backed_up.cluster() as herd:
+        yield herd
+
+
+@pytest.fixture
+def both(server, cluster):
+    server.create(*SMALL)
+    yield server, cluster
+    imports.reset(server, cluster)
+
+
+def differences(said):
+    return set(re.findall(r"--accept '(.*)'\.", said))
+
+
+def check(source, herd, *more, database="shop"):
+    return differences(refusal(herd, *import_words(source, "--check", *more, user="postgres", database=database)))
+
+
+def test_the_check_names_what_a_dump_loses_or_cannot_restore(both):
+    source, herd = both
+    source.sql("create extension pg_trgm", "create table adopted (n int)", "alter extension pg_trgm add table adopted",
+               "create view loop as select 1 as n", "create or replace view loop as select n from loop",
+               "create table parent (a int)", "create table child (b int) inherits (parent)", "alter table parent add c int")
+    assert check(source, herd) == {"table public.adopted", "view public.loop", "table public.child"}
+    assert staging(herd) == ""
+    assert "accepted: table public.adopted" in superuser_import(source, herd, "--accept", "table public.*", "--accept", "view public.loop")
+    source.sql("create function late() returns int language sql as 'select 1'", "alter extension pg_trgm add function late")
+    assert differences(refusal(herd, "import", "--cutover", "--force")) == {"function public.late()"}
+    assert source.databases()["shop"]
+    herd.ctl("import", "--cutover", "--force", "--accept", "function public.late()")
+
+
+def test_nobody_gains_a_privilege_or_loses_a_setting_in_silence(both):
+    source, herd = both
+    herd.sql("create role app login bypassrls", "create role readers in role pg_read_all_data")
+    source.sql("alter role postgres set search_path = public", "alter role postgres in database shop set work_mem = '9MB'",
+               "grant set on parameter session_replication_role to reader")
+    try:
+        assert check(source, herd) == {"role app", "membership of readers in pg_read_all_data", "setting search_path of role postgres"}
+        herd.sql("alter role app nobypassrls", "revoke pg_read_all_data from readers")
+        superuser_import(source, herd, "--accept", "setting search_path of role postgres")
+        source.sql("alter role reader password null")
+        herd.ctl("import", "--cutover", "--force")
+        assert herd.sql("select current_setting('work_mem'), has_parameter_privilege('reader', 'session_replication_role', 'set'), "
+                        "rolpassword is null from pg_authid where rolname = 'reader'", database="shop") == "9MB|t|t"
+    finally:
+        for side in (source, herd):
+            side.sql("revoke set on parameter session_replication_role from reader", database="postgres")
+        source.sql("alter role postgres reset all", database="postgres")
+
+
+def test_an_import_of_all_databases_names_those_that_it_does_not_take(both):
+    source, herd = both
+    source.sql("create database blueprint is_template true", database="postgres")
+    assert check(source, herd, database="postgres") == {"database blueprint"}
+    herd.ctl(*import_words(source, "--accept", "database blueprint", user="postgres", database="postgres"))
+    source.sql("create database tenant template blueprint", database="postgres")
+    assert differences(refusal(herd, "import", "--cutover", "--force")) == {"database tenant"}
+    source.sql("drop database tenant", database="postgres")
+    herd.ctl("import", "--cutover", "--force")
+    herd.ctl(*import_words(source, "--offline", user="postgres", database="blueprint"))
+    assert herd.sql("select datistemplate from pg_database where datname = 'blueprint'") == "t"
+    for side in (source, herd):
+        side.sql("alter database blueprint is_template false", "drop database blueprint", database="postgres")
+
+
+def test_objects_are_built_under_the_settings_of_the_source(both):
+    source, herd = both
+    source.sql("alter database shop set timezone = 'Pacific/Auckland'", "alter database shop set app.most = 7")
+    source.sql("create function day_of(timestamptz) returns date immutable language sql as 'select $1::date'",
+               "create table sales (at timestamptz primary key check (at::date > '2024-06-01'),"
+               " n int check (n < current_setting('app.most')::int), day date generated always as (day_of(at)) stored)",
+               "create index on sales (day_of(at))", "insert into sales values ('2024-06-02 01:00', 1)",
+               "create materialized view limits as select current_setting('app.most'), now()")
+    superuser_import(source, herd)
+    source.sql("insert into sales values ('2024-06-02 02:00', 2)")
+    herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+    answers = ("set enable_seqscan = off", "select count(*), min(day), (select now from limits) from sales where day_of(at) = '2024-06-02'")
+    assert herd.sql(*answers, database="shop") == source.sql(*answers)
+
+
+def test_rows_that_cannot_be_the_same_are_named(both):
+    source, herd = both
+    source.sql("create function twice(int) returns int immutable language sql as 'select 2 * $1'",
+               "create table derived (n int primary key, m int generated always as (twice(n)) stored)", "insert into derived values (1)",
+               "create table checked (n int check (twice(n) < 3))", "insert into checked values (1)",
+               "create or replace function twice(int) returns int immutable language sql as 'select 3 * $1'",
+               "create table orphans (note int references notes)", "set session_replication_role = replica",
+               "insert into orphans values (0)")
+    assert re.search("OBSTACLE: .*table public.checked cannot be copied: .*violates check", superuser_import(source, herd))
+    said = superuser_import(source, herd, "--exclude-table", "checked")
+    assert "orphans_note_fkey on public.orphans: it is NOT VALID" in said
+    assert differences(said) == {"rows of public.derived", "table constraint orphans_note_fkey on public.orphans"}
+    herd.ctl("import", "--cutover", "--force", "--accept", "rows of public.derived", "--accept", "table constraint *")
+    assert herd.sql("select note, convalidated from orphans, pg_constraint where contype = 'f'", database="shop") == "0|f"
+
+
+def test_publications_and_event_triggers_arrive_without_seeing_the_import(both):
+    source, herd = both
+    source.sql("create publication changes for all tables", "create table ddl (id serial primary key, tag text)",
+               "create function audit() returns event_trigger language plpgsql as 'begin insert into ddl (tag) values (tg_tag); end'",
+               "create event trigger audit on ddl_command_end execute function audit()", "alter event trigger audit enable always")
+    superuser_import(source, herd)
+    source.sql("begin", "insert into log values ('b')", "prepare transaction 'half'")
+    source.sql("commit prepared 'half'", "create table later (n int)")
+    herd.ctl("import", "--cutover", "--force")
+    source.reopen()
+    last = "select max(id) from ddl where tag = 'ALTER PUBLICATION'"
+    assert source.sql(f"select * from ddl where id <= {herd.sql(last, database='shop')} order by id") == herd.sql(
+        "select * from ddl order by id", database="shop")
+    assert herd.sql("select pubname, evtenabled from pg_publication, pg_event_trigger", database="shop") == "changes|A"
+
+
+def test_schemas_tables_and_extensions_can_be_left_out(both):
+    source, herd = both
+    source.sql("create schema service", "create table service.users (id int primary key)", "create extension pg_trgm",
+               "update pg_extension set extname = 'only_there' where extname = 'pg_trgm'", "set role app",
+               "create table tmp_1 (id serial primary key)", "reset role", "alter table notes add owner int references service.users")
+    words = import_words(source, "--exclude-schema", "service", "--exclude-table", "public.tmp_*", "--exclude-extension", "only_there")
+    said = refusal(herd, *words, "--check", "--exclude-table", "typo")
+    assert differences(said) == {"table constraint notes_owner_fkey on public.notes"} and 'matches the exclusion "typo"' in said
+    herd.ctl(*words, "--accept", "table constraint notes_owner_fkey on public.notes")
+    herd.sql("alter role app nologin", "alter role reader nologin")
+    herd.ctl("import", "--cutover", "--force")
+    assert herd.sql("select string_agg(relname, ' ' order by relname) from pg_class where oid >= 16384 and relkind in ('r', 'S')",
+                    database="shop") == "log notes notes_id_seq"
+
+
+@pytest.mark.programs(postgres="newest", pgbackrest="newest")
+def test_privileges_and_formats_of_the_oldest_source_arrive_in_the_newest_version():
+    with contextlib.closing(Source(programs.oldest_source_bin(), datestyle="sql, dmy", intervalstyle="sql_standard", extra_float_digits=-3,
+                                   array_nulls="off", xmloption="document")) as source, backed_up.cluster() as herd:
+        source.create(*SMALL, "create table kinds (day date, span interval, x float8, list text[], price money, doc xml, flag bool)",
+                      "grant all on notes to reader", "alter default privileges grant all on tables to reader")
+        source.sql("create extension pg_stat_statements", "grant execute on function pg_stat_statements_reset to reader")
+        row = "insert into kinds values ('2024-02-01', '-1 day 2 hours', pi(), array[null], 1.5, xmlparse(content 'a<b/>'), true)"
+        source.sql(row)
+        superuser_import(source, herd)
+        source.sql(row)
+        before = imports.table_files(herd)
+        herd.ctl("import", "--cutover", "--force")
+        assert imports.table_files(herd, "shop") == before
+        assert herd.sql("select distinct day, x = pi(), list[1] is null from kinds", database="shop") == "2024-02-01|t|t"
