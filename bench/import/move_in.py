@@ -1,4 +1,4 @@
-"""An import beside pg_dump and pg_restore into the same cluster: the time of the copy, the pause, and the steward's memory.
+"""An import beside pg_dump, pg_restore and ANALYZE into the same cluster: the time until it is ready, the pause, and the steward's memory.
 See docs/benchmarks.md."""
 import argparse
 import contextlib
@@ -42,11 +42,12 @@ def settle(herd: LocalHerd) -> None:
 def dump_and_restore(source: imports.Source, herd: LocalHerd) -> float:
     """Without compression, which is fastest here."""
     herd.sql("create role app", "create database by_hand")
+    target = herd.dsn(more="dbname=by_hand target_session_attrs=read-write")
     with tempfile.TemporaryDirectory(prefix="pgherd-dump-") as folder:
         began = time.monotonic()
         for program, *words in (
                 ("pg_dump", "--format=directory", "--compress=0", "--no-sync", f"--file={folder}/dump", imports.app_dsn(source.port)),
-                ("pg_restore", "--dbname", herd.dsn(more="dbname=by_hand target_session_attrs=read-write"), f"{folder}/dump")):
+                ("pg_restore", "--dbname", target, f"{folder}/dump"), ("vacuumdb", "--analyze-only", "--quiet", "--dbname", target)):
             subprocess.run([os.path.join(paths.postgres_bin(), program), "--jobs", JOBS, *words], check=True)
         seconds = time.monotonic() - began
     herd.sql("drop database by_hand with (force)", "drop role app")
@@ -59,13 +60,12 @@ def peak_mb(pid: int) -> float:
 
 
 def move_in(source: imports.Source, herd: LocalHerd) -> Figures:
-    """The copy ends when the subscription starts. Only then does the writer begin, so that both copies have an idle source."""
+    """The writer begins when the copy starts to follow the source, so that both copies have an idle source."""
     source.sql("set role app", "create table pgherd_writes_0 (run text not null, value bigint not null, written timestamptz default now())")
     began = time.monotonic()
     client = herd.begin_ctl(*imports.import_words(source, "--jobs", JOBS, user="postgres"))
-    wait_for("the subscription", lambda: client.poll() is not None or herd.sql("select 1 from pg_subscription where subenabled"),
-             PATIENCE, every=0.5)
-    copied = time.monotonic()
+    following = "select 1 from pg_stat_replication where write_lsn > '0/0'"
+    wait_for("the replication", lambda: client.poll() is not None or source.sql(following), PATIENCE, every=0.5)
     writer = herd.writes(imports.app_dsn(source.port, herd.ports["member-1"]["gateway_port"]), patience="30s")
     said = client.communicate()[0]
     if client.returncode:
@@ -75,7 +75,7 @@ def move_in(source: imports.Source, herd: LocalHerd) -> Figures:
     print(herd.ctl("import", "--cutover", "--force").splitlines()[-1], file=sys.stderr)
     writer.wait_for_a_write()
     report = writer.finish()
-    return {"import_copy_s": copied - began, "import_ready_s": ready - began, "longest_gap_s": report["longest_gap_s"],
+    return {"import_ready_s": ready - began, "longest_gap_s": report["longest_gap_s"],
             "steward_mb": max(map(peak_mb, herd.stewards())), "lost": report["lost"], "duplicated": report["duplicated"]}
 
 
@@ -87,7 +87,7 @@ def measure(gb: float, tables: int, members: int) -> Figures:
         by_hand = dump_and_restore(source, herd)
         settle(herd)
         figures = move_in(source, herd)
-        return {"gb": size, "tables": tables, "dump_and_restore_s": by_hand, "copy_ratio": figures["import_copy_s"] / by_hand, **figures}
+        return {"gb": size, "tables": tables, "by_hand_s": by_hand, "ratio": figures["import_ready_s"] / by_hand, **figures}
 
 
 def main() -> int:
