@@ -173,6 +173,17 @@ def test_changes_find_exactly_their_rows(both):
     assert herd.sql(scanned, database="shop") == "t"
 
 
+def test_a_slow_statement_in_the_copy_does_not_cost_the_replication_connection(both):
+    source, herd = both
+    source.sql("alter database shop set wal_sender_timeout = '1s'")
+    superuser_import(source, herd)
+    with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
+        blocker.command("begin; lock table notes in share mode")
+        source.sql("insert into notes (note) values ('waits')")
+        wait_for("a wait of three timeouts", lambda: herd.sql("select count(*) from pg_locks where waitstart < now() - interval '3s'") == "1")
+        assert source.sql("select count(*) from pg_stat_replication") == "1"
+
+
 def test_the_import_never_confirms_a_commit_for_a_synchronous_standby(both):
     source, herd = both
     superuser_import(source, herd)

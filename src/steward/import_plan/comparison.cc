@@ -1,5 +1,6 @@
 #include "steward/import_plan/comparison.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -45,6 +46,20 @@ void TableComparison::add_round(const Sums& source, const Sums& target) {
             if (const auto found = other->find(bucket); found == other->end() || found->second != sum)
                 differing.set(static_cast<std::size_t>(bucket));
     proven_ |= ~differing;
+    std::map<int, Streak> streaks;
+    for (int bucket = 0; bucket < 2 * kBuckets; ++bucket) {
+        if (proven_[static_cast<std::size_t>(bucket)]) continue;
+        const auto sum = [bucket](const Sums& sums) { return sums.contains(bucket) ? sums.at(bucket) : ""; };
+        std::string sums = sum(source) + "/" + sum(target);
+        const int rounds = streaks_[bucket].sums == sums ? streaks_[bucket].rounds + 1 : 1;
+        streaks[bucket] = {std::move(sums), rounds};
+    }
+    streaks_ = std::move(streaks);
+}
+
+bool TableComparison::hopeless() const {
+    constexpr int kSameRounds = 4;
+    return std::ranges::any_of(streaks_, [](const auto& one) { return one.second.rounds >= kSameRounds; });
 }
 
 }  // namespace pgherd::importing

@@ -29,10 +29,17 @@ class TableComparison {
     std::string query(const std::string& table, const std::string& row, const std::string& key) const;
     void add_round(const Sums& source, const Sums& target);
     bool equal() const { return proven_.all() || truncations_ == kRounds; }
+    // A bucket has differed in the same way for some rounds, so no change in flight explains it.
+    bool hopeless() const;
 
   private:
     bool coarse_ = true;
     int truncations_ = 0;
+    struct Streak {
+        std::string sums;  // of both sides
+        int rounds = 0;
+    };
+    std::map<int, Streak> streaks_;  // by bucket that is not proven
     std::bitset<std::size_t{2} * kBuckets> proven_;
 };
 

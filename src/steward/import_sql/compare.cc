@@ -59,6 +59,7 @@ Async<void> RowComparer::take_snapshots(Session& source, const SourceSchema& sch
 // A table that DDL has made unreadable is simply not proven.
 Async<void> RowComparer::compare_table(Link& link, const SourceTable& table) {
     TableComparison& comparison = comparisons_[table.oid];
+    if (comparison.hopeless()) co_return Status{};
     const std::string query = comparison.query(table.name, table.row_hashes, table.key_hashes);
     const auto source = co_await sums_in(link.source, source_snapshot_, query);
     if (!source) {

@@ -19,6 +19,7 @@ constexpr std::string_view kOnSource = "on the source";
 constexpr std::string_view kInCluster = "in the cluster";
 
 // They are set after the login, since an older server would refuse a login that names a newer setting.
+// Keepalives find a broken link. A timeout would also end a sender that waits for a slow statement in the cluster.
 constexpr const char* kSessionSettings = R"(
 SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
   ('search_path', 'pg_catalog'), ('standard_conforming_strings', 'on'), ('quote_all_identifiers', 'off'),
@@ -28,6 +29,7 @@ SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
   ('idle_session_timeout', '0'), ('transaction_timeout', '0'), ('default_transaction_read_only', 'off'),
   ('default_transaction_isolation', 'read committed'), ('row_security', 'off'), ('synchronous_commit', 'local'),
   ('jit', 'off'), ('max_parallel_workers_per_gather', '0'), ('synchronize_seqscans', 'off'),
+  ('wal_sender_timeout', '0'), ('tcp_user_timeout', '0'),
   ('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '4')
 ) settings(name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL)";
 

@@ -72,6 +72,17 @@ TEST(Comparison, NeverProvesABucketThatOneSideLacks) {
     }
 }
 
+TEST(Comparison, GivesUpEarlyOnlyOnABucketThatStaysTheSame) {
+    TableComparison quiet;
+    TableComparison busy;
+    for (int round = 0; round < 5; ++round) {
+        quiet.add_round({{1, "a"}}, {{1, "b"}});
+        busy.add_round({{1, std::to_string(round)}}, {{1, "b"}});
+    }
+    EXPECT_TRUE(quiet.hopeless());
+    EXPECT_FALSE(busy.hopeless());
+}
+
 TEST(Comparison, LearnsNothingFromATableThatWasTruncatedAfterTheSnapshot) {
     const TableComparison::Sums truncated{{0, ""}, {TableComparison::kTruncated, ""}};
     TableComparison comparison;
