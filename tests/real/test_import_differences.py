@@ -6,6 +6,7 @@ import pytest
 
 from herdtest import backed_up, imports, paths, programs
 from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import
+from herdtest.waiting import wait_for
 
 
 @pytest.fixture(scope="module")
@@ -47,6 +48,43 @@ def test_the_check_names_what_a_dump_loses_or_cannot_restore(both):
     assert differences(refusal(herd, "import", "--cutover", "--force")) == {"function public.late()"}
     assert source.databases()["shop"]
     herd.ctl("import", "--cutover", "--force", "--accept", "function public.late()")
+
+
+def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_cluster_lacks(both):
+    source, herd = both
+    source.sql("revoke select on information_schema.tables from public", "alter text search dictionary english_stem (stopwords)",
+               "create table lines (note int references notes)", "alter table lines disable trigger all",
+               "alter role reader set session_preload_libraries = absent", "alter role app set session_preload_libraries = auto_explain",
+               "alter role readers in database shop set local_preload_libraries = absent", "grant readers to pg_monitor")
+    try:
+        assert check(source, herd) == {
+            "view information_schema.tables", "text search dictionary english_stem", "table constraint lines_note_fkey on public.lines",
+            "setting session_preload_libraries of role reader", "setting local_preload_libraries of role readers in the database",
+            "membership of pg_monitor in readers"}
+    finally:
+        source.sql("alter role reader reset all", "alter role app reset session_preload_libraries", "revoke readers from pg_monitor")
+
+
+def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_theirs(both):
+    source, herd = both
+    source.sql("create extension pg_trgm", "alter function similarity owner to app", "create extension postgres_fdw",
+               "create server other foreign data wrapper postgres_fdw options (port '1', host '127.0.0.1')",
+               "create function nothing() returns event_trigger language plpgsql as 'begin end'",
+               "create event trigger watch on sql_drop execute function nothing()", "update pg_event_trigger set evtowner = 'app'::regrole")
+    assert check(source, herd) == {"event trigger watch"}
+    superuser_import(source, herd, "--offline", "--accept", "event trigger watch")
+    assert herd.sql("select proowner::regrole, evtname from pg_proc, pg_event_trigger where proname = 'similarity'",
+                    database="shop") == "app|watch"
+
+
+def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both):
+    source, herd = both
+    source.sql("create table orphans (note int references notes)", "set session_replication_role = replica", "insert into orphans values (0)")
+    assert "it is NOT VALID" in refusal(herd, *import_words(source, "--offline", user="postgres"))
+    wait_for("the end of the snapshot", lambda: source.sql("select count(*) from pg_stat_activity where state ~ 'in transaction'") == "0", 5)
+    source.sql("delete from orphans")
+    superuser_import(source, herd, "--offline")
+    imports.assert_same_contents(source, herd)
 
 
 def test_nobody_gains_a_privilege_or_loses_a_setting_in_silence(both):
@@ -153,6 +191,13 @@ def test_privileges_and_formats_of_the_oldest_source_arrive_in_the_newest_versio
         source.create(*SMALL, "create table kinds (day date, span interval, x float8, list text[], price money, doc xml, flag bool)",
                       "grant all on notes to reader", "alter default privileges grant all on tables to reader")
         source.sql("create extension pg_stat_statements", "grant execute on function pg_stat_statements_reset to reader")
+        source.sql("create extension hstore", "alter role reader set search_path = json, public", "set role app",
+                   "create table parts (id int generated always as identity, n int) partition by list (n)",
+                   "create table part partition of parts default", "create function mine() returns int language sql as 'select 1'")
+        source.sql("alter extension hstore add function mine")
+        said = refusal(herd, *import_words(source, "--check", user="postgres"))
+        assert differences(said) == {"function public.mine()"} and "DateStyle = sql, dmy" in said
+        source.sql("alter extension hstore drop function mine")
         row = "insert into kinds values ('2024-02-01', '-1 day 2 hours', pi(), array[null], 1.5, xmlparse(content 'a<b/>'), true)"
         source.sql(row)
         superuser_import(source, herd)

@@ -66,8 +66,7 @@ Result<CurrentImport> current_import(LeaderWaiter& leader) {
 
 Status tell_outcome(Context& context, const api::Operation& operation, bool offline) {
     if (offline && operation.open())
-        return fail(ErrorCode::conflict,
-                    operation.text + "; remove them, or repeat the import with --accept");
+        return fail(ErrorCode::conflict, operation.text + "; remove or accept them, and repeat the import");
     context.say("{}", operation.text);
     if (!operation.ready) return {};
     const bool blocked = std::ranges::any_of(operation.findings, &api::ImportFinding::obstacle);

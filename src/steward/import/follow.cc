@@ -61,6 +61,7 @@ class Rounds {
                                       : import_.record().offline
                                           ? "copied, but there are obstacles to opening the copy"
                                           : "in sync, but there are obstacles to the cut-over");
+                if (import_.record().offline) break;
                 const Duration rest =
                     std::clamp<Duration>(10 * (import_.now() - began), kBetweenRounds, 3 * kBetweenRounds);
                 if (!import_.record().wants_cutover() && import_.record().operation.id == order)
@@ -160,8 +161,16 @@ class Rounds {
 }  // namespace
 
 Async<void> follow_source(Import& import) {
-    Rounds rounds(import);
-    co_return co_await rounds.run();
+    {
+        Rounds rounds(import);
+        PGHERD_CO_CHECK(co_await rounds.run());
+    }
+    // An offline import with obstacles has given up its snapshot and its locks, and takes new ones when it is
+    // repeated.
+    while (import.record().offline && import.record().phase == Phase::following &&
+           import.record().operation.id == import.judged_order)
+        co_await import.news.wait(Instant::max());
+    co_return Status{};
 }
 
 }  // namespace pgherd::importing

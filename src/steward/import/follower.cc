@@ -164,6 +164,8 @@ Async<bool> Follower::compare() {
         std::exchange(cutover_, import_.record().cutover.id) != import_.record().cutover.id) {
         rehearsed_ = false;
         tables.insert(tables.end(), backlog_.doubtful.begin(), backlog_.doubtful.end());
+    } else if (std::exchange(order_, import_.record().operation.id) != import_.record().operation.id) {
+        tables.insert(tables.end(), backlog_.differing.begin(), backlog_.differing.end());
     }
     if (tables.empty()) co_return true;
     const Names compared = tables;

@@ -55,6 +55,7 @@ class Follower {
     bool rehearsed_ = false;
     int futile_rounds_ = 0;  // in a row, which caught up and then found more to copy
     std::string cutover_;    // the ID of the last one for which the doubtful tables were compared
+    std::string order_;      // the same of the import, for the differing ones
     Backlog backlog_;
     std::vector<Difference> differences_;
     std::map<std::string, Setback> setbacks_;  // by table

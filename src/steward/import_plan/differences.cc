@@ -49,9 +49,19 @@ std::string shell_word(const std::string& text) {
 }  // namespace
 
 std::string plain_name(std::string_view name) {
-    std::string plain(name);
-    std::erase(plain, '"');
-    return to_utf8(plain);
+    const bool converts = !is_utf8(name);
+    std::string plain;
+    for (const char c : name) {
+        const auto byte = static_cast<unsigned char>(c);
+        if (converts && byte >= 0x80U)
+            plain += {static_cast<char>(0xc0U | byte >> 6U), static_cast<char>(byte & 0xbfU)};
+        else if (c != '"')
+            plain += c;
+    }
+    constexpr std::string_view kCatalog = "pg_catalog.";
+    for (std::size_t at = 0; (at = plain.find(kCatalog, at)) != std::string::npos;)
+        plain.erase(at, kCatalog.size());
+    return plain;
 }
 
 bool matches(std::string_view pattern, std::string_view name) {

@@ -28,7 +28,8 @@ struct Item {
 };
 using Inventory = std::map<std::string, Item>;
 
-// Without double quotes, which depend on a version's keywords and are hard to type. The result is UTF-8.
+// Without double quotes and "pg_catalog.", which depend on a version's keywords. A name that is not UTF-8 is
+// read as Latin-1, which keeps all names apart.
 std::string plain_name(std::string_view name);
 // `*` in the pattern matches any characters.
 bool matches(std::string_view pattern, std::string_view name);

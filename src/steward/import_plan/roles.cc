@@ -215,6 +215,21 @@ std::string set_clause(const std::string& entry) {
     return fmt::format("SET {} = {}", quote_identifier(name), join(values, ", "));
 }
 
+std::string library_check(const std::string& entry) {
+    const std::size_t sign = entry.find('=');
+    if (!entry.substr(0, sign).ends_with("_preload_libraries")) return {};
+    std::string checks;
+    for (std::string library : list_items(entry.substr(sign + 1))) {
+        if (library.empty()) continue;
+        if (library.starts_with("$libdir/")) library.erase(0, library.find('/') + 1);
+        if (entry.starts_with("local") && !library.contains('/')) library.insert(0, "plugins/");
+        checks += fmt::format("SELECT pg_stat_file({} || {}) FROM pg_config WHERE name = 'PKGLIBDIR';",
+                              library.starts_with('/') ? "''" : "setting || '/'",
+                              quote_literal(library.ends_with(".so") ? library : library + ".so"));
+    }
+    return checks;
+}
+
 RolePlan plan_roles(const RoleFacts& facts) {
     return RolePlanner(facts).plan();
 }

@@ -99,7 +99,11 @@ std::string owner_statement(const ArchiveEntry& entry) {
     std::string object = entry.drop.substr(0, find_words(entry.drop, ";"));
     replace_words(object, " CASCADE", "");
     replace_words(object, "DROP ", "ALTER ");
-    return fmt::format("{} OWNER TO {}", object, owner);
+    const std::string statement = fmt::format("{} OWNER TO {}", object, owner);
+    if (entry.kind != "EVENT TRIGGER" && entry.kind != "FOREIGN DATA WRAPPER") return statement;
+    // Only a managed service lets others than superusers own these. The comparison then names the owner.
+    return "DO " + quote_literal(fmt::format("BEGIN {}; EXCEPTION WHEN insufficient_privilege THEN NULL; END",
+                                             statement));
 }
 
 }  // namespace pgherd::importing

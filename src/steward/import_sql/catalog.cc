@@ -50,6 +50,7 @@ LATERAL (
     coalesce(string_agg(attnum || ':' || pg_attribute.xmin, ' ' ORDER BY attnum), '') AS versions
   FROM pg_attribute, LATERAL (SELECT attnum = ANY ((i.indkey::int2[])[0:indnkeyatts - 1]) AS in_key, format(CASE
     WHEN atttypid = ANY ('{{int2,int4,int8}}'::regtype[]) THEN 'hashint8extended(%s, 0)'
+    WHEN atttypid = '"char"'::regtype THEN 'hashint8extended(%s::int, 0)'
     WHEN atttypid = ANY ('{{text,varchar}}'::regtype[]) THEN 'hashtextextended(%s COLLATE "C", 0)'
     WHEN atttypid = ANY ('{{bool,date,timestamp,timestamptz,uuid,bytea}}'::regtype[]) THEN 'hash_array_extended(ARRAY[%s], 0)'
     ELSE 'hashtextextended(concat(%1$s) COLLATE "C", num_nulls(%1$s))' END, '"' || replace(attname, '"', '""') || '"') AS hash) k
@@ -148,7 +149,8 @@ std::string like_patterns(const std::vector<std::string>& patterns) {
             if (c == '%' || c == '_' || c == '\\') like += '\\';
             if (c != '"') like += c == '*' ? '%' : c;
         }
-        literals.push_back(quote_literal(like));
+        // The session passes text on unconverted.
+        literals.push_back(fmt::format("convert_from(decode('{}', 'base64'), 'UTF8')", base64_encode(like)));
     }
     return fmt::format("ARRAY[{}]::text[]", join(literals, ", "));
 }

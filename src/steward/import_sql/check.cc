@@ -284,9 +284,11 @@ class Checker {
     Async<void> check_locales(Session& source, const Database& database) {
         PGHERD_CO_TRY(const auto locales,
                       co_await source.column(
+                          with_relations(record_.excluded) +
                           "SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database WHERE "
                           "datname = current_database() UNION SELECT collcollate::text FROM pg_collation "
-                          "WHERE collprovider = 'c' AND collnamespace <> 'pg_catalog'::regnamespace"));
+                          "WHERE collprovider = 'c' AND collnamespace <> 'pg_catalog'::regnamespace AND "
+                          "(tableoid, oid) NOT IN (TABLE excluded)"));
         for (const std::string& locale : locales) {
             const Status known = co_await cluster_.run(
                 fmt::format("SELECT set_config('lc_time', {}, true)", quote_literal(locale)));

@@ -39,16 +39,17 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
      R"(relnamespace <> 'pg_toast'::regnamespace AND (relkind = 'I' OR c.oid IN (SELECT indexrelid FROM pg_index WHERE indisvalid))
         AND c.oid NOT IN (SELECT conindid FROM pg_constraint WHERE contype IN ('p', 'u', 'x')))"},
     {"pg_constraint", "NULL", "NULL",
-     "concat_ws(', ', contype, CASE WHEN NOT convalidated THEN 'not valid' END, CASE WHEN condeferrable THEN 'deferrable' END, nullif(confrelid, 0)::regclass)",
+     "concat_ws(', ', contype, CASE WHEN NOT convalidated THEN 'not valid' END, CASE WHEN condeferrable THEN 'deferrable' END, nullif(confrelid, 0)::regclass, "
+     "(SELECT 'disabled' FROM pg_trigger WHERE tgconstraint = c.oid AND tgenabled <> 'O' LIMIT 1))",
      "nullif(conrelid, 0)", "contype NOT IN ('n', 't') AND (conparentid = 0 OR contype <> 'f')"},
     {"pg_trigger", "NULL", "NULL", "concat_ws(', ', tgfoid::regproc, tgtype, tgenabled)", "tgrelid",
-     "NOT tgisinternal OR tgconstraint = 0"},
+     "NOT tgisinternal OR tgconstraint = 0 OR tgconstraint IN (SELECT oid FROM pg_constraint WHERE contype = 't')"},
     {"pg_rewrite", "NULL", "NULL", "concat_ws(', ', ev_type, ev_enabled, is_instead)", "ev_class", "ev_type <> '1'"},
     {"pg_policy", "NULL", "NULL",
      R"(concat_ws(', ', polcmd, polpermissive, (SELECT string_agg(role::regrole::text, ' ' ORDER BY role::regrole::text COLLATE "C") FROM unnest(polroles) role)))",
      "polrelid"},
     {"pg_proc", "proowner", "coalesce(proacl, acldefault('f', proowner))",
-     "concat_ws(', ', format_type(prorettype, NULL), provolatile, CASE WHEN prosecdef THEN 'security definer' END, left(md5(prosrc || coalesce(proconfig::text, '')), 8))",
+     "concat_ws(', ', format_type(prorettype, NULL), provolatile, CASE WHEN prosecdef THEN 'security definer' END, left(md5(concat(prosrc, translate(array_to_string(proconfig, ';'), '\" ', ''))), 8))",
      "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')"},
     {"pg_type", "typowner", "coalesce(typacl, acldefault('T', typowner))",
      R"(concat_ws(', ', typtype, format_type(nullif(typbasetype, 0), typtypmod), CASE WHEN typnotnull THEN 'not null' END,
@@ -60,7 +61,7 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
      "pubname !~ '^pgherd_import_'"},
     {"pg_publication_rel", "NULL", "NULL", "NULL", "prrelid", "prpubid IN (SELECT oid FROM pg_publication WHERE pubname !~ '^pgherd_import_')"},
     {"pg_foreign_data_wrapper", "fdwowner", "coalesce(fdwacl, acldefault('F', fdwowner))"},
-    {"pg_foreign_server", "srvowner", "coalesce(srvacl, acldefault('S', srvowner))", "left(md5(srvoptions::text), 8)"},
+    {"pg_foreign_server", "srvowner", "coalesce(srvacl, acldefault('S', srvowner))", "(SELECT left(md5(string_agg(option, ' ' ORDER BY option COLLATE \"C\")), 8) FROM unnest(srvoptions) option)"},
     {"pg_language", "lanowner", "coalesce(lanacl, acldefault('l', lanowner))"},
     {"pg_statistic_ext", "stxowner", "NULL", "NULL", "stxrelid"},
     {"pg_collation", "collowner", "NULL", "NULL", "NULL", "collnamespace <> 'pg_catalog'::regnamespace"},
@@ -79,38 +80,57 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
 });
 // clang-format on
 
-// An extension's objects belong to whoever has created it, and its script decides on their definitions. An
-// owner's own privileges are left out, as it can change them at will, and PostgreSQL 17 has added one.
+// An extension's script decides on the definitions of its objects, and any superuser may have run it. An
+// object that joined it in another transaction than its creation or its last update counts in every version.
+// An owner's own privileges are left out, as it can change them at will, and PostgreSQL 17 has added one.
 constexpr std::string_view kDatabaseItems = R"(,
 objects(classid, objid, owner, acl, definition, relation) AS ({}),
+administrators AS (SELECT oid FROM pg_roles WHERE rolsuper OR rolname = 'postgres'),
 members AS (
-  SELECT classid, objid, extname || ' ' || extversion AS extension FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
-    WHERE deptype = 'e' AND refclassid = e.tableoid
-  UNION ALL SELECT tableoid, oid, extname || ' ' || extversion FROM pg_extension),
+  SELECT classid, objid, extname || ' ' || extversion AS extension, NOT (d.xmin = e.xmin OR EXISTS (
+      SELECT FROM pg_depend own WHERE (own.classid, own.objid) = (e.tableoid, e.oid) AND own.xmin = d.xmin))
+    AND classid IN ('pg_class'::regclass, 'pg_proc'::regclass)
+    AND NOT EXISTS (SELECT FROM pg_proc p WHERE (p.tableoid, p.oid) = (classid, objid) AND probin IS NOT NULL) AS joined
+  FROM pg_depend d JOIN pg_extension e ON e.oid = refobjid WHERE deptype = 'e' AND refclassid = e.tableoid
+  UNION ALL SELECT tableoid, oid, extname || ' ' || extversion, false FROM pg_extension),
 listed AS MATERIALIZED (
-  SELECT o.*, coalesce(own.extension, whole.extension) AS extension,
+  SELECT o.*, own.joined, coalesce(own.extension, whole.extension) AS extension,
     CASE WHEN classid = 'pg_class'::regclass AND owner IS NOT NULL THEN objid
          WHEN classid = 'pg_type'::regclass THEN (SELECT typrelid FROM pg_type WHERE oid = objid) END AS shape
   FROM objects o LEFT JOIN members own USING (classid, objid)
   LEFT JOIN (SELECT objid AS relation, extension FROM members WHERE classid = 'pg_class'::regclass) whole USING (relation)
   WHERE (classid, objid) NOT IN (TABLE excluded))
 SELECT type || ' ' || identity AS name, classid || ' ' || objid AS id,
-  CASE WHEN type <> 'table' THEN extension END AS extension,
+  CASE WHEN type <> 'table' AND joined IS NOT true THEN extension END AS extension,
   (SELECT type || ' ' || identity FROM pg_identify_object('pg_class'::regclass, relation, 0)) AS part_of,
-  CASE WHEN extension IS NULL THEN pg_get_userbyid(owner) END AS owner,
+  CASE WHEN extension IS NOT NULL AND owner IN (TABLE administrators) THEN 'a superuser' ELSE pg_get_userbyid(owner) END AS owner,
   CASE WHEN extension IS NULL THEN coalesce(definition, '') END AS definition,
   CASE WHEN extension IS NULL THEN coalesce(left(md5((SELECT description FROM pg_description
     WHERE (objoid, classoid, objsubid) = (objid, classid, 0) AND objid >= 16384 AND identity <> 'public')), 8), '') END AS comment,
   CASE WHEN extension IS NULL THEN (SELECT coalesce(string_agg(concat_ws(' ', attname, format_type(atttypid, atttypmod),
       (SELECT collname FROM pg_collation WHERE oid = attcollation AND collname <> 'default'), CASE WHEN attnotnull THEN 'not null' END,
-      CASE WHEN attidentity <> '' THEN 'identity' WHEN attgenerated <> '' THEN 'generated' WHEN atthasdef THEN 'default' END),
+      CASE WHEN attidentity <> '' AND NOT (SELECT relispartition FROM pg_class WHERE oid = shape) THEN 'identity' WHEN attgenerated <> '' THEN 'generated' WHEN atthasdef THEN 'default' END),
     ', ' ORDER BY attnum), '') FROM pg_attribute WHERE attrelid = shape AND attnum > 0 AND NOT attisdropped) END AS columns,
   (SELECT coalesce(string_agg(DISTINCT concat(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(grantee) END, ' ', privilege_type,
       '(' || attname || ')', CASE WHEN is_grantable THEN '*' END) COLLATE "C", ', '), '')
    FROM (SELECT NULL AS attname, acl UNION ALL SELECT attname, attacl FROM pg_attribute WHERE attrelid = shape AND attacl IS NOT NULL
            AND NOT attisdropped) acls, aclexplode(nullif(acls.acl, '{{}}'))
-   WHERE grantee IS DISTINCT FROM owner AND (classid <> 'pg_default_acl'::regclass OR privilege_type <> 'MAINTAIN')) AS privileges
+   WHERE grantee IS DISTINCT FROM owner AND (extension IS NULL OR grantee NOT IN (TABLE administrators))
+     AND (classid <> 'pg_default_acl'::regclass OR privilege_type <> 'MAINTAIN')) AS privileges
 FROM listed, pg_identify_object(classid, objid, 0))";
+
+// What users can change in built-in objects without a dump showing it. Each is a part of itself, so that it
+// counts only if both versions have it.
+constexpr const char* kBuiltInItems = R"(
+SELECT name, name AS part_of, definition FROM (
+  SELECT 'schema ' || nspname, 'readable by all: ' || has_schema_privilege('public', oid, 'USAGE') FROM pg_namespace
+    WHERE nspname = 'information_schema'
+  UNION ALL SELECT 'view information_schema.' || relname, 'readable by all: ' || has_table_privilege('public', oid, 'SELECT')
+    FROM pg_class WHERE relnamespace = to_regnamespace('information_schema') AND relkind = 'v' AND relname <> 'transforms'
+  UNION ALL SELECT 'text search dictionary ' || dictname, coalesce(dictinitoption, '') FROM pg_ts_dict WHERE oid < 16384
+  UNION ALL SELECT 'text search configuration ' || cfgname,
+      left(md5(string_agg(maptokentype || ' ' || mapdict::regdictionary, ' ' ORDER BY maptokentype, mapseqno)), 8)
+    FROM pg_ts_config c JOIN pg_ts_config_map ON mapcfg = c.oid WHERE c.oid < 16384 GROUP BY cfgname) items(name, definition))";
 
 // Values of settings can be keys, and anybody may read the steward's reports.
 constexpr const char* kDatabaseItself = R"(
@@ -119,7 +139,7 @@ SELECT 'database properties' AS name, pg_get_userbyid(datdba) AS owner,
   (SELECT coalesce(string_agg(DISTINCT concat(CASE grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(grantee) END, ' ', privilege_type) COLLATE "C", ', '), '')
    FROM aclexplode(nullif(coalesce(datacl, acldefault('d', datdba)), '{}')) WHERE grantee <> datdba) AS privileges, NULL AS "value with the hash"
 FROM pg_database WHERE datname = current_database()
-UNION ALL SELECT concat('setting ', split_part(entry, '=', 1), ' of ', 'role ' || rolname || ' in ', 'the database'), NULL, NULL, NULL, left(md5(entry), 4)
+UNION ALL SELECT concat('setting ', split_part(entry, '=', 1), ' of ', 'role ' || rolname || ' in ', 'the database'), NULL, NULL, NULL, left(md5(translate(entry, '" ', '')), 4)
 FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) entry
 WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
 UNION ALL SELECT format('user mapping for %s on server %s', usename, srvname), NULL, NULL, NULL, NULL FROM pg_user_mappings)";
@@ -133,15 +153,17 @@ SELECT 'role ' || rolname AS name, NULL AS part_of, CASE WHEN rolsuper THEN 'SUP
     'CONNECTION LIMIT ' || nullif(rolconnlimit, -1)) END || coalesce(' VALID UNTIL ' || nullif(rolvaliduntil, 'infinity'), '') AS attributes,
   CASE WHEN rolcanlogin THEN 'LOGIN' ELSE 'NOLOGIN' END AS login, NULL AS "admin option", NULL AS options, NULL AS "value with the hash"
 FROM pg_roles WHERE rolname !~ '^pg_'
-UNION ALL SELECT format('membership of %s in %s', pg_get_userbyid(member), pg_get_userbyid(roleid)), 'role ' || pg_get_userbyid(member), NULL, NULL,
+UNION ALL SELECT format('membership of %s in %s', pg_get_userbyid(member), pg_get_userbyid(roleid)),
+  CASE WHEN member >= 16384 OR member = 10 THEN 'role ' || pg_get_userbyid(member) END, NULL, NULL,
   bool_or(admin_option)::text, 'INHERIT ' || bool_or((columns->>'inherit_option')::boolean) || ', SET ' || bool_or((columns->>'set_option')::boolean), NULL
-FROM pg_auth_members m, to_json(m) columns WHERE pg_get_userbyid(member) !~ '^pg_' AND pg_get_userbyid(roleid) !~ '^pgherd_' GROUP BY member, roleid
-UNION ALL SELECT format('setting %s of role %s', split_part(entry, '=', 1), coalesce(rolname, 'ALL')), 'role ' || rolname, NULL, NULL, NULL, NULL, left(md5(entry), 4)
+FROM pg_auth_members m, to_json(m) columns
+WHERE (pg_get_userbyid(member) !~ '^pg_' OR pg_get_userbyid(roleid) !~ '^pg_') AND pg_get_userbyid(roleid) !~ '^pgherd_' GROUP BY member, roleid
+UNION ALL SELECT format('setting %s of role %s', split_part(entry, '=', 1), coalesce(rolname, 'ALL')), 'role ' || rolname, NULL, NULL, NULL, NULL, left(md5(translate(entry, '" ', '')), 4)
 FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) entry WHERE setdatabase = 0)";
 
 constexpr const char* kParameterItems = R"(
 SELECT DISTINCT format('privilege %s on parameter %s for %s', privilege_type, parname, coalesce(rolname, 'PUBLIC')) AS name,
-  'role ' || rolname AS part_of
+  'role ' || rolname AS part_of, is_grantable::text AS "grant option"
 FROM pg_parameter_acl, aclexplode(paracl) LEFT JOIN pg_roles r ON r.oid = grantee WHERE grantee <> 10)";
 
 // The columns that have no field in Item are aspects.
@@ -172,11 +194,12 @@ Async<Inventory> read_database_inventory(Session& session, Exclusions excluded) 
             "16384 OR {}) AND ({})",
             objects.empty() ? "" : " UNION ALL", catalog.owner, catalog.acl,
             fmt::format(fmt::runtime(catalog.definition), fmt::arg("identity", kFormerIdentity)),
-            catalog.relation, catalog.name, catalog.name == "pg_namespace" ? "nspname = 'public'" : "false",
+            catalog.relation, catalog.name, catalog.name == "pg_namespace" ? "oid = 2200" : "false",
             catalog.condition);
     Inventory inventory;
     PGHERD_CO_CHECK(co_await add_items(
         session, with_relations(excluded) + fmt::format(kDatabaseItems, objects), inventory));
+    PGHERD_CO_CHECK(co_await add_items(session, kBuiltInItems, inventory));
     PGHERD_CO_CHECK(co_await add_items(session, kDatabaseItself, inventory));
     co_return inventory;
 }

@@ -19,18 +19,21 @@ struct Probe {
     std::string_view available = {};
 };
 
-// The settings that change what a query means. Those of the database itself are imported.
-inline constexpr std::string_view kDefaults = R"(
-SELECT name || ' = ' || CASE WHEN name = 'TimeZone' AND reset_val ~ '^(Etc/)?(UTC|GMT)$' THEN 'UTC' ELSE reset_val END
-FROM pg_settings WHERE name IN ('TimeZone', 'IntervalStyle', 'bytea_output',
-  'default_text_search_config') AND name NOT IN (
-  SELECT split_part(entry, '=', 1) FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) entry
-  WHERE datname = current_database()))";
+// The settings that change what a query means. Those of the database itself are imported. The cluster's
+// sessions of the import have their own from the login on, so its files are read.
+inline constexpr std::string_view kSourceDefaults = R"(
+SELECT name || ' = ' || regexp_replace(lower(reset_val), '^(etc/)?(utc|gmt)$', 'utc') FROM pg_settings
+WHERE name IN ('TimeZone', 'DateStyle', 'IntervalStyle', 'bytea_output', 'default_text_search_config', 'search_path',
+  'default_transaction_isolation', 'standard_conforming_strings', 'transform_null_equals', 'array_nulls', 'xmloption')
+  AND source NOT IN ('database', 'user', 'database user', 'client'))";
+inline constexpr std::string_view kClusterDefaults = R"(
+SELECT name || ' = ' || regexp_replace(lower(coalesce((SELECT setting FROM pg_file_settings f WHERE lower(f.name) = lower(s.name)
+  ORDER BY seqno DESC LIMIT 1), boot_val)), '^(etc/)?(utc|gmt)$', 'utc') FROM pg_settings s)";
 
 // clang-format off
 inline constexpr auto kProbes = std::to_array<Probe>({
     {Probe::obstacle, Probe::always, "the importing role cannot read",
-     "Run GRANT owner TO {user}, or leave them out with --exclude-table or --exclude-schema. For an offline import, SELECT is enough.",
+     "Run GRANT owner TO {user} and GRANT USAGE ON SCHEMA name TO {user}, or leave them out with --exclude-table or --exclude-schema. For an offline import, SELECT is enough.",
      R"(SELECT format('%s (owner %s)', name, relowner::regrole) FROM relations WHERE NOT (has_schema_privilege(relnamespace, 'USAGE') AND
           CASE relkind WHEN 'S' THEN has_sequence_privilege(oid, 'SELECT') ELSE has_table_privilege(oid, 'SELECT') END)
         UNION ALL SELECT format('large object %s (owner %s)', oid, lomowner::regrole) FROM pg_largeobject_metadata
@@ -67,7 +70,8 @@ inline constexpr auto kProbes = std::to_array<Probe>({
     {Probe::obstacle, Probe::always, "the cluster lacks these collations",
      "Generate their locales on all members, and then create the cluster again.",
      R"(SELECT collname FROM pg_collation WHERE collnamespace = 'pg_catalog'::regnamespace AND oid IN (
-          SELECT attcollation FROM pg_attribute UNION SELECT typcollation FROM pg_type))",
+          SELECT attcollation FROM pg_attribute WHERE ('pg_class'::regclass::oid, attrelid) NOT IN (TABLE excluded)
+          UNION SELECT typcollation FROM pg_type WHERE (tableoid, oid) NOT IN (TABLE excluded)))",
      "SELECT collname FROM pg_collation"},
     {Probe::obstacle, Probe::always, "these tables are partitioned by the hash of an enum, which differs between servers",
      "Move this database with pg_dump --load-via-partition-root.",
@@ -76,7 +80,7 @@ inline constexpr auto kProbes = std::to_array<Probe>({
     {Probe::obstacle, Probe::always, "it has columns of type money, which the cluster does not print as",
      "Set lc_monetary in the parameters of the cluster spec to the source's value.",
      R"(SELECT (-1234.5)::money::text FROM pg_settings, set_config(name, reset_val, true) WHERE name = 'lc_monetary'
-          AND EXISTS (SELECT FROM pg_attribute WHERE atttypid IN ('money'::regtype, 'money[]'::regtype)))",
+          AND EXISTS (SELECT FROM pg_attribute JOIN relations r ON r.oid = attrelid WHERE atttypid IN ('money'::regtype, 'money[]'::regtype)))",
      "SELECT (-1234.5)::money::text FROM pg_settings, set_config(name, reset_val, true) WHERE name = 'lc_monetary'"},
     {Probe::obstacle, Probe::online, "a replication slot cannot be created before the end of these prepared transactions",
      "End them with COMMIT PREPARED or ROLLBACK PREPARED.",
@@ -84,7 +88,7 @@ inline constexpr auto kProbes = std::to_array<Probe>({
 
     {Probe::warning, Probe::always, "the cluster has other defaults than the source's server, so queries may give other answers",
      "Set them in the parameters of the cluster spec.",
-     kDefaults, kDefaults},
+     kSourceDefaults, kClusterDefaults},
     {Probe::warning, Probe::always, "these extensions get the cluster's version instead",
      "",
      "SELECT extname || ' ' || extversion FROM extensions",

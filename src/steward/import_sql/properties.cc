@@ -47,6 +47,17 @@ FROM pg_proc p WHERE p.oid >= 16384 AND prokind = 'f' AND probin IS NULL
   AND EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid = p.oid
     AND classid = ANY ('{{pg_class,pg_constraint,pg_attrdef,pg_statistic_ext}}'::regclass[])))";
 
+// The cluster's superuser creates each extension, and would own all its objects. A table takes its sequences
+// along.
+constexpr const char* kOwnedMembers = R"(
+SELECT d.refobjid AS extension, identity, replace(type, '-', ' ') AS type, r.oid::regrole AS owner
+FROM pg_depend d JOIN pg_shdepend s USING (classid, objid) JOIN pg_roles r ON r.oid = s.refobjid, pg_identify_object(classid, objid, 0)
+WHERE d.deptype = 'e' AND s.deptype = 'o' AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+  AND NOT rolsuper AND (classid, objid) NOT IN (TABLE excluded)
+  AND NOT EXISTS (SELECT FROM pg_depend i WHERE (i.classid, i.objid, i.objsubid) = (d.classid, d.objid, 0)
+                  AND (i.deptype = 'i' OR i.deptype = 'a' AND i.refclassid = i.classid AND type = 'sequence'))
+ORDER BY classid, objid)";
+
 // The script of an extension may have changed the settings too.
 constexpr std::string_view kResetDatabase = R"(
 ALTER DATABASE {0} IS_TEMPLATE false; ALTER DATABASE {0} RESET ALL;
@@ -81,6 +92,18 @@ Async<void> add_search_paths(Session& source, const Exclusions& excluded, Additi
     co_return Status{};
 }
 
+Async<void> add_owners(Session& source, const Exclusions& excluded, Additions& additions) {
+    PGHERD_CO_TRY(const sql::Table members, co_await source.query(with_relations(excluded) + kOwnedMembers));
+    for (std::size_t row = 0; row < members.rows.size(); ++row) {
+        const std::string object = members.at(row, "type") + " " + members.at(row, "identity");
+        additions.push_back({"OWNER OF", object, Stage::before_rows,
+                             fmt::format("ALTER {} OWNER TO {}", object, members.at(row, "owner")),
+                             fmt::format("ALTER {} OWNER TO CURRENT_USER", object),
+                             "3079 " + members.at(row, "extension")});
+    }
+    co_return Status{};
+}
+
 Async<void> add_database(Session& source, const std::string& staging, Additions& additions) {
     PGHERD_CO_TRY(
         const std::string properties,
@@ -100,7 +123,8 @@ Async<void> add_database(Session& source, const std::string& staging, Additions&
         additions.push_back(
             {"SETTING",
              fmt::format("{} of {}the database", name, role.empty() ? "" : "role " + role + " in "),
-             Stage::sealing, alter + " " + set_clause(entry), alter + " RESET " + quote_identifier(name)});
+             Stage::sealing, library_check(entry) + alter + " " + set_clause(entry),
+             alter + " RESET " + quote_identifier(name)});
     }
     co_return Status{};
 }
@@ -110,6 +134,7 @@ Async<void> add_database(Session& source, const std::string& staging, Additions&
 Async<Additions> read_additions(Session& source, std::string staging, Exclusions excluded) {
     Additions additions;
     PGHERD_CO_CHECK(co_await add_search_paths(source, excluded, additions));
+    PGHERD_CO_CHECK(co_await add_owners(source, excluded, additions));
     PGHERD_CO_CHECK(co_await add_database(source, staging, additions));
     co_return additions;
 }

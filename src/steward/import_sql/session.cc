@@ -19,7 +19,8 @@ constexpr std::string_view kOnSource = "on the source";
 constexpr std::string_view kInCluster = "in the cluster";
 
 // They are set after the login, since an older server would refuse a login that names a newer setting.
-// Keepalives find a broken link. A timeout would also end a sender that waits for a slow statement in the cluster.
+// Keepalives find a broken link. A timeout would also end a sender that waits for a slow statement in the
+// cluster.
 constexpr const char* kSessionSettings = R"(
 SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
   ('search_path', 'pg_catalog'), ('standard_conforming_strings', 'on'), ('quote_all_identifiers', 'off'),

@@ -53,6 +53,12 @@ TEST(Differences, StayObstaclesBeyondThoseThatAreShown) {
     EXPECT_TRUE(findings.back().obstacle);
 }
 
+TEST(Names, AreTheSameInAllVersionsAndStayApartInAnyEncoding) {
+    EXPECT_EQ(plain_name("function public.f(pg_catalog.\"json\",pg_catalog.text)"),
+              "function public.f(json,text)");
+    EXPECT_EQ(plain_name("caf\xe9") + plain_name("caf\xe8") + plain_name("café"), "cafécafècafé");
+}
+
 TEST(Patterns, MatchTheWholeName) {
     EXPECT_TRUE(matches("a*b*c", "abc") && matches("a*b*c", "a-b-b-c") && matches("*", ""));
     EXPECT_FALSE(matches("a*a", "a") || matches("a*b*b", "ab") || matches("a", "ab") || matches("*a", "ab"));
