@@ -5,7 +5,7 @@
 
 #include "lib/base/text.h"
 #include "steward/import_plan/changes.h"
-#include "steward/import_plan/schema.h"
+#include "steward/import_plan/schema_changes.h"
 
 using namespace pgherd;
 using namespace pgherd::importing;

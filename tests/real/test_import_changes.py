@@ -4,6 +4,7 @@ import itertools
 import pathlib
 import re
 import subprocess
+import time
 
 import pytest
 
@@ -66,6 +67,52 @@ def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(b
                "alter database shop set work_mem = '5MB'")
     cut_over_and_compare(source, herd)
     assert copied_again(before, herd) == {"added", "renamed", "rewritten", "log", "felt"}
+
+
+def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both):
+    source, herd = both
+    source.sql("set role app", "create table p (id int primary key, v int) partition by range (id)", "create index pv on p (v)",
+               "create table p1 partition of p for values from (0) to (10)", "create table p2 partition of p for values from (10) to (20)",
+               "create table parent (n int)", "create table child () inherits (parent)", "insert into child values (-1)",
+               "alter table parent add check (n > 0) not valid", "alter table p add check (v > 0) not valid",
+               "create materialized view counted as select count(*) from notes", "create schema old",
+               "create operator old.=== (leftarg = int, rightarg = int, function = int4eq, commutator = operator(old.====))")
+    superuser_import(source, herd)
+    before = table_files(herd)
+    source.sql("alter index pv rename to pw", "cluster p1 using p1_pkey", "alter table p2 set (fillfactor = 50)",
+               "alter table child set (fillfactor = 50)", "drop schema old cascade",
+               "create table p3 partition of p for values from (20) to (30) partition by hash (id)",
+               "create table p30 partition of p3 for values with (modulus 1, remainder 0)")
+    wait_for("the new partition", lambda: "p30" in table_files(herd))
+    herd.ctl("import")
+    source.sql("set role app", "delete from notes where id > 4", "drop materialized view counted",
+               "create materialized view counted as select count(*) from notes", "alter table log set (toast.autovacuum_enabled = off)")
+    cut_over_and_compare(source, herd)
+    assert (copied_again(before, herd), herd.sql("table counted", database="shop")) == ({"p2", "child", "log"}, "4")
+
+
+def test_a_unique_index_waits_for_the_changes_that_made_it_possible(both):
+    source, herd = both
+    source.sql("update notes set note = 1 where id = 2")
+    with contextlib.closing(imports.Link(source)) as link:
+        herd.ctl(*import_words(source, user="postgres", port=link.port))
+        with link.cut():
+            source.sql("delete from notes where id = 2", "create unique index on notes (note)")
+            herd.wait_report("import", "on the source")
+        cut_over_and_compare(source, herd)
+
+
+def test_the_dump_of_the_schema_does_not_deadlock_a_migration(both):
+    source, herd = both
+    superuser_import(source, herd)
+    with Connection(source.dsn()) as migration:
+        migration.command("begin; lock table log")
+        source.sql("create table later (n int)")
+        waiting = "select count(*) > 0 from pg_locks where not granted"
+        wait_for("the dump", lambda: source.sql(waiting) == "t", 30, every=0.02)
+        time.sleep(1.2)  # A waiting session looks for a deadlock only once, after a second.
+        migration.command("alter table notes add n int; commit")
+    cut_over_and_compare(source, herd)
 
 
 def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(both):
@@ -162,14 +209,16 @@ def test_changes_find_exactly_their_rows(both):
                "create type mood as enum ('low')", "create domain feeling as mood",
                "create table odd (id int generated always as identity, mood feeling, big text, primary key (id, mood))",
                "alter table odd alter big set storage external", "insert into odd (mood, big) values ('low', repeat('x', 9000))",
-               "create table unique_only as select generate_series(1, 50000) as n", "create unique index on unique_only (n)")
+               "create domain code as varchar(20)", "create table unique_only as select generate_series(1, 50000)::code as n",
+               "create unique index on unique_only (n)")
     superuser_import(source, herd)
     before = table_files(herd)
     source.sql("delete from alike where n::text = '1.00'", "update alike set doc = '2' where word::text = 'A' or n is null",
-               "update odd set id = default", "update odd set mood = 'low'", "delete from unique_only where n % 10 = 0")
+               "update odd set id = default", "update odd set mood = 'low'", "delete from unique_only where n::int % 10 = 0")
     cut_over_and_compare(source, herd)
     assert copied_again(before, herd) == set()
-    scanned = "select seq_tup_read < 1000000 from pg_stat_user_tables where relname = 'unique_only'"
+    scanned = "select seq_tup_read + idx_tup_read < 1000000 from pg_stat_user_tables t join pg_stat_user_indexes using (relid) " \
+              "where t.relname = 'unique_only'"
     assert herd.sql(scanned, database="shop") == "t"
 
 

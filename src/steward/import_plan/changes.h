@@ -28,7 +28,7 @@ class Snapshot {
 };
 
 struct TargetColumn {
-    std::string type;           // with its modifier; for a domain, its base type
+    std::string type;  // without a modifier, and for a domain its base type, so that a cast to it is free
     std::string equality = {};  // the operator of a B-tree index that has the column
     bool always_identity = false;
 };

@@ -68,7 +68,7 @@ SchemaObject object_of(const ArchiveEntry& entry, const SchemaFacts& facts) {
                         .create = create_statements(entry, facts),
                         .set_owner = owner_statement(entry),
                         .undo = undo_statement(entry)};
-    std::string incarnation;
+    std::string incarnation = entry.kind == "MATERIALIZED VIEW" ? entry.oid : "";
     if (entry.kind == "TABLE" || entry.kind == "MATERIALIZED VIEW") object.table = entry.oid;
     if (const auto table = facts.tables.find(object.table); table != facts.tables.end()) {
         restore_identity(object.create, table->second.former_identity);
@@ -94,24 +94,16 @@ void add(const std::vector<SchemaFacts::Addition>& additions, Schema& schema) {
     }
 }
 
-// An event trigger would see the other sealing objects being created.
-int rank_of(const SchemaObject& object, const std::set<std::string>& event_triggers) {
-    if (object.kind == "TABLE ATTACH") return 0;
-    const auto is_trigger = [&](const std::string& key) { return event_triggers.contains(key); };
-    return is_trigger(object.key) || std::ranges::any_of(object.needs, is_trigger) ? 2 : 1;
-}
-
-// An object that has no statement to undo it goes with the one of its name, or else with its table.
-std::vector<const SchemaObject*> wholes_of(const SchemaObject& part,
-                                           const std::map<std::string_view, const SchemaObject*>& by_key) {
-    std::vector<const SchemaObject*> tables;
-    for (const std::string& key : part.needs) {
-        const SchemaObject* need = by_key.at(key);
-        if (need->name == part.name || (part.kind == "INDEX ATTACH" && need->stage == Stage::index))
-            return {need};
-        if (need->kind == "TABLE" && part.kind != "INDEX ATTACH") tables.push_back(need);
-    }
-    return tables;
+// Attaching a partition creates the indexes that it lacks, and an event trigger would see the other sealing
+// objects being created.
+int rank_of(const SchemaObject& object, const std::set<std::string>& partitions,
+            const std::set<std::string>& event_triggers) {
+    const auto needs_one_of = [&](const std::set<std::string>& keys) {
+        return std::ranges::any_of(object.needs, [&](const std::string& key) { return keys.contains(key); });
+    };
+    if (object.is_index() && needs_one_of(partitions)) return 0;
+    if (object.kind == "TABLE ATTACH") return 1;
+    return object.kind == "EVENT TRIGGER" || needs_one_of(event_triggers) ? 3 : 2;
 }
 
 }  // namespace
@@ -136,6 +128,7 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
         schema.push_back(object_of(entry, facts));
         origins.push_back(&entry);
     }
+    std::set<std::string> partitions;
     std::set<std::string> event_triggers;
     for (std::size_t at = 0; at < schema.size(); ++at) {
         SchemaObject& object = schema[at];
@@ -146,6 +139,7 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
             if (place == places.end()) continue;
             const SchemaObject& need = schema[place->second];
             object.needs.push_back(need.key);
+            if (object.kind == "TABLE ATTACH" && need.name == object.name) partitions.insert(need.key);
             object.stage =
                 std::max(object.stage, need.stage == Stage::index ? Stage::after_rows : need.stage);
             if (const auto table = facts.tables.find(need.table); need.kind == "TABLE" &&
@@ -153,7 +147,7 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
                                                                   table->second.followed && indexed.empty())
                 indexed = need.table;
         }
-        if ((object.kind == "INDEX" || object.kind == "CONSTRAINT") && !indexed.empty()) {
+        if (object.is_index() && !indexed.empty()) {
             object.stage = Stage::index;
             object.table = indexed;
         }
@@ -161,60 +155,10 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
     add(facts.additions, schema);
     std::map<std::pair<Stage, int>, Schema> groups;
     for (SchemaObject& object : schema)
-        groups[{object.stage, rank_of(object, event_triggers)}].push_back(std::move(object));
+        groups[{object.stage, rank_of(object, partitions, event_triggers)}].push_back(std::move(object));
     schema.clear();
     for (auto& [place, group] : groups) std::ranges::move(group, std::back_inserter(schema));
     return schema;
-}
-
-std::vector<std::string> changes_between(const Schema& former, const Schema& next) {
-    std::set<std::string> titles;
-    for (const auto& [one, other] : {std::pair(&former, &next), std::pair(&next, &former)}) {
-        std::set<std::pair<std::string_view, std::string_view>> known;
-        for (const SchemaObject& object : *other) known.emplace(object.key, object.set_owner);
-        for (const SchemaObject& object : *one)
-            if (!known.contains({object.key, object.set_owner})) titles.insert(object.title());
-    }
-    return {titles.begin(), titles.end()};
-}
-
-std::vector<const SchemaObject*> objects_to_undo(const Schema& former, const Schema& next,
-                                                 const std::set<std::string>& stale) {
-    std::map<std::string_view, const SchemaObject*> by_key;
-    std::multimap<std::string_view, const SchemaObject*> dependents;
-    for (const SchemaObject& object : former) {
-        by_key.emplace(object.key, &object);
-        for (const std::string& key : object.needs) dependents.emplace(key, &object);
-    }
-    std::set<std::string_view> kept;
-    std::set<std::string_view> gaining_partitions;
-    for (const SchemaObject& object : next) {
-        kept.insert(object.key);
-        if (object.kind == "TABLE ATTACH" && !by_key.contains(object.key))
-            gaining_partitions.insert(object.needs.begin(), object.needs.end());
-    }
-    std::vector<const SchemaObject*> pending;
-    for (const SchemaObject& object : former) {
-        // A dump leaves a NOT VALID check out of the partition's definition, so the parent must pass it on.
-        const bool recurses = object.kind == "CHECK CONSTRAINT" &&
-                              std::ranges::any_of(object.needs, [&](const std::string& key) {
-                                  return gaining_partitions.contains(key);
-                              });
-        if (!kept.contains(object.key) || object.stage == Stage::sealing || recurses ||
-            (object.kind == "TABLE" && stale.contains(object.table)))
-            pending.push_back(&object);
-    }
-    std::set<const SchemaObject*> doomed;
-    while (!pending.empty()) {
-        const SchemaObject* object = pending.back();
-        pending.pop_back();
-        if (!doomed.insert(object).second) continue;
-        for (auto [at, end] = dependents.equal_range(object->key); at != end; ++at)
-            pending.push_back(at->second);
-        if (object->undo.empty() && object->stage != Stage::sealing)
-            std::ranges::copy(wholes_of(*object, by_key), std::back_inserter(pending));
-    }
-    return {doomed.rbegin(), doomed.rend()};
 }
 
 // No statement or name can contain a zero byte.

@@ -1,11 +1,8 @@
-// A schema as a list of objects that can be created and dropped one by one. Logical replication carries no
-// DDL, so a copy follows the source by dropping what is no longer in the source's list, with all that depends
-// on it, and creating what is new.
+// A schema as a list of objects that can be created and dropped one by one.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +31,7 @@ struct SchemaObject {
     std::vector<std::string> needs = {};  // keys
     bool operator==(const SchemaObject&) const = default;
 
+    bool is_index() const { return kind == "INDEX" || kind == "CONSTRAINT"; }
     std::string title() const;  // "table public.orders"
 };
 using Schema = std::vector<SchemaObject>;  // within a stage, in the order of their creation
@@ -59,13 +57,6 @@ struct SchemaFacts {
     bool tablespaces = true;  // otherwise all objects go to the default one
 };
 Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& facts);
-
-// The titles of the objects that are new, gone or different.
-std::vector<std::string> changes_between(const Schema& former, const Schema& next);
-// The objects of `former` that must go before `next` can be created, with the last one first. The sealing
-// ones and the tables with the OIDs in `stale` are among them.
-std::vector<const SchemaObject*> objects_to_undo(const Schema& former, const Schema& next,
-                                                 const std::set<std::string>& stale);
 
 // Statements may have any encoding, and this text is ASCII.
 std::string schema_text(const Schema& schema);

@@ -87,6 +87,9 @@ std::string undo_statement(const ArchiveEntry& entry) {
     if (entry.kind == "TRIGGER" && !trim(sql).starts_with("CREATE"))
         for (const char* state : {" DISABLE TRIGGER ", " ENABLE ALWAYS TRIGGER ", " ENABLE REPLICA TRIGGER "})
             if (replace_words(sql, state, " ENABLE TRIGGER ")) return sql;
+    // A dump does not list all that a schema holds, such as the shell of an operator.
+    if (entry.kind == "SCHEMA" && entry.drop.starts_with("DROP "))
+        return entry.drop.substr(0, entry.drop.rfind(';')) + " CASCADE";
     return entry.drop;
 }
 

@@ -23,9 +23,9 @@ SET enable_seqscan = off; SET plan_cache_mode = force_generic_plan; SELECT pg_ad
 
 constexpr std::string_view kTargetColumns = R"(
 SELECT attname, attidentity = 'a' AS always_identity,
-  (WITH RECURSIVE bases(type, modifier, depth) AS (SELECT atttypid, atttypmod, 0
-     UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM bases JOIN pg_type t ON t.oid = type AND typtype = 'd')
-   SELECT format_type(type, modifier) FROM bases ORDER BY depth DESC LIMIT 1) AS type,
+  (WITH RECURSIVE bases(type, depth) AS (SELECT atttypid, 0
+     UNION ALL SELECT typbasetype, depth + 1 FROM bases JOIN pg_type t ON t.oid = type AND typtype = 'd')
+   SELECT format_type(type, -1) FROM bases ORDER BY depth DESC LIMIT 1) AS type,
   (SELECT format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname)
    FROM pg_index, unnest(indkey::int2[], indclass::oid[]) k(number, class) JOIN pg_opclass c ON c.oid = class
    JOIN pg_amop ON (amopfamily, amoplefttype, amoprighttype, amopstrategy) = (opcfamily, opcintype, opcintype, 3)

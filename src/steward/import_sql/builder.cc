@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "steward/import_plan/texts.h"
+#include "steward/import_plan/schema_changes.h"
 #include "steward/import_sql/inventory.h"
 
 namespace pgherd::importing {

@@ -43,6 +43,11 @@ class SchemaBuilder {
     // Creates the chosen objects of that stage which are untried or have failed.
     Async<void> create(Stage stage, Filter chosen);
 
+    // Makes it untried again, until the next open().
+    void forget_failure(const SchemaObject& object) {
+        if (!has(object)) states_.erase(object.key);
+    }
+
     // Seals the copy, gives what it then has, and rolls back.
     Async<Inventory> try_seal(Exclusions excluded);
     // Without the objects that try_seal() could not create.

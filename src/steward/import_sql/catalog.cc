@@ -38,7 +38,7 @@ SELECT c.oid, name, filter, of_extension, relpersistence, coalesce(pg_table_size
   a.generated_key OR (a.generated AND (a.key IS NULL OR relreplident IN ('f', 'n'))
                       AND current_setting('server_version_num')::int >= 180000) AS generated_key,
   a.generated AND EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid >= 16384 AND (classid, objid) IN (
-    SELECT 'pg_class'::regclass::oid, c.oid UNION ALL SELECT tableoid, oid FROM pg_attrdef WHERE adrelid = c.oid)) AS users_code
+    SELECT 'pg_class'::regclass::oid, c.oid UNION ALL SELECT tableoid, oid FROM pg_attrdef WHERE adrelid = c.oid)) OR a.names_objects AS may_drift
 FROM relations c
 LEFT JOIN pg_index i ON indrelid = c.oid AND indisvalid AND indimmediate
   AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END,
@@ -46,6 +46,7 @@ LATERAL (
   SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attgenerated = '') AS columns,
     string_agg(hash, ', ' ORDER BY attnum) FILTER (WHERE attgenerated <> 'v') AS row_hashes,
     string_agg(hash, ', ' ORDER BY attnum) FILTER (WHERE in_key) AS key,
+    bool_or(format_type(atttypid, NULL) ~ '^reg') AS names_objects,
     bool_or(attgenerated <> '') AS generated, bool_or(attgenerated <> '' AND in_key) AS generated_key,
     coalesce(string_agg(attnum || ':' || pg_attribute.xmin, ' ' ORDER BY attnum), '') AS versions
   FROM pg_attribute, LATERAL (SELECT attnum = ANY ((i.indkey::int2[])[0:indnkeyatts - 1]) AS in_key, format(CASE
@@ -193,7 +194,7 @@ Async<std::vector<SourceTable>> read_tables(Session& source, const Record& recor
                           .bytes = parse_int(text("bytes")).value_or(0),
                           .late = late,
                           .lacks_identity = text("lacks_identity") == "t",
-                          .computes_with_users_code = text("users_code") == "t",
+                          .may_drift = text("may_drift") == "t",
                           .former_identity = text("former_identity"),
                           .incarnation = fmt::format("{} {} {}", text("oid"), late == no, text("versions"))});
     }

@@ -40,8 +40,9 @@ struct SourceTable {
     std::int64_t bytes = 0;
     Late late = Late::no;
     bool lacks_identity = false;
-    bool computes_with_users_code = false;  // a generated column, which may then depend on the session
-    std::string former_identity;            // see kFormerIdentity
+    // It computes a column with users' code, or holds OIDs of objects that may be created again.
+    bool may_drift = false;
+    std::string former_identity;  // see kFormerIdentity
     std::string incarnation;  // changes when it is replaced by a table that looks the same, or is rewritten
 
     std::string copy_out() const;

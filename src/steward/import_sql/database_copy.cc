@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "steward/import_plan/texts.h"
+#include "steward/import_plan/schema_changes.h"
 #include "steward/import_sql/applier.h"
 #include "steward/import_sql/builder.h"
 #include "steward/import_sql/compare.h"
@@ -45,7 +45,9 @@ class SqlCopy final : public DatabaseCopy {
 
     Async<bool> read_source() override {
         PGHERD_CO_TRY(const bool unchanged, co_await source_is_unchanged());
-        if (unchanged) co_return false;
+        // The stamp cannot watch everything, so each cut-over reads the schema at least once.
+        if (std::exchange(cutover_, transfer_.record.cutover.id) == transfer_.record.cutover.id && unchanged)
+            co_return false;
         if (transfer_.record.offline) {
             PGHERD_CO_CHECK(co_await source_.run("ROLLBACK"));
             PGHERD_CO_CHECK(co_await target().run(
@@ -55,7 +57,7 @@ class SqlCopy final : public DatabaseCopy {
         PGHERD_CO_TRY(const Names absent, co_await missing_tablespaces(source_, target()));
         PGHERD_CO_TRY(schema_, co_await read_source_schema(transfer_, source_, database_, absent.empty()));
         // A table that is truncated or rewritten looks empty to an older snapshot.
-        std::string locks;
+        std::string locks(kBriefLockWaits);
         for (const SourceTable& table : schema_.tables)
             locks += fmt::format("LOCK TABLE ONLY {} IN ACCESS SHARE MODE; ", table.name);
         PGHERD_CO_CHECK(co_await source_.run(transfer_.record.offline ? locks : "COMMIT", kNoLimit));
@@ -86,7 +88,7 @@ class SqlCopy final : public DatabaseCopy {
             if (state.word == "copied") backlog.unproven.push_back(table->name);
             if (state.word == "differs") backlog.differing.push_back(table->name);
             if (state.word == "differs" ||
-                (state.word == "proven" && (bytes <= kBytesComparedAgain || table->computes_with_users_code)))
+                (state.word == "proven" && (bytes <= kBytesComparedAgain || table->may_drift)))
                 backlog.doubtful.push_back(table->name);
         }
         co_return backlog;
@@ -262,12 +264,18 @@ class SqlCopy final : public DatabaseCopy {
         co_return Status{};
     }
 
-    // Changes are applied by searching for their rows, so this must not wait for finish_schema().
+    // Changes are applied by searching for their rows, so this must not wait for finish_schema(). That tries
+    // again a unique index for which the rows are not current enough yet.
     Async<void> create_indexes() {
         PGHERD_CO_CHECK(co_await read_states());
-        co_return co_await builder_.create(Stage::index, [this](const SchemaObject& index) {
-            return builder_.is_untried(index) && !state_of(index.table).word.empty();
-        });
+        std::set<const SchemaObject*> indexes;
+        for (const SchemaObject& one : builder_.schema())
+            if (one.stage == Stage::index && builder_.is_untried(one) && !state_of(one.table).word.empty())
+                indexes.insert(&one);
+        PGHERD_CO_CHECK(co_await builder_.create(
+            Stage::index, [&](const SchemaObject& one) { return indexes.contains(&one); }));
+        for (const SchemaObject* index : indexes) builder_.forget_failure(*index);
+        co_return Status{};
     }
 
     // The largest first.
@@ -309,6 +317,7 @@ class SqlCopy final : public DatabaseCopy {
     RowComparer comparer_;
     SourceSchema schema_;
     Exclusions excluded_;                       // with which it was read
+    std::string cutover_;                       // the ID of the latest one then
     std::string awaits_new_schema_;             // its stamp, if DDL has made publish() fail
     std::map<std::string, TableState> states_;  // by OID on the source
     Instant retry_;                             // of the objects that have failed

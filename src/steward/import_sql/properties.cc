@@ -58,6 +58,14 @@ WHERE d.deptype = 'e' AND s.deptype = 'o' AND dbid = (SELECT oid FROM pg_databas
                   AND (i.deptype = 'i' OR i.deptype = 'a' AND i.refclassid = i.classid AND type = 'sequence'))
 ORDER BY classid, objid)";
 
+// A child that is created after its parent's NOT VALID check has a valid one, which a dump does not show.
+constexpr const char* kValidInChild = R"(
+SELECT DISTINCT ON (c.oid) c.conrelid::regclass AS relation, quote_ident(c.conname) AS name, origin.oid AS origin
+FROM pg_constraint c JOIN pg_constraint origin ON origin.conname = c.conname AND origin.contype = 'c' AND origin.conislocal
+  AND NOT origin.convalidated AND origin.conrelid IN (SELECT inhparent FROM pg_inherits)
+WHERE c.contype = 'c' AND c.convalidated AND NOT c.conislocal AND (c.tableoid, c.oid) NOT IN (TABLE excluded)
+ORDER BY c.oid, origin.oid)";
+
 // The script of an extension may have changed the settings too.
 constexpr std::string_view kResetDatabase = R"(
 ALTER DATABASE {0} IS_TEMPLATE false; ALTER DATABASE {0} RESET ALL;
@@ -104,6 +112,18 @@ Async<void> add_owners(Session& source, const Exclusions& excluded, Additions& a
     co_return Status{};
 }
 
+Async<void> add_validations(Session& source, const Exclusions& excluded, Additions& additions) {
+    PGHERD_CO_TRY(const sql::Table checks, co_await source.query(with_relations(excluded) + kValidInChild));
+    for (std::size_t row = 0; row < checks.rows.size(); ++row) {
+        const std::string table = checks.at(row, "relation");
+        const std::string name = checks.at(row, "name");
+        additions.push_back({"TABLE CONSTRAINT", fmt::format("{} on {}", name, table), Stage::after_rows,
+                             fmt::format("ALTER TABLE {} VALIDATE CONSTRAINT {}", table, name), "SELECT",
+                             "2606 " + checks.at(row, "origin")});
+    }
+    co_return Status{};
+}
+
 Async<void> add_database(Session& source, const std::string& staging, Additions& additions) {
     PGHERD_CO_TRY(
         const std::string properties,
@@ -135,6 +155,7 @@ Async<Additions> read_additions(Session& source, std::string staging, Exclusions
     Additions additions;
     PGHERD_CO_CHECK(co_await add_search_paths(source, excluded, additions));
     PGHERD_CO_CHECK(co_await add_owners(source, excluded, additions));
+    PGHERD_CO_CHECK(co_await add_validations(source, excluded, additions));
     PGHERD_CO_CHECK(co_await add_database(source, staging, additions));
     co_return additions;
 }

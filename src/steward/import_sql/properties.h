@@ -10,9 +10,9 @@
 
 namespace pgherd::importing {
 
-// The owner, the privileges and the settings of the database, for `staging`, and the owners of the objects of
-// extensions. Also a search_path for each function that a table or an index calls and that relies on the
-// session's, until the copy is sealed.
+// The owner, the privileges and the settings of the database, for `staging`; the owners of the objects of
+// extensions; and the validity of inherited checks. Also a search_path for each function that a table or an
+// index calls and that relies on the session's, until the copy is sealed.
 Async<std::vector<SchemaFacts::Addition>> read_additions(Session& source, std::string staging,
                                                          Exclusions excluded);
 

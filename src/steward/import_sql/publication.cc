@@ -64,14 +64,20 @@ Async<void> run_politely(Progress& progress, Session& source, std::string statem
     }
 }
 
-// This lock does not conflict with writes, and an autovacuum gives way to it only after a longer wait.
+// This lock does not conflict with writes. An autovacuum gives way to it only after a longer wait, for which
+// each table gets a statement of its own.
 Async<void> alter_publication(Session& source, std::string statement, Names tables) {
+    const auto for_tables = [&](std::span<const std::string> some) {
+        return std::string(kUsualPath) +
+               fmt::format(fmt::runtime(statement), fmt::format("ONLY {}", fmt::join(some, ", ONLY ")));
+    };
     for (std::size_t at = 0; at < tables.size(); at += kTablesPerStatement) {
         const auto some = std::span(tables).subspan(at, std::min(kTablesPerStatement, tables.size() - at));
-        PGHERD_CO_CHECK(co_await source.run(
-            std::string(kUsualPath) +
-                fmt::format(fmt::runtime(statement), fmt::format("ONLY {}", fmt::join(some, ", ONLY "))),
-            kNoLimit));
+        const Status done = co_await source.run(std::string(kBriefLockWaits) + for_tables(some), kNoLimit);
+        if (done) continue;
+        if (done.error().sqlstate != sql::kLockNotAvailable) co_return done;
+        for (const std::string& table : some)
+            PGHERD_CO_CHECK(co_await source.run(for_tables({&table, 1}), kNoLimit));
     }
     co_return Status{};
 }

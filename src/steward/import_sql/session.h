@@ -19,6 +19,9 @@ inline constexpr Duration kPatience = std::chrono::seconds(30);
 // For statements whose time depends on the data. TCP keepalives end them if the link is cut.
 inline constexpr Duration kNoLimit = Duration::max();
 
+// For a statement on the source that waits for one lock while it holds others. It must give up before the
+// server looks for a deadlock, and ends the application's transaction.
+inline constexpr std::string_view kBriefLockWaits = "SET LOCAL lock_timeout = '300ms'; ";
 inline constexpr int kScratchPort = 5432;  // it only names a socket
 
 class Session {

@@ -15,7 +15,7 @@
 namespace pgherd::importing {
 namespace {
 
-constexpr int kAttemptsAgainstDdl = 5;
+constexpr int kAttemptsAgainstDdl = 4;
 constexpr std::size_t kLargestDump = std::size_t{256} << 20U;
 
 // Its statements must mean the same in the sessions of Sides::writer().
@@ -31,6 +31,23 @@ UNION ALL SELECT format('--exclude-table="%s"."%s"', replace(nspname, '"', '""')
   AND ('pg_class'::regclass::oid, c.oid) IN (TABLE excluded) AND ('pg_namespace'::regclass::oid, n.oid) NOT IN (TABLE excluded))";
 constexpr std::string_view kExcludedExtensions =
     "SELECT extname FROM pg_extension WHERE ('pg_extension'::regclass::oid, oid) IN (TABLE excluded)";
+
+constexpr std::string_view kLockedRelation = R"(
+SELECT name FROM relations r JOIN pg_locks ON relation = r.oid WHERE mode = 'AccessExclusiveLock'
+  AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 1)";
+
+// False if there was none.
+Async<bool> await_exclusive_locks(const Transfer& transfer, Session& source) {
+    for (bool waited = false;; waited = true) {
+        PGHERD_CO_TRY(const std::string name, co_await source.value(with_relations(transfer.record.excluded) +
+                                                                    std::string(kLockedRelation)));
+        if (name.empty()) co_return waited;
+        transfer.progress.wait(
+            fmt::format("waiting for an exclusive lock on {} on the source to be released", to_utf8(name)),
+            "The import continues once that transaction has ended.");
+        co_await pause_for(std::chrono::milliseconds(200));
+    }
+}
 
 std::string failure_of(const postgres::ChildResult& result) {
     const std::vector<std::string> lines = split(result.output, '\n');
@@ -49,6 +66,7 @@ Async<void> read_in_snapshot(const Transfer& transfer, Session& source, const Da
     PGHERD_CO_TRY(schema.stamp, co_await read_stamp(source, excluded));
     PGHERD_CO_TRY(auto options, co_await source.column(with + std::string(kExcludedNames)));
     options.push_back("--snapshot=" + schema.snapshot);
+    options.emplace_back("--lock-wait-timeout=500");  // see kBriefLockWaits
     PGHERD_CO_TRY(auto login, transfer.sides().source_login(database.name));
     PGHERD_CO_TRY(const auto entries, co_await dump_schema(transfer, std::move(login), std::move(options)));
     PGHERD_CO_TRY(schema.tables, co_await read_tables(source, transfer.record));
@@ -104,8 +122,8 @@ Async<SourceSchema> read_source_schema(const Transfer& transfer, Session& source
         if (read) co_return schema;
         if (!source.ok() || attempt == kAttemptsAgainstDdl) co_return std::unexpected(read.error());
         PGHERD_CO_CHECK(co_await source.run("ROLLBACK"));
-        PGHERD_CO_TRY(const std::string stamp, co_await read_stamp(source, transfer.record.excluded));
-        if (stamp == schema.stamp) co_return std::unexpected(read.error());
+        PGHERD_CO_TRY(const bool waited, co_await await_exclusive_locks(transfer, source));
+        if (waited) --attempt;
     }
 }
 

@@ -157,7 +157,8 @@ Async<void> copy_sequence_states(Session& source, Session& target, Exclusions ex
         for (; at < names.size() && reads.size() < kSequencesPerQuery; ++at)
             reads.push_back(fmt::format("SELECT format('(%L, %s, %L)', {}, last_value, is_called) FROM {}",
                                         quote_literal(names[at]), names[at]));
-        PGHERD_CO_TRY(const auto states, co_await source.column(join(reads, " UNION ALL ")));
+        PGHERD_CO_TRY(const auto states,
+                      co_await source.column(std::string(kBriefLockWaits) + join(reads, " UNION ALL ")));
         PGHERD_CO_CHECK(co_await target.run(fmt::format(
             "SELECT count(setval(to_regclass(name), value::bigint, called::boolean)) FROM (VALUES "
             "{}) states(name, value, called)",

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/text.h"
+#include "steward/import_plan/schema_changes.h"
 #include "steward/import_plan/undo.h"
 
 namespace pgherd::importing {
@@ -86,6 +87,12 @@ TEST(Schema, DropsAPartitionThatWasDetachedButNotItsParent) {
     std::erase_if(next, [](const ArchiveEntry& one) { return one.kind.ends_with("ATTACH"); });
     EXPECT_EQ(undone(next),
               "comment INDEX part_i, index attach part_i, table attach part, index part_i, table part");
+}
+
+TEST(Schema, DropsTheIndexOfAPartitionWithThatOfItsParentAndKeepsTheRows) {
+    Entries next = shop();
+    next[6].create += "more";
+    EXPECT_EQ(undone(next), "comment INDEX part_i, index attach part_i, index orders_i, index part_i");
 }
 
 TEST(Schema, HidesWhatTheImportHasDoneToTheSource) {
