@@ -21,7 +21,7 @@ Result<std::string> source_password(Call& call) {
         "application.");
 }
 
-std::vector<std::string> list_in(Call& call, std::string_view parameter, char separator = ',') {
+std::vector<std::string> names_in_parameter(Call& call, std::string_view parameter, char separator = ',') {
     std::vector<std::string> names;
     for (const std::string& name : split(call.text(parameter), separator))
         if (!trim(name).empty()) names.emplace_back(trim(name));
@@ -30,7 +30,7 @@ std::vector<std::string> list_in(Call& call, std::string_view parameter, char se
 
 // The names of functions contain commas.
 std::vector<std::string> accepted_differences(Call& call) {
-    return list_in(call, "accept", ';');
+    return names_in_parameter(call, "accept", ';');
 }
 
 struct CurrentImport {
@@ -49,14 +49,14 @@ Result<CurrentImport> current_import(Call& call) {
 Result<Results> start_import(Call& call) {
     const bool check = flag_in(call.parameters, "check");
     api::Order order = new_order(check ? api::OperationKind::import_check : api::OperationKind::import);
-    order.import = {.databases = list_in(call, "databases"),
+    order.import = {.databases = names_in_parameter(call, "databases"),
                     .offline = flag_in(call.parameters, "offline"),
                     .max_wal = call.text("max-wal"),
                     .max_pause_data = call.text("max-pause-data"),
                     .jobs = static_cast<int>(number_in(call.parameters, "jobs")),
-                    .exclude_schemas = list_in(call, "exclude-schemas"),
-                    .exclude_tables = list_in(call, "exclude-tables"),
-                    .exclude_extensions = list_in(call, "exclude-extensions"),
+                    .exclude_schemas = names_in_parameter(call, "exclude-schemas"),
+                    .exclude_tables = names_in_parameter(call, "exclude-tables"),
+                    .exclude_extensions = names_in_parameter(call, "exclude-extensions"),
                     .accept = accepted_differences(call)};
     PGHERD_TRY(std::string password, source_password(call));
     order.secret = {call.text("source"), std::move(password)};

@@ -194,11 +194,7 @@ Async<void> SchemaBuilder::create(Stage stage, Filter chosen) {
             PGHERD_CO_CHECK(co_await build(target_, number));
         co_return Status{};
     }
-    const Sides sides = transfer_.sides();
-    const auto connect = [&]() -> Async<Link> {
-        PGHERD_CO_TRY(Session session, co_await sides.writer(database_.staging, settings_));
-        co_return Link{.target = std::move(session)};
-    };
+    const auto connect = [this] { return transfer_.link_without_source(database_.staging, settings_); };
     co_return co_await transfer_.in_parallel(
         connect, objects.size(), [&](Link& link, std::size_t number) { return build(link.target, number); });
 }

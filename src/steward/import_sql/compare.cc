@@ -71,24 +71,23 @@ Async<void> RowComparer::compare_table(Link& link, const SourceTable& table) {
     }
     PGHERD_CO_TRY(const auto target, co_await sums_in(link.target, target_snapshot_, query));
     comparison.add_round(*source, target);
+    done_ += table.bytes;
     co_return Status{};
 }
 
 Async<std::vector<const SourceTable*>> RowComparer::compare(std::vector<const SourceTable*> tables,
                                                             bool first_round) {
     if (first_round) comparisons_.clear();
-    std::int64_t done = 0;
+    done_ = 0;
     std::int64_t total = 0;
     for (const SourceTable* table : tables) total += table->bytes;
     const Instant began = boottime_now();
-    const auto compare_one = [&](Link& link, std::size_t number) -> Async<void> {
+    const auto compare_one = [&](Link& link, std::size_t number) {
         transfer_.progress.tell(fmt::format("comparing \"{}\"{}: {} of {}{}", database_.name,
                                             first_round ? "" : " again where it was changing",
-                                            size_text(done), size_text(total),
-                                            time_left(done, total - done, boottime_now() - began)));
-        PGHERD_CO_CHECK(co_await compare_table(link, *tables[number]));
-        done += tables[number]->bytes;
-        co_return Status{};
+                                            size_text(done_), size_text(total),
+                                            time_left(done_, total - done_, boottime_now() - began)));
+        return compare_table(link, *tables[number]);
     };
     PGHERD_CO_CHECK(co_await transfer_.in_parallel([this] { return transfer_.link(database_, std::nullopt); },
                                                    tables.size(), compare_one));

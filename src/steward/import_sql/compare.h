@@ -30,6 +30,7 @@ class RowComparer {
     std::string source_snapshot_;
     std::string target_snapshot_;
     std::map<std::string, TableComparison> comparisons_;  // by OID
+    std::int64_t done_ = 0;                               // bytes in this round
 };
 
 }  // namespace pgherd::importing

@@ -106,6 +106,12 @@ class TableCopier {
     Failures failures_;
 };
 
+// An expression in an index or in statistics may fail for a row, as it would for the source's autovacuum.
+Async<void> analyze_table(Session& session, std::string name) {
+    const Status done = co_await session.run("ANALYZE " + name, kNoLimit);
+    co_return done || done.error().code == ErrorCode::failed ? Status{} : done;
+}
+
 }  // namespace
 
 Async<Failures> copy_table_rows(const Transfer& transfer, Database database, const SourceSchema& schema,
@@ -114,21 +120,15 @@ Async<Failures> copy_table_rows(const Transfer& transfer, Database database, con
     co_return co_await copier.run();
 }
 
-// An expression in an index or in statistics may fail for a row, as it would for the source's autovacuum.
 Async<void> analyze_tables(const Transfer& transfer, Database database, Session& target,
                            std::string settings) {
     PGHERD_CO_TRY(const auto names, co_await target.column(kUnanalyzed));
     if (names.empty()) co_return Status{};
-    const Sides sides = transfer.sides();
-    const auto connect = [&]() -> Async<Link> {
-        PGHERD_CO_TRY(Session session, co_await sides.writer(database.staging, settings));
-        co_return Link{.target = std::move(session)};
-    };
-    const auto analyze = [&](Link& link, std::size_t number) -> Async<void> {
+    const auto connect = [&] { return transfer.link_without_source(database.staging, settings); };
+    const auto analyze = [&](Link& link, std::size_t number) {
         transfer.progress.tell(
             fmt::format("analyzing \"{}\": {} of {} tables", database.name, number, names.size()));
-        const Status done = co_await link.target.run("ANALYZE " + names[number], kNoLimit);
-        co_return done || done.error().code == ErrorCode::failed ? Status{} : done;
+        return analyze_table(link.target, names[number]);
     };
     PGHERD_CO_CHECK(co_await transfer.in_parallel(connect, names.size(), analyze));
     co_return co_await target.run(

@@ -46,6 +46,12 @@ Async<Link> Transfer::link(Database database, std::optional<std::string> setting
     co_return Link{std::move(from), std::move(to)};
 }
 
+Async<Link> Transfer::link_without_source(std::string staging, std::string settings) const {
+    const Sides both = sides();
+    PGHERD_CO_TRY(Session session, co_await both.writer(std::move(staging), std::move(settings)));
+    co_return Link{.target = std::move(session)};
+}
+
 Async<void> Transfer::in_parallel(std::function<Async<Link>()> connect, std::size_t count, Task task) const {
     Crew crew(tools.loop.context());
     std::size_t next = 0;

@@ -27,6 +27,7 @@ struct Transfer {
     Async<Session> cluster(std::string database = "postgres") const;
     // `settings` are those of Sides::writer(). Without them, both sessions print values alike.
     Async<Link> link(Database database, std::optional<std::string> settings) const;
+    Async<Link> link_without_source(std::string staging, std::string settings) const;
 
     // Calls `task` with each number below `count`, in as many links as the import has jobs. A task whose link
     // breaks is repeated in a new one.
