@@ -229,7 +229,8 @@ def test_a_slow_statement_in_the_copy_does_not_cost_the_replication_connection(b
     with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
         blocker.command("begin; lock table notes in share mode")
         source.sql("insert into notes (note) values ('waits')")
-        wait_for("a wait of three timeouts", lambda: herd.sql("select count(*) from pg_locks where waitstart < now() - interval '3s'") == "1")
+        long_waits = "select count(*) from pg_locks where waitstart < now() - interval '3s'"
+        wait_for("a wait of three timeouts", lambda: herd.sql(long_waits) == "1")
         assert source.sql("select count(*) from pg_stat_replication") == "1"
 
 

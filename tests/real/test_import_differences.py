@@ -79,9 +79,11 @@ def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_the
 
 def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both):
     source, herd = both
-    source.sql("create table orphans (note int references notes)", "set session_replication_role = replica", "insert into orphans values (0)")
+    source.sql("create table orphans (note int references notes)", "set session_replication_role = replica",
+               "insert into orphans values (0)")
     assert "it is NOT VALID" in refusal(herd, *import_words(source, "--offline", user="postgres"))
-    wait_for("the end of the snapshot", lambda: source.sql("select count(*) from pg_stat_activity where state ~ 'in transaction'") == "0", 5)
+    holders = "select count(*) from pg_stat_activity where state ~ 'in transaction'"
+    wait_for("the end of the snapshot", lambda: source.sql(holders) == "0", 5)
     source.sql("delete from orphans")
     superuser_import(source, herd, "--offline")
     imports.assert_same_contents(source, herd)
