@@ -201,7 +201,7 @@ void add_import(CommandLine& line) {
     verb.texts("--exclude-table", options.exclude_tables,
                "Table or view to leave out, as NAME or SCHEMA.NAME; repeatable", "PATTERN");
     verb.texts("--exclude-extension", options.exclude_extensions, "Extension to leave out; repeatable",
-               "PATTERN");
+               "NAME");
     verb.texts("--accept", options.accept,
                "Name of a difference that does not stop the import or the cut-over; repeatable", "PATTERN");
     verb.flag("--check", arguments->check, "Only list the obstacles; nothing is changed");
