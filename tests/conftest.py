@@ -1,3 +1,4 @@
+import contextlib
 import itertools
 import os
 import shutil
@@ -8,7 +9,7 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from herdtest import backed_up, paths, privileges, programs, soaks  # noqa: E402
+from herdtest import backed_up, imports, paths, privileges, programs, soaks  # noqa: E402
 from herdtest.cluster import Cluster  # noqa: E402
 from herdtest.local import LocalHerd  # noqa: E402
 
@@ -98,3 +99,23 @@ def repository():
     """A directory for backups."""
     with backed_up.folder() as folder:
         yield folder
+
+
+@pytest.fixture(scope="module")
+def import_source():
+    with contextlib.closing(imports.Source(paths.postgres_bin())) as source:
+        yield source
+
+
+@pytest.fixture(scope="module")
+def import_target():
+    with backed_up.cluster() as herd:
+        yield herd
+
+
+@pytest.fixture
+def both_sides(import_source, import_target):
+    """A source with a small database, and a cluster that has not imported it."""
+    import_source.create(*imports.SMALL)
+    yield import_source, import_target
+    imports.reset(import_source, import_target)

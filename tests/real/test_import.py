@@ -13,25 +13,6 @@ from herdtest.libpq import Connection
 from herdtest.waiting import wait_for
 
 
-@pytest.fixture(scope="module")
-def server():
-    with contextlib.closing(Source(paths.postgres_bin())) as source:
-        yield source
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with backed_up.cluster() as herd:
-        yield herd
-
-
-@pytest.fixture
-def both(server, cluster):
-    server.create(*SMALL)
-    yield server, cluster
-    imports.reset(server, cluster)
-
-
 def server_reached(herd, source):
     """By libpq itself, which tries the hosts in turn."""
     with Connection(app_dsn(herd.ports["member-1"]["gateway_port"], source.port)) as session:
@@ -95,8 +76,8 @@ def test_a_busy_database_moves_to_the_newest_version(version):
         move_the_shop(source, herd, "postgres")
 
 
-def test_a_check_names_every_obstacle_and_changes_nothing(both):
-    source, herd = both
+def test_a_check_names_every_obstacle_and_changes_nothing(both_sides):
+    source, herd = both_sides
     source.sql("create role stranger", f"create role weak login connection limit 5 password $${PASSWORD}$$",
                "create table foreign_one (n int)",
                "alter table foreign_one owner to stranger", "alter table notes enable row level security", "grant select on notes to weak",
@@ -123,19 +104,19 @@ def test_a_check_names_every_obstacle_and_changes_nothing(both):
     (("dbname=shop",), "must name a host and a user"), (("host=127.0.0.1 port=1 user=a",), "on the source: cannot connect"),
     (("host=a user=b", "--max-wal", "lots"), "size with a unit"), (("host=a user=b", "--jobs", "99"), "between 1 and 32"),
     (("--check",), "need a source"), (("host=a user=b", "--cutover"), "cannot be used together")])
-def test_a_mistake_is_named(cluster, words, message):
-    said = refusal(cluster, "import", *words)
+def test_a_mistake_is_named(import_target, words, message):
+    said = refusal(import_target, "import", *words)
     assert message in said and "hunter2" not in said
 
 
-def test_each_of_several_hosts_keeps_its_port(both):
-    source, herd = both
+def test_each_of_several_hosts_keeps_its_port(both_sides):
+    source, herd = both_sides
     hosts = f"host=gone.invalid,localhost port=1,{source.port} user=admin dbname=shop"
     assert "nothing prevents" in herd.ctl("import", hosts, "--password-file", str(source.password_file), "--check")
 
 
-def test_cancelling_leaves_both_sides_as_they_were(both):
-    source, herd = both
+def test_cancelling_leaves_both_sides_as_they_were(both_sides):
+    source, herd = both_sides
     herd.sql("create database shop")
     before = imports.sorted_dump(source.dsn())
     herd.ctl(*import_words(source))
@@ -147,8 +128,8 @@ def test_cancelling_leaves_both_sides_as_they_were(both):
     assert (staging(herd), herd.sql("select count(*) from pg_roles where rolname = 'app'", database="shop")) == ("", "0")
 
 
-def test_the_password_is_in_no_event_report_or_file(both):
-    source, herd = both
+def test_the_password_is_in_no_event_report_or_file(both_sides):
+    source, herd = both_sides
     with urllib.request.urlopen(f"http://127.0.0.1:{herd.ports['member-1']['rest_port']}/events") as events:
         herd.ctl(*import_words(source))
         order = next(line for line in events if b'"order"' in line)
@@ -159,8 +140,8 @@ def test_the_password_is_in_no_event_report_or_file(both):
     assert "s3cret" not in herd.sql("table pgherd_import.state")
 
 
-def test_a_dropped_key_does_not_keep_the_source_from_updating(both):
-    source, herd = both
+def test_a_dropped_key_does_not_keep_the_source_from_updating(both_sides):
+    source, herd = both_sides
     with contextlib.closing(imports.Link(source)) as link, link.holding("AS bucket") as comparing:
         client = herd.begin_ctl(*import_words(source, port=link.port))
         comparing()
@@ -170,8 +151,8 @@ def test_a_dropped_key_does_not_keep_the_source_from_updating(both):
     client.communicate()
 
 
-def test_an_open_transaction_holds_up_the_import_and_not_the_sources_writers(both):
-    source, herd = both
+def test_an_open_transaction_holds_up_the_import_and_not_the_sources_writers(both_sides):
+    source, herd = both_sides
     with Connection(app_dsn(source.port)) as idler, Connection(app_dsn(source.port)) as writer:
         idler.command("begin; lock table log in access share mode")
         client = herd.begin_ctl(*import_words(source))
@@ -183,8 +164,8 @@ def test_an_open_transaction_holds_up_the_import_and_not_the_sources_writers(bot
     assert "--cutover" in client.communicate()[0]
 
 
-def test_the_import_is_abandoned_when_the_source_retains_too_much_wal(both):
-    source, herd = both
+def test_the_import_is_abandoned_when_the_source_retains_too_much_wal(both_sides):
+    source, herd = both_sides
     herd.ctl(*import_words(source, "--max-wal", "1GB"))
     assert "pgherd_steward_import_held_wal_bytes" in herd.get("metrics")
     herd.ctl(*import_words(source, "--max-wal", "20MB"))
@@ -196,8 +177,8 @@ def test_the_import_is_abandoned_when_the_source_retains_too_much_wal(both):
     assert source.sql("select count(*) from pg_publication") == "0"
 
 
-def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both):
-    source, herd = both
+def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both_sides):
+    source, herd = both_sides
     herd.ctl(*import_words(source))
     herd.sql(f"alter role app password '{APP_PASSWORD}'", "alter role reader nologin")
     with Connection(source.dsn()):
@@ -211,8 +192,8 @@ def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both):
     imports.assert_same_contents(source, herd)
 
 
-def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both):
-    source, herd = both
+def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both_sides):
+    source, herd = both_sides
     with contextlib.closing(imports.Link(source)) as link:
         herd.ctl(*import_words(source, user="postgres", port=link.port))
         with Connection(herd.dsn()) as blocker:
@@ -227,8 +208,8 @@ def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both):
         herd.ctl("cancel")
 
 
-def test_a_source_that_is_gone_can_be_forgotten(both):
-    source, herd = both
+def test_a_source_that_is_gone_can_be_forgotten(both_sides):
+    source, herd = both_sides
     try:
         with contextlib.closing(imports.Link(source)) as link:
             herd.ctl(*import_words(source, port=link.port))
@@ -244,8 +225,8 @@ def test_a_source_that_is_gone_can_be_forgotten(both):
         source.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
 
 
-def test_all_databases_move_together_with_their_encodings(both):
-    source, herd = both
+def test_all_databases_move_together_with_their_encodings(both_sides):
+    source, herd = both_sides
     source.sql("create database latin encoding 'LATIN1' locale 'C' template template0",
                "create table here as select 1 as n", database="postgres")
     source.sql("set client_encoding = 'UTF8'", 'create table "größe" ("ä" text)', """insert into "größe" values ('ß')""", database="latin")
@@ -259,19 +240,20 @@ def test_all_databases_move_together_with_their_encodings(both):
     assert (herd.sql("table here", database="'Old One'"), herd.sql("select count(*) from notes", database="shop")) == ("1", "100")
 
 
-def test_an_offline_import_needs_no_replication_and_leaves_the_source_open(cluster):
+def test_an_offline_import_needs_no_replication_and_leaves_the_source_open(import_target):
+    herd = import_target
     with contextlib.closing(Source(paths.postgres_bin(), wal_level="replica")) as source:
         source.create_shop()
-        assert "wal_level = replica" in refusal(cluster, *import_words(source))
-        assert "the source is still open" in cluster.ctl(*import_words(source, "--offline"))
+        assert "wal_level = replica" in refusal(herd, *import_words(source))
+        assert "the source is still open" in herd.ctl(*import_words(source, "--offline"))
         assert source.databases()["shop"]
-        imports.assert_same_contents(source, cluster)
-        assert "is not empty" in refusal(cluster, *import_words(source, "--offline"))
-        imports.reset(source, cluster)
+        imports.assert_same_contents(source, herd)
+        assert "is not empty" in refusal(herd, *import_words(source, "--offline"))
+        imports.reset(source, herd)
 
 
-def test_an_application_with_both_hosts_outlives_an_import_that_fails_or_is_cancelled(both):
-    source, herd = both
+def test_an_application_with_both_hosts_outlives_an_import_that_fails_or_is_cancelled(both_sides):
+    source, herd = both_sides
     herd.sql("create database shop")
     herd.ctl(*import_words(source))
     herd.try_ctl(*import_words(source, "--max-wal", "1kB"))
@@ -308,8 +290,8 @@ def test_functions_may_rely_on_the_search_path(offline):
         imports.assert_same_contents(source, herd)
 
 
-def test_the_import_gives_way_to_a_statement_that_waits_for_its_lock(both):
-    source, herd = both
+def test_the_import_gives_way_to_a_statement_that_waits_for_its_lock(both_sides):
+    source, herd = both_sides
     with contextlib.closing(imports.Link(source)) as link:
         with link.holding("TO STDOUT") as copying:
             client = herd.begin_ctl(*import_words(source, port=link.port))
@@ -320,8 +302,8 @@ def test_the_import_gives_way_to_a_statement_that_waits_for_its_lock(both):
         herd.ctl("cancel")
 
 
-def test_an_md5_password_is_an_obstacle_until_it_is_replaced(both):
-    source, herd = both
+def test_an_md5_password_is_an_obstacle_until_it_is_replaced(both_sides):
+    source, herd = both_sides
     source.sql("set password_encryption = md5", "create role ancient login password 'x'")
     assert "OBSTACLE: these roles have no password that the cluster accepts: ancient" in superuser_import(source, herd)
     herd.sql("alter role ancient password 'x'")
@@ -331,25 +313,27 @@ def test_an_md5_password_is_an_obstacle_until_it_is_replaced(both):
     herd.sql("drop role ancient")
 
 
-def test_a_cluster_from_the_backups_of_an_importing_one_leaves_the_source_alone(server, repository):
-    server.create(*SMALL)
+def test_a_cluster_from_the_backups_of_an_importing_one_leaves_the_source_alone(import_source, repository):
+    source = import_source
+    source.create(*SMALL)
     with backed_up.cluster(backup=backed_up.into(repository)) as herd:
-        superuser_import(server, herd.wait_backed_up())
+        superuser_import(source, herd.wait_backed_up())
         herd.ctl("backup")
         with backed_up.heir(repository, "latest") as heir:
             heir.wait_report("import", 'it belongs to the cluster "shop"')
-            assert (len(server.slots()), staging(heir)) == (1, "")
-        server.sql("delete from notes where id > 5")
+            assert (len(source.slots()), staging(heir)) == (1, "")
+        source.sql("delete from notes where id > 5")
         herd.ctl("import", "--cutover", "--force")
-        imports.assert_same_contents(server, herd)
+        imports.assert_same_contents(source, herd)
 
 
-def test_the_spec_applies_to_the_imported_database_right_after_the_cutover(server):
-    server.create(*SMALL)
-    server.sql("revoke connect on database shop from public")
+def test_the_spec_applies_to_the_imported_database_right_after_the_cutover(import_source):
+    source = import_source
+    source.create(*SMALL)
+    source.sql("revoke connect on database shop from public")
     with backed_up.cluster(databases={"shop": {}}, users={"analyst": {"reads": ["shop"]}}) as herd:
         herd.wait_report("accounts", "1 database, 1 user")
-        superuser_import(server, herd)
+        superuser_import(source, herd)
         herd.ctl("import", "--cutover", "--force")
         reads = "select has_database_privilege('analyst', 'shop', 'connect') and has_table_privilege('analyst', 'notes', 'select')"
         wait_for("the spec's reader", lambda: herd.sql(reads, database="shop") == "t", 20)

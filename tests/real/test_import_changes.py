@@ -15,25 +15,6 @@ from herdtest.local import kill
 from herdtest.waiting import meanwhile, wait_for
 
 
-@pytest.fixture(scope="module")
-def server():
-    with contextlib.closing(Source(paths.postgres_bin())) as source:
-        yield source
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with backed_up.cluster() as herd:
-        yield herd
-
-
-@pytest.fixture
-def both(server, cluster):
-    server.create(*SMALL)
-    yield server, cluster
-    imports.reset(server, cluster)
-
-
 def cut_over_and_compare(source, herd):
     herd.ctl("import", "--cutover", "--force")
     imports.assert_same_contents(source, herd)
@@ -43,8 +24,8 @@ def copied_again(before, herd):
     return {name for name, file in table_files(herd, "shop").items() if before.get(name, file) != file}
 
 
-def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(both):
-    source, herd = both
+def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(both_sides):
+    source, herd = both_sides
     source.sql("set role app", "create type mood as enum ('low')", "create table parts (n int primary key) partition by range (n)",
                "create table part_0 partition of parts for values from (0) to (10)", "create table part_rest partition of parts default",
                "alter table parts add check (n > 0) not valid", "insert into parts values (1), (15)",
@@ -69,8 +50,8 @@ def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(b
     assert copied_again(before, herd) == {"added", "renamed", "rewritten", "log", "felt"}
 
 
-def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both):
-    source, herd = both
+def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both_sides):
+    source, herd = both_sides
     source.sql("set role app", "create table p (id int primary key, v int) partition by range (id)", "create index pv on p (v)",
                "create table p1 partition of p for values from (0) to (10)", "create table p2 partition of p for values from (10) to (20)",
                "create table parent (n int)", "create table child () inherits (parent)", "insert into child values (-1)",
@@ -91,8 +72,8 @@ def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both):
     assert (copied_again(before, herd), herd.sql("table counted", database="shop")) == ({"p2", "child", "log"}, "4")
 
 
-def test_a_unique_index_waits_for_the_changes_that_made_it_possible(both):
-    source, herd = both
+def test_a_unique_index_waits_for_the_changes_that_made_it_possible(both_sides):
+    source, herd = both_sides
     source.sql("update notes set note = 1 where id = 2")
     with contextlib.closing(imports.Link(source)) as link:
         herd.ctl(*import_words(source, user="postgres", port=link.port))
@@ -102,8 +83,8 @@ def test_a_unique_index_waits_for_the_changes_that_made_it_possible(both):
         cut_over_and_compare(source, herd)
 
 
-def test_the_dump_of_the_schema_does_not_deadlock_a_migration(both):
-    source, herd = both
+def test_the_dump_of_the_schema_does_not_deadlock_a_migration(both_sides):
+    source, herd = both_sides
     superuser_import(source, herd)
     with Connection(source.dsn()) as migration:
         migration.command("begin; lock table log")
@@ -115,8 +96,8 @@ def test_the_dump_of_the_schema_does_not_deadlock_a_migration(both):
     cut_over_and_compare(source, herd)
 
 
-def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(both):
-    source, herd = both
+def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(both_sides):
+    source, herd = both_sides
     source.sql("set role app", "create table parts (n int, note int references notes, primary key (n, note)) partition by list (n)")
 
     def grow(ended):
@@ -138,8 +119,8 @@ def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(b
     assert copied_again(before, herd) == set()
 
 
-def test_an_interrupted_copy_keeps_its_finished_tables(both):
-    source, herd = both
+def test_an_interrupted_copy_keeps_its_finished_tables(both_sides):
+    source, herd = both_sides
     with contextlib.closing(imports.Link(source)) as link:
         with link.holding("COPY public.log") as reached:
             client = herd.begin_ctl(*import_words(source, user="postgres", port=link.port))
@@ -154,8 +135,8 @@ def test_an_interrupted_copy_keeps_its_finished_tables(both):
     assert copied_again(before, herd) == {"log"}
 
 
-def test_a_transaction_that_spans_the_publishing_of_a_table_is_not_lost(both):
-    source, herd = both
+def test_a_transaction_that_spans_the_publishing_of_a_table_is_not_lost(both_sides):
+    source, herd = both_sides
     source.sql("create table hidden (n int primary key)")
     superuser_import(source, herd, "--exclude-table", "hidden")
     with Connection(source.dsn()) as writer:
@@ -171,8 +152,8 @@ def test_a_transaction_that_spans_the_publishing_of_a_table_is_not_lost(both):
     assert copied_again(before, herd) == set()
 
 
-def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both):
-    source, herd = both
+def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both_sides):
+    source, herd = both_sides
     source.sql("set role app", "create materialized view counted as select count(*) from notes", "create unique index on counted (count)")
     superuser_import(source, herd)
     before = table_files(herd)
@@ -194,16 +175,16 @@ def test_temporary_tables_truncation_and_maintenance_need_no_new_copy(both):
     source.sql("drop role newcomer")
 
 
-def test_a_row_that_was_lost_is_found_and_mended_before_the_pause(both):
-    source, herd = both
+def test_a_row_that_was_lost_is_found_and_mended_before_the_pause(both_sides):
+    source, herd = both_sides
     superuser_import(source, herd)
     herd.sql("delete from notes where id = 42", database=staging(herd))
     assert "differed, so they are copied again: public.notes" in herd.ctl("import", "--cutover", "--force")
     imports.assert_same_contents(source, herd)
 
 
-def test_changes_find_exactly_their_rows(both):
-    source, herd = both
+def test_changes_find_exactly_their_rows(both_sides):
+    source, herd = both_sides
     source.sql("create extension citext", "set role app", "create table alike (n numeric, word citext, doc json)",
                "insert into alike values (1.0, 'a', '1'), (1.00, 'a', '1'), (1.0, 'A', '1'), (null, null, null)",
                "create type mood as enum ('low')", "create domain feeling as mood",
@@ -222,8 +203,8 @@ def test_changes_find_exactly_their_rows(both):
     assert herd.sql(scanned, database="shop") == "t"
 
 
-def test_a_slow_statement_in_the_copy_does_not_cost_the_replication_connection(both):
-    source, herd = both
+def test_a_slow_statement_in_the_copy_does_not_cost_the_replication_connection(both_sides):
+    source, herd = both_sides
     source.sql("alter database shop set wal_sender_timeout = '1s'")
     superuser_import(source, herd)
     with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
@@ -234,8 +215,8 @@ def test_a_slow_statement_in_the_copy_does_not_cost_the_replication_connection(b
         assert source.sql("select count(*) from pg_stat_replication") == "1"
 
 
-def test_the_import_never_confirms_a_commit_for_a_synchronous_standby(both):
-    source, herd = both
+def test_the_import_never_confirms_a_commit_for_a_synchronous_standby(both_sides):
+    source, herd = both_sides
     superuser_import(source, herd)
     source.sql("alter system set synchronous_standby_names = '*'", "select pg_reload_conf()")
     try:
@@ -249,8 +230,8 @@ def test_the_import_never_confirms_a_commit_for_a_synchronous_standby(both):
 
 
 @pytest.mark.parametrize("ignored", ["", "options"])
-def test_a_pooler_is_refused_before_anything_is_set(both, ignored):
-    source, herd = both
+def test_a_pooler_is_refused_before_anything_is_set(both_sides, ignored):
+    source, herd = both_sides
     port = imports.free_ports(1)[0]
     config = pathlib.Path(source.folder, "pooler.ini")
     pathlib.Path(source.folder, "users").write_text(f'"app" "{imports.APP_PASSWORD}"\n')
@@ -267,8 +248,8 @@ def test_a_pooler_is_refused_before_anything_is_set(both, ignored):
             pooler.kill()
 
 
-def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(cluster):
-    herd = cluster
+def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target):
+    herd = import_target
     with contextlib.closing(Source(paths.postgres_bin())) as source:
         source.create(*SMALL, "alter database shop set work_mem = '5MB'", "alter default privileges grant select on tables to reader")
         superuser_import(source, herd)

@@ -9,25 +9,6 @@ from herdtest.imports import SMALL, Source, import_words, refusal, staging, supe
 from herdtest.waiting import wait_for
 
 
-@pytest.fixture(scope="module")
-def server():
-    with contextlib.closing(Source(paths.postgres_bin())) as source:
-        yield source
-
-
-@pytest.fixture(scope="module")
-def cluster():
-    with backed_up.cluster() as herd:
-        yield herd
-
-
-@pytest.fixture
-def both(server, cluster):
-    server.create(*SMALL)
-    yield server, cluster
-    imports.reset(server, cluster)
-
-
 def differences(said):
     return set(re.findall(r"--accept '(.*)'\.", said))
 
@@ -36,8 +17,8 @@ def check(source, herd, *more, database="shop"):
     return differences(refusal(herd, *import_words(source, "--check", *more, user="postgres", database=database)))
 
 
-def test_the_check_names_what_a_dump_loses_or_cannot_restore(both):
-    source, herd = both
+def test_the_check_names_what_a_dump_loses_or_cannot_restore(both_sides):
+    source, herd = both_sides
     source.sql("create extension pg_trgm", "create table adopted (n int)", "alter extension pg_trgm add table adopted",
                "create view loop as select 1 as n", "create or replace view loop as select n from loop",
                "create table parent (a int)", "create table child (b int) inherits (parent)", "alter table parent add c int")
@@ -50,8 +31,8 @@ def test_the_check_names_what_a_dump_loses_or_cannot_restore(both):
     herd.ctl("import", "--cutover", "--force", "--accept", "function public.late()")
 
 
-def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_cluster_lacks(both):
-    source, herd = both
+def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_cluster_lacks(both_sides):
+    source, herd = both_sides
     source.sql("revoke select on information_schema.tables from public", "alter text search dictionary english_stem (stopwords)",
                "create table lines (note int references notes)", "alter table lines disable trigger all",
                "alter role reader set session_preload_libraries = absent", "alter role app set session_preload_libraries = auto_explain",
@@ -65,8 +46,8 @@ def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_clus
         source.sql("alter role reader reset all", "alter role app reset session_preload_libraries", "revoke readers from pg_monitor")
 
 
-def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_theirs(both):
-    source, herd = both
+def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_theirs(both_sides):
+    source, herd = both_sides
     source.sql("create extension pg_trgm", "alter function similarity owner to app", "create extension postgres_fdw",
                "create server other foreign data wrapper postgres_fdw options (port '1', host '127.0.0.1')",
                "create function nothing() returns event_trigger language plpgsql as 'begin end'",
@@ -77,8 +58,8 @@ def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_the
                     database="shop") == "app|watch"
 
 
-def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both):
-    source, herd = both
+def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both_sides):
+    source, herd = both_sides
     source.sql("create table orphans (note int references notes)", "set session_replication_role = replica",
                "insert into orphans values (0)")
     assert "it is NOT VALID" in refusal(herd, *import_words(source, "--offline", user="postgres"))
@@ -89,8 +70,8 @@ def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both):
     imports.assert_same_contents(source, herd)
 
 
-def test_nobody_gains_a_privilege_or_loses_a_setting_in_silence(both):
-    source, herd = both
+def test_nobody_gains_a_privilege_or_loses_a_setting_in_silence(both_sides):
+    source, herd = both_sides
     herd.sql("create role app login bypassrls", "create role readers in role pg_read_all_data")
     source.sql("alter role postgres set search_path = public", "alter role postgres in database shop set work_mem = '9MB'",
                "grant set on parameter session_replication_role to reader")
@@ -108,8 +89,8 @@ def test_nobody_gains_a_privilege_or_loses_a_setting_in_silence(both):
         source.sql("alter role postgres reset all", database="postgres")
 
 
-def test_an_import_of_all_databases_names_those_that_it_does_not_take(both):
-    source, herd = both
+def test_an_import_of_all_databases_names_those_that_it_does_not_take(both_sides):
+    source, herd = both_sides
     source.sql("create database blueprint is_template true", database="postgres")
     assert check(source, herd, database="postgres") == {"database blueprint"}
     herd.ctl(*import_words(source, "--accept", "database blueprint", user="postgres", database="postgres"))
@@ -123,8 +104,8 @@ def test_an_import_of_all_databases_names_those_that_it_does_not_take(both):
         side.sql("alter database blueprint is_template false", "drop database blueprint", database="postgres")
 
 
-def test_objects_are_built_under_the_settings_of_the_source(both):
-    source, herd = both
+def test_objects_are_built_under_the_settings_of_the_source(both_sides):
+    source, herd = both_sides
     source.sql("alter database shop set timezone = 'Pacific/Auckland'", "alter database shop set app.most = 7")
     source.sql("create function day_of(timestamptz) returns date immutable language sql as 'select $1::date'",
                "create table sales (at timestamptz primary key check (at::date > '2024-06-01'),"
@@ -139,8 +120,8 @@ def test_objects_are_built_under_the_settings_of_the_source(both):
     assert herd.sql(*answers, database="shop") == source.sql(*answers)
 
 
-def test_rows_that_cannot_be_the_same_are_named(both):
-    source, herd = both
+def test_rows_that_cannot_be_the_same_are_named(both_sides):
+    source, herd = both_sides
     source.sql("create function twice(int) returns int immutable language sql as 'select 2 * $1'",
                "create table derived (n int primary key, m int generated always as (twice(n)) stored)", "insert into derived values (1)",
                "create table checked (n int check (twice(n) < 3))", "insert into checked values (1)",
@@ -155,8 +136,8 @@ def test_rows_that_cannot_be_the_same_are_named(both):
     assert herd.sql("select note, convalidated from orphans, pg_constraint where contype = 'f'", database="shop") == "0|f"
 
 
-def test_publications_and_event_triggers_arrive_without_seeing_the_import(both):
-    source, herd = both
+def test_publications_and_event_triggers_arrive_without_seeing_the_import(both_sides):
+    source, herd = both_sides
     source.sql("create publication changes for all tables", "create table ddl (id serial primary key, tag text)",
                "create function audit() returns event_trigger language plpgsql as 'begin insert into ddl (tag) values (tg_tag); end'",
                "create event trigger audit on ddl_command_end execute function audit()", "alter event trigger audit enable always")
@@ -171,8 +152,8 @@ def test_publications_and_event_triggers_arrive_without_seeing_the_import(both):
     assert herd.sql("select pubname, evtenabled from pg_publication, pg_event_trigger", database="shop") == "changes|A"
 
 
-def test_schemas_tables_and_extensions_can_be_left_out(both):
-    source, herd = both
+def test_schemas_tables_and_extensions_can_be_left_out(both_sides):
+    source, herd = both_sides
     source.sql("create schema service", "create table service.users (id int primary key)", "create extension pg_trgm",
                "update pg_extension set extname = 'only_there' where extname = 'pg_trgm'", "set role app",
                "create table tmp_1 (id serial primary key)", "reset role", "alter table notes add owner int references service.users")
