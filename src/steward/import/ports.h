@@ -24,15 +24,15 @@ namespace pgherd::importing {
 using Names = std::vector<std::string>;
 using Failures = std::map<std::string, std::string>;  // the reason, by table
 
-// What remains to be done in a copy, for the source's schema as it was last read.
+// The work that separates a copy from the source, judged by the source's schema as it was last read.
 struct Backlog {
-    Names outdated = {};      // objects that are new, changed or gone on the source
-    Failures stale = {};      // tables that no longer follow the source
-    Names missing = {};       // tables without their rows
+    Names outdated = {};      // objects that were created, changed or dropped on the source
+    Failures stale = {};      // tables that missed a change, and must be copied again
+    Names missing = {};       // tables whose rows have not been copied yet
     Names unproven = {};      // tables that have not been compared since they were copied
-    Names differing = {};     // tables whose rows were found to differ
-    Names doubtful = {};      // proven tables that are worth another comparison before the cut-over
-    bool unfinished = false;  // finish_schema() has work
+    Names differing = {};     // tables whose rows still differed in a second copy
+    Names doubtful = {};      // compared tables that each cut-over compares again
+    bool unfinished = false;  // finish_schema() has objects to create
 };
 
 // How DatabaseCopy::apply() reports, and learns when to return.
@@ -40,7 +40,7 @@ class ApplyObserver {
   public:
     virtual ~ApplyObserver() = default;
     virtual bool wants_end() const = 0;
-    // Cancelling the call from now on would discard work.
+    // A transaction has begun, so cancelling apply() before the next applied() would discard work.
     virtual void working() = 0;
     // All transactions before `position` are committed in the copy, and no later one is in progress.
     virtual void applied(Lsn position) = 0;
@@ -55,30 +55,33 @@ class DatabaseCopy {
   public:
     struct Standing {
         bool usable = false;
-        std::string why = {};  // it cannot be continued; empty if there is no copy yet
+        std::string why = {};  // the reason if it is not usable; empty if there is no copy yet
     };
     virtual ~DatabaseCopy() = default;
 
-    // Error: conflict, if another server or database has taken the place of the source.
+    // Connects, and checks whether the existing copy can be continued. Fails with `conflict` if another
+    // server or database has replaced the source.
     virtual Async<Standing> resume() = 0;
     // Replaces the copy with an empty one, and the slot with a new one.
     virtual Async<void> start() = 0;
 
-    // Reads the source's schema if it may have changed, and gives whether it did so.
+    // Reads the source's schema again if it may have changed. Returns true if it was read.
     virtual Async<bool> read_source() = 0;
     // Whether the source's schema is still the one that was read.
     virtual Async<bool> source_is_unchanged() = 0;
     virtual Async<Backlog> backlog() = 0;
 
-    // apply() must not run during these five.
+    // The five calls of this group must not overlap with apply().
     // Drops the objects that are outdated, stale or sealed, and creates the new ones that precede the rows.
     virtual Async<void> update_schema() = 0;
-    // Afterwards the slot has every change to these tables that a later snapshot does not see.
+    // Adds the tables to the publication. From then on, each of their changes is either visible in a later
+    // snapshot or delivered by the slot.
     virtual Async<void> publish(Names tables) = 0;
-    // Commits each table by itself. Gives those that a server has refused.
+    // Copies each table in its own transaction. Returns the tables for which a server reported an error.
     virtual Async<Failures> copy_tables(Names tables) = 0;
-    // Creates the constraints that span tables. The copy must have applied a mark that is later than its
-    // last table. It also tries again what has failed, which can leave a new table missing.
+    // Creates the objects that need all rows, such as foreign keys. The tables must be consistent with each
+    // other, so the copy must have applied a mark() that was taken after its last table was copied. This also
+    // retries the objects that failed before; if one of them is a table, it is `missing` afterwards.
     virtual Async<void> finish_schema() = 0;
     // Tries seal(), compares the catalogs of both sides, and rolls back.
     virtual Async<std::vector<Difference>> rehearse() = 0;
@@ -88,34 +91,37 @@ class DatabaseCopy {
     // Applies the slot's transactions from the stored position on. It returns between two of them, when the
     // observer wants that or a table has become stale. Its commits do not wait for the disk or for standbys.
     virtual Async<void> apply(ApplyObserver& observer) = 0;
-    // Gives the stored position, once it can no longer be lost.
+    // Waits until the applied changes are flushed and replicated, and returns their position.
     virtual Async<Lsn> make_durable() = 0;
     // The source may discard its WAL before `position`. apply() must not run.
     virtual Async<void> release_wal(Lsn position) = 0;
 
     // Takes a snapshot of the source, applies what it sees, and takes one of the copy. apply() must not run.
     virtual Async<void> take_snapshots() = 0;
-    // Compares the rows in those snapshots, and records the tables that are proven equal. Gives the others.
-    // Rounds after the first go on with what the earlier ones have not proven.
+    // Compares the rows in those snapshots, records the tables that are equal, and returns the others. A
+    // later round adds to the evidence of the earlier ones; see TableComparison.
     virtual Async<Names> compare(Names tables, bool first_round) = 0;
-    // Makes these tables stale with `again`, and differing without.
+    // Marks the tables as `stale` if they are to be copied `again`, and otherwise as `differing`.
     virtual Async<void> record_difference(Names tables, bool again) = 0;
 
     virtual Async<void> copy_sequences() = 0;
-    // Copies all that the slot does not carry. Error: conflict, if that is too much for a pause.
+    // Copies what logical replication does not carry, such as sequences, unlogged tables and large objects.
+    // Fails with `conflict` if that exceeds the limit for the pause.
     virtual Async<void> copy_unreplicated(bool in_pause) = 0;
-    // No statement of the later calls runs beyond this.
+    // Sets a deadline for all later statements.
     virtual void limit_to(Instant deadline) = 0;
     // Creates the objects that would react to the import's own writes, and flushes the copy to disk. It
     // leaves no session in the copy.
     virtual Async<void> seal() = 0;
-    // The same without the source and without resume(). Gives what the copy lacks.
+    // Like seal(), for a source that is lost; it needs no resume(). Returns descriptions of what the copy
+    // lacks.
     virtual Async<Names> seal_as_it_is() = 0;
     // Removes the publications through a session that the cut-over has left open.
     virtual Async<void> unpublish() = 0;
 };
 
-// One session on the source, which is never replaced: the next steward ends it to disarm this one.
+// Closes and opens the source's databases. It uses one session and never reconnects, so the next steward can
+// disarm this one by ending that session.
 class Fence {
   public:
     virtual ~Fence() = default;
@@ -125,7 +131,7 @@ class Fence {
     virtual Async<void> open() = 0;
 };
 
-// The two servers as wholes, for the import of the ledger's record.
+// The operations of the running import that concern a whole server rather than one database.
 class Servers {
   public:
     struct Rehearsal {
@@ -140,7 +146,7 @@ class Servers {
     enum class Left : std::uint8_t { absent, open, closed };
     virtual ~Servers() = default;
 
-    // Both wait until the import's sessions there have ended, but for those of the guard.
+    // These end the import's sessions on one side, except for the guard's, and wait until they are gone.
     virtual Async<void> end_source_sessions() = 0;
     virtual Async<void> end_cluster_sessions() = 0;
     virtual std::unique_ptr<DatabaseCopy> copy_of(Database database) = 0;
@@ -148,8 +154,8 @@ class Servers {
     virtual Async<void> reserve_name(std::string staging) = 0;
     virtual Async<void> import_roles() = 0;
 
-    // Imports the roles, tries what the opening does to roles and databases, compares both sides, and rolls
-    // that back.
+    // Imports the roles. Then runs the cut-over's statements for roles and databases, compares both sides,
+    // and rolls those statements back.
     virtual Async<Rehearsal> rehearse() = 0;
     // Whether the source's roles and databases are as at the last rehearsal.
     virtual Async<bool> source_is_unchanged() = 0;
@@ -163,7 +169,7 @@ class Servers {
     // Whether the server that was copied no longer answers, or has been replaced.
     virtual Async<bool> source_is_lost() = 0;
 
-    // For the guard, in sessions of its own.
+    // The guard makes these three calls at any time, so they use sessions of their own.
     virtual Async<Look> look() = 0;
     // Ends the import's sessions that hold up the application, and unpublishes tables that have lost a key.
     virtual Async<void> give_way() = 0;
@@ -177,13 +183,13 @@ class Servers {
     virtual Async<void> drop_imported_roles(std::set<std::string> keep) = 0;
 };
 
-// What does not depend on a running import.
+// The operations that are available before an import has begun.
 class Workplace {
   public:
     virtual ~Workplace() = default;
     virtual RecordStore& store() = 0;
-    // Gives the record with which the import would begin; its operation has the findings. It changes neither
-    // side. `held`: the databases of an abandoned import, whose names this one may take over.
+    // Returns the record with which the import would begin, with the findings in its operation. It changes
+    // neither side. `held` lists the databases of an abandoned import, whose names this one may take over.
     virtual Async<Record> check(api::ImportSource source, api::ImportOptions options,
                                 std::vector<Database> held) = 0;
     virtual Async<void> try_login(api::ImportSource source, std::string database) = 0;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "steward/import_plan/byte_reader.h"
 
 namespace pgherd::importing {
 namespace {
@@ -15,10 +16,9 @@ constexpr int kFirstWithRelkind = 16;
 constexpr int kNewestMinor = 16;
 constexpr int kFieldsOfTime = 7;
 
-// Reads zeros and absent strings beyond the end.
-class ArchiveReader {
+class ArchiveReader : private ByteReader {
   public:
-    explicit ArchiveReader(std::string_view bytes) : rest_(bytes) {}
+    using ByteReader::ByteReader;
 
     Result<std::vector<ArchiveEntry>> read() {
         if (take(5) != "PGDMP") return fail("pg_dump has not written an archive");
@@ -34,8 +34,8 @@ class ArchiveReader {
         take(kFieldsOfTime * (1 + int_size_));
         for (int skipped = 0; skipped < 3; ++skipped) string();  // the database, and two versions
         std::vector<ArchiveEntry> entries;
-        for (std::int64_t left = integer(); left > 0 && !truncated_; --left) entries.push_back(entry());
-        if (truncated_) return fail("pg_dump's archive is truncated");
+        for (std::int64_t left = integer(); left > 0 && !truncated(); --left) entries.push_back(entry());
+        if (truncated()) return fail("pg_dump's archive is truncated");
         return entries;
     }
 
@@ -58,16 +58,6 @@ class ArchiveReader {
         return entry;
     }
 
-    std::string_view take(std::size_t size) {
-        truncated_ = truncated_ || size > rest_.size();
-        const std::string_view taken = rest_.substr(0, size);
-        rest_.remove_prefix(taken.size());
-        return taken;
-    }
-    std::uint8_t byte() {
-        const std::string_view taken = take(1);
-        return taken.empty() ? 0 : static_cast<std::uint8_t>(taken.front());
-    }
     // A sign, and then the lowest byte first.
     std::int64_t integer() {
         const bool negative = byte() != 0;
@@ -78,13 +68,11 @@ class ArchiveReader {
     }
     std::optional<std::string_view> string() {
         const std::int64_t size = integer();
-        if (size < 0 || truncated_) return std::nullopt;
+        if (size < 0 || truncated()) return std::nullopt;
         return take(static_cast<std::size_t>(size));
     }
     std::string text() { return std::string(string().value_or("")); }
 
-    std::string_view rest_;
-    bool truncated_ = false;
     int minor_ = 0;
     std::size_t int_size_ = 0;
     std::size_t offset_size_ = 0;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
+#include "steward/import_plan/byte_reader.h"
 
 namespace pgherd::importing {
 namespace {
@@ -15,24 +16,12 @@ struct Value {
 };
 using Tuple = std::vector<Value>;
 
-// Reads zeros beyond the end.
-class MessageReader {
+class MessageReader : public ByteReader {
   public:
-    explicit MessageReader(std::string_view message) : rest_(message) {}
+    using ByteReader::ByteReader;
 
-    bool truncated() const { return truncated_; }
-    std::uint64_t number(std::size_t size) {
-        std::uint64_t value = 0;
-        for (const char c : take(size)) value = value << 8U | static_cast<std::uint8_t>(c);
-        return value;
-    }
     char letter() { return static_cast<char>(number(1)); }
     std::uint32_t id() { return static_cast<std::uint32_t>(number(4)); }
-    std::string string() {
-        const std::string_view text = take(rest_.find('\0'));
-        take(1);
-        return std::string(text);
-    }
     Tuple tuple() {
         Tuple values(number(2));
         for (Value& value : values) {
@@ -42,17 +31,6 @@ class MessageReader {
         }
         return values;
     }
-
-  private:
-    std::string_view take(std::size_t size) {
-        truncated_ = truncated_ || size > rest_.size();
-        const std::string_view taken = rest_.substr(0, size);
-        rest_.remove_prefix(taken.size());
-        return taken;
-    }
-
-    std::string_view rest_;
-    bool truncated_ = false;
 };
 
 // A column that the copy lacks is named all the same, and the server then refuses the statement.
@@ -149,13 +127,13 @@ class StatementWriter {
 };
 
 ChangeReader::Relation read_relation(MessageReader& in) {
-    in.string();  // its schema
-    in.string();  // its name
+    in.c_string();  // its schema
+    in.c_string();  // its name
     ChangeReader::Relation relation{.keyless = in.letter() == 'f'};
     relation.columns.resize(in.number(2));
     for (ChangeReader::Column& column : relation.columns) {
         column.key = (in.number(1) & 1U) != 0;
-        column.name = in.string();
+        column.name = in.c_string();
         in.number(8);  // its type
     }
     return relation;

@@ -14,29 +14,32 @@ namespace pgherd::importing {
 struct Difference {
     std::string name;  // "table public.orders"
     std::string detail;
-    std::string database = {};  // empty for what belongs to the whole server
+    std::string database = {};  // empty for a role, or anything else that belongs to the whole server
     bool operator==(const Difference&) const = default;
 };
 
 struct Item {
-    // By their names, such as "owner". One that only one side reports is not compared.
+    // The properties to compare, by name, such as "owner". One that only one side reports is ignored.
     std::map<std::string, std::string> aspects = {};
-    std::string part_of = {};    // the name of an item whose absence explains that of this one
-    std::string extension = {};  // with its version; the item counts only if both sides have that
-    std::string id = {};         // its catalog and its OID
+    // The name of the enclosing item. If the other side lacks that one, this one is not reported as well.
+    std::string part_of = {};
+    // The name and version of its extension. It is compared only if both sides have that version.
+    std::string extension = {};
+    std::string id = {};  // the OIDs of its catalog and of its row
     bool operator==(const Item&) const = default;
 };
 using Inventory = std::map<std::string, Item>;
 
-// Without double quotes and "pg_catalog.", which depend on a version's keywords. A name that is not UTF-8 is
-// read as Latin-1, which keeps all names apart.
+// Removes double quotes and "pg_catalog.", since versions differ in where they print them. A name that is not
+// valid UTF-8 is converted from Latin-1, which keeps distinct names distinct.
 std::string plain_name(std::string_view name);
 // `*` in the pattern matches any characters.
 bool matches(std::string_view pattern, std::string_view name);
 
-// An extension is listed as "extension NAME", with its own `extension` and without being subject to it.
+// An item "extension NAME" announces the version in its `extension`, and is compared whatever that is.
 std::vector<Difference> compare_inventories(const Inventory& source, const Inventory& cluster);
-// An obstacle for each difference, or a warning if it is accepted. Long lists are cut short.
+// Returns an obstacle for each difference, and one warning for those that are accepted. Long lists are cut
+// short.
 std::vector<api::ImportFinding> judge(const std::vector<Difference>& differences,
                                       const std::vector<std::string>& accepted);
 

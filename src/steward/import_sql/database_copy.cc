@@ -245,19 +245,19 @@ class SqlCopy final : public DatabaseCopy {
 
     // The guard unpublishes a table that has lost its key, and so may its owner.
     Async<void> read_states() {
-        Names memberships;
+        Memberships published;
         if (!transfer_.record.offline) {
-            PGHERD_CO_TRY(memberships, co_await read_memberships(source_, database_));
+            PGHERD_CO_TRY(published, co_await read_memberships(source_, database_));
         }
-        const std::set<std::string> published(memberships.begin(), memberships.end());
         PGHERD_CO_TRY(
             const sql::Table rows,
             co_await target().query("SELECT source, state, why, membership FROM pgherd_import.tables"));
         states_.clear();
         for (std::size_t row = 0; row < rows.rows.size(); ++row) {
+            const std::string table = rows.at(row, "source");
             const std::string membership = rows.at(row, "membership");
-            states_[rows.at(row, "source")] =
-                membership.empty() || published.contains(membership)
+            states_[table] =
+                membership.empty() || published[table] == membership
                     ? TableState{rows.at(row, "state"), base64_decode(rows.at(row, "why")).value_or("")}
                     : TableState{"stale", "on the source: it has left the import's publication"};
         }

@@ -11,13 +11,13 @@ namespace {
 
 constexpr Duration kTimeToList = std::chrono::minutes(10);
 
-// SQL expressions on the catalog's row `c`.
+// How to list the objects of one system catalog. The fields after `name` are SQL expressions on its row `c`.
 struct Catalog {
     std::string_view name;
     std::string_view owner = "NULL";
     std::string_view acl = "NULL";
     std::string_view definition = "NULL";
-    std::string_view relation = "NULL";  // that it is a part of
+    std::string_view relation = "NULL";  // the OID of the table that the object belongs to
     std::string_view condition = "true";
 };
 
@@ -80,9 +80,12 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
 });
 // clang-format on
 
-// An extension's script decides on the definitions of its objects, and any superuser may have run it. An
-// object that joined it in another transaction than its creation or its last update counts in every version.
-// An owner's own privileges are left out, as it can change them at will, and PostgreSQL 17 has added one.
+// The definitions of an extension's objects are not compared, because its script creates them, and all
+// superusers count as the same owner of them. An object is `joined` if it became a member in another
+// transaction than the extension's creation or last update. That means ALTER EXTENSION ADD, which a dump does
+// not reproduce, so such an object is compared even if the versions of the extension differ.
+//
+// An owner's own privileges are left out: it can change them at will, and PostgreSQL 17 has added MAINTAIN.
 constexpr std::string_view kDatabaseItems = R"(,
 objects(classid, objid, owner, acl, definition, relation) AS ({}),
 administrators AS (SELECT oid FROM pg_roles WHERE rolsuper OR rolname = 'postgres'),
@@ -119,8 +122,8 @@ SELECT type || ' ' || identity AS name, classid || ' ' || objid AS id,
      AND (classid <> 'pg_default_acl'::regclass OR privilege_type <> 'MAINTAIN')) AS privileges
 FROM listed, pg_identify_object(classid, objid, 0))";
 
-// What users can change in built-in objects without a dump showing it. Each is a part of itself, so that it
-// counts only if both versions have it.
+// The properties of built-in objects that users can change, and that a dump does not show. Each item names
+// itself as `part_of`, so one that only one version of PostgreSQL has is not reported.
 constexpr const char* kBuiltInItems = R"(
 SELECT name, name AS part_of, definition FROM (
   SELECT 'schema ' || nspname, 'readable by all: ' || has_schema_privilege('public', oid, 'USAGE') FROM pg_namespace
@@ -132,7 +135,8 @@ SELECT name, name AS part_of, definition FROM (
       left(md5(string_agg(maptokentype || ' ' || mapdict::regdictionary, ' ' ORDER BY maptokentype, mapseqno)), 8)
     FROM pg_ts_config c JOIN pg_ts_config_map ON mapcfg = c.oid WHERE c.oid < 16384 GROUP BY cfgname) items(name, definition))";
 
-// Values of settings can be keys, and anybody may read the steward's reports.
+// Settings are listed by a hash of their values, which can be secrets; anybody may read the steward's
+// reports.
 constexpr const char* kDatabaseItself = R"(
 SELECT 'database properties' AS name, pg_get_userbyid(datdba) AS owner,
   concat_ws(', ', pg_encoding_to_char(encoding), datcollate, datctype, datconnlimit, datistemplate) AS definition,
@@ -144,8 +148,8 @@ FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfi
 WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
 UNION ALL SELECT format('user mapping for %s on server %s', usename, srvname), NULL, NULL, NULL, NULL FROM pg_user_mappings)";
 
-// Since PostgreSQL 16 a membership has options, and one row for each grantor. The memberships that the
-// cluster spec gives are wanted, whatever the source has.
+// Since PostgreSQL 16 a membership has options, and one row for each grantor. Memberships in the roles
+// "pgherd_…" come from the cluster spec, and are not compared.
 constexpr const char* kRoleItems = R"(
 SELECT 'role ' || rolname AS name, NULL AS part_of, CASE WHEN rolsuper THEN 'SUPERUSER' ELSE concat_ws(' ', 'NOSUPERUSER',
     CASE WHEN NOT rolinherit THEN 'NOINHERIT' END, CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END,
@@ -166,7 +170,7 @@ SELECT DISTINCT format('privilege %s on parameter %s for %s', privilege_type, pa
   'role ' || rolname AS part_of, is_grantable::text AS "grant option"
 FROM pg_parameter_acl, aclexplode(paracl) LEFT JOIN pg_roles r ON r.oid = grantee WHERE grantee <> 10)";
 
-// The columns that have no field in Item are aspects.
+// Each column of the query fills the field of Item that has its name, or else becomes an aspect.
 Async<void> add_items(Session& session, std::string query, Inventory& inventory) {
     PGHERD_CO_TRY(sql::Table rows, co_await session.query(std::move(query), kTimeToList));
     for (std::size_t row = 0; row < rows.rows.size(); ++row) {

@@ -158,8 +158,14 @@ Async<void> publish_tables(const Transfer& transfer, Session& source, Database d
     co_return Status{};
 }
 
-Async<Names> read_memberships(Session& source, Database database) {
-    return source.column("SELECT pg_publication_rel.oid FROM " + published_tables(database));
+Async<Memberships> read_memberships(Session& source, Database database) {
+    PGHERD_CO_TRY(
+        const sql::Table rows,
+        co_await source.query("SELECT prrelid, pg_publication_rel.oid FROM " + published_tables(database)));
+    Memberships memberships;
+    for (std::size_t row = 0; row < rows.rows.size(); ++row)
+        memberships[rows.at(row, "prrelid")] = rows.at(row, "oid");
+    co_return memberships;
 }
 
 Async<void> unpublish_keyless(Session& source, Database database) {

@@ -6,6 +6,7 @@
 // it had before. Nothing is kept in a table, since the source's own subscribers might receive that.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,10 @@ Async<void> try_publishing(Session& source, Database database);
 // See DatabaseCopy::publish().
 Async<void> publish_tables(const Transfer& transfer, Session& source, Database database,
                            std::vector<const SourceTable*> tables);
-// The OIDs of the rows in pg_publication_rel. A table that is published again has another one.
-Async<Names> read_memberships(Session& source, Database database);
+// Maps the OID of each published table to that of its row in pg_publication_rel. The latter changes when the
+// table is removed and published again, which would leave a gap in its changes.
+using Memberships = std::map<std::string, std::string>;
+Async<Memberships> read_memberships(Session& source, Database database);
 // Takes out the tables that have lost their key since they were published.
 Async<void> unpublish_keyless(Session& source, Database database);
 Async<void> unpublish_all(const Transfer& transfer, Session& source, Database database);

@@ -57,14 +57,7 @@ Async<std::string> table_rows(Session& source, const Database& database, const S
     std::set<std::string> kept;
     for (const SchemaObject& object : present)
         if (object.kind == "TABLE") kept.insert(object.table);
-    PGHERD_CO_TRY(const sql::Table published,
-                  co_await source.query(
-                      fmt::format("SELECT prrelid, r.oid FROM pg_publication_rel r JOIN pg_publication p ON "
-                                  "p.oid = prpubid WHERE starts_with(pubname, '{}')",
-                                  database.staging)));
-    std::map<std::string, std::string> memberships;
-    for (std::size_t row = 0; row < published.rows.size(); ++row)
-        memberships[published.at(row, "prrelid")] = published.at(row, "oid");
+    PGHERD_CO_TRY(Memberships memberships, co_await read_memberships(source, database));
     std::string statements;
     for (const SourceTable& table : wanted.tables)
         if (table.late == SourceTable::Late::no && kept.contains(table.oid))
