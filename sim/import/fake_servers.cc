@@ -86,8 +86,9 @@ class FakeServers final : public importing::Servers {
     }
     Async<bool> source_is_lost() override {
         static_cast<void>(co_await ask(Session::source, "source_is_lost"));
-        if (world_.clock.now() < world_.source_server.back) world_.forget_source();
-        co_return world_.lost;
+        const bool silent = world_.clock.now() < world_.source_server.back;
+        if (silent && ledger_.record().wants_opening_without_source()) world_.forget_source();
+        co_return silent || world_.lost;
     }
 
     Async<Look> look() override {

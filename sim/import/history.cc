@@ -199,8 +199,7 @@ void History::administer() {
     // A client repeats its order until the steward lists it.
     if (record.phase == Phase::ended || !report.orders.contains(record.operation.id)) return order_import();
     if (world_.lost) {
-        const bool can_open = record.keeps_databases_closed() && !record.offline &&
-                              std::ranges::all_of(record.databases, &importing::Database::copied);
+        const bool can_open = record.has_copy() && !record.offline && record.is_copied();
         if (report.fails())
             can_open ? order_cutover(/*without_source=*/true) : cancel(record.operation.id, true);
         return;

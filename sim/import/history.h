@@ -22,6 +22,7 @@ class History final : private steward::AgentApi, private Log {
     api::DutyReport report() const;  // of the primary's steward
     void order_import();
     void order_cutover(bool without_source = false);
+    void cancel(const std::string& id, bool forget);
     void wait(Duration duration);
     void disturb(Duration duration);
     // Gives the first violation of the whole history.
@@ -42,7 +43,6 @@ class History final : private steward::AgentApi, private Log {
     void kill_steward();
     void fail_over();
     void send(api::Order order);
-    void cancel(const std::string& id, bool forget);
     void keep_writing();
     void cause_a_fault();
     void give_any_order();

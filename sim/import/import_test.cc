@@ -62,6 +62,36 @@ TEST(Import, FollowsANewPartitionEveryTenSecondsAndCopiesNoTableTwice) {
     for (const auto& [incarnation, times] : world.times_copied) EXPECT_EQ(times, 1) << "t" << incarnation;
 }
 
+TEST(Import, KeepsTheCopyOfALostSourceWhenItIsCancelled) {
+    for (const bool replaced : {false, true}) {
+        History history(1);
+        World& world = history.world();
+        history.order_import();
+        history.wait(30s);
+        world.lose_source(replaced);
+        history.cancel(world.record().operation.id, /*forget=*/false);
+        history.wait(1min);
+
+        EXPECT_EQ(world.record().operation.state, api::OperationState::failed);
+        EXPECT_EQ(history.complete(), "");
+        EXPECT_TRUE(world.opened());
+    }
+}
+
+TEST(Import, DeletesTheCopyOfACancelledImportWhenItsSourceAnswersAgain) {
+    History history(1);
+    World& world = history.world();
+    history.order_import();
+    history.wait(30s);
+    world.source_server.restart(world.clock.now() + 1min);
+    history.cancel(world.record().operation.id, /*forget=*/false);
+    history.wait(50s);
+    EXPECT_FALSE(world.cluster.copies.empty());
+    history.wait(30s);
+    EXPECT_TRUE(world.cluster.copies.empty());
+    EXPECT_EQ(world.record().phase, Phase::ended);
+}
+
 TEST(Import, WarnsOfATableThatChangesFasterThanItIsCopied) {
     History history(1);
     World& world = history.world();

@@ -118,8 +118,7 @@ void World::delete_copy(const std::string& staging) {
     const auto copy = cluster.copies.find(staging);
     if (copy == cluster.copies.end()) return;
     if (copy->second.open) violation("an open database is deleted");
-    if (copy_is_precious && record().operation.text != "cancelled")
-        violation("the copy of a lost source is deleted");
+    if (copy_is_precious && !record().forgets_source) violation("the copy of a lost source is deleted");
     cluster.copies.erase(copy);
 }
 

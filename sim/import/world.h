@@ -95,7 +95,7 @@ struct World {
     Notifier wal_grew;
     int incarnations = 0;
     bool lost = false, replaced = false;  // for good; a replaced source is lost too
-    bool copy_is_precious = false;  // it was complete when the source was lost, and nobody has cancelled
+    bool copy_is_precious = false;        // it was complete when the source was lost
 
     Server cluster_server;
     int primary = 0;

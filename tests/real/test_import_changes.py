@@ -248,8 +248,10 @@ def test_a_pooler_is_refused_before_anything_is_set(both_sides, ignored):
             pooler.kill()
 
 
-def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target):
+@pytest.mark.parametrize("cancelled", [False, True])
+def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target, cancelled):
     herd = import_target
+    herd.sql("create database shop")
     with contextlib.closing(Source(paths.postgres_bin())) as source:
         source.create(*SMALL, "alter database shop set work_mem = '5MB'", "alter default privileges grant select on tables to reader")
         superuser_import(source, herd)
@@ -258,6 +260,8 @@ def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target
         source.sql("insert into notes (note) values ('last')")
         wait_for("the last row", lambda: herd.sql("select count(*) from notes", database=staging(herd)) == "101")
         source.control("stop", "-m", "immediate")
+        if cancelled:
+            assert "the copy is not deleted before the source answers" in herd.ctl("cancel")
         assert "deletes the cluster's copy of shop" in refusal(herd, "import", "--forget")
         assert "--force" in refusal(herd, "import", "--cutover", "--without-source")
         assert "its last transactions may be missing" in herd.ctl("import", "--cutover", "--without-source", "--force")

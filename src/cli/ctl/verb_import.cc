@@ -53,6 +53,9 @@ Result<api::ImportSource> read_source(Context& context, const ImportArguments& a
 struct CurrentImport {
     api::ImportStatus status;
     api::Operation operation;
+
+    // A steward of an earlier release does not report the first.
+    bool has_copy() const { return status.has_copy || operation.open(); }
 };
 Result<CurrentImport> current_import(LeaderWaiter& leader) {
     PGHERD_TRY(api::DutyReport duty, api::ask_import_duty(leader, kTheLeader));
@@ -112,7 +115,7 @@ void show_later_findings(Context& context, LeaderWaiter& leader, const api::Oper
 Status cut_over(Context& context, const ImportArguments& arguments) {
     LeaderWaiter leader(context);
     PGHERD_TRY(const CurrentImport current, current_import(leader));
-    if (!current.operation.open())
+    if (!(arguments.without_source ? current.has_copy() : current.operation.open()))
         return fail(ErrorCode::conflict, "the import has already ended: " + current.operation.text);
     if (arguments.without_source) {
         context.say(
@@ -144,7 +147,7 @@ Status cut_over(Context& context, const ImportArguments& arguments) {
 Status forget_source(Context& context, bool force) {
     LeaderWaiter leader(context);
     PGHERD_TRY(const CurrentImport current, current_import(leader));
-    const bool has_copy = current.operation.open();
+    const bool has_copy = current.has_copy();
     if (has_copy)
         context.say(
             "This deletes the cluster's copy of {}. To open it instead, run `pgherd ctl import --cutover "

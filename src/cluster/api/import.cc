@@ -38,6 +38,7 @@ void fields(Codec& codec, ImportStatus& status) {
     codec.field("lag", status.lag);
     codec.field("held_wal", status.held_wal);
     codec.field("max_wal", status.max_wal);
+    codec.field("has_copy", status.has_copy);
 }
 
 }  // namespace pgherd::api

@@ -55,6 +55,7 @@ struct ImportStatus {
     std::optional<std::int64_t> lag = {};       // bytes of WAL that have not been applied
     std::optional<std::int64_t> held_wal = {};  // bytes that the source retains
     std::int64_t max_wal = 0;
+    bool has_copy = false;  // that has been neither opened nor deleted
 };
 
 void fields(Codec& codec, ImportOptions& options);

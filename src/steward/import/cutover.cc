@@ -26,10 +26,12 @@ Async<std::string> prepare_opening(Import& import) {
 }
 
 Status mark_opened(Record& record, std::string_view outcome) {
-    if (!record.keeps_databases_closed()) return fail(ErrorCode::conflict, "the import was cancelled");
+    if (!record.has_copy()) return fail(ErrorCode::conflict, "the import was cancelled");
     Names names;
     for (const Database& database : record.databases) names.push_back(fmt::format("\"{}\"", database.target));
     record.phase = Phase::opened;
+    record.keeps_copy = record.holds_names = false;
+    record.operation.state = api::OperationState::running;
     record.operation.text = fmt::format("imported {}; {}", name_list(names), outcome);
     return {};
 }
@@ -198,6 +200,7 @@ Async<void> open_without_source(Import& import) {
     const std::vector<Database> databases = import.record().databases;
     std::vector<api::ImportFinding> findings;
     for (const Database& database : databases) {
+        PGHERD_CO_CHECK(co_await import.servers->reserve_name(database.staging));
         const std::unique_ptr<DatabaseCopy> copy = import.servers->copy_of(database);
         PGHERD_CO_TRY(const Names lacks, co_await copy->seal_as_it_is());
         for (const std::string& lack : lacks)
@@ -208,11 +211,13 @@ Async<void> open_without_source(Import& import) {
         [&](Record& record) -> Status {
             if (!record.wants_opening_without_source())
                 return fail(ErrorCode::cancelled, "the cut-over was cancelled");
+            PGHERD_CHECK(
+                mark_opened(record,
+                            "the source was lost, so its last transactions may be missing, and it must "
+                            "not accept writes again"));
             record.forgets_source = true;
             for (const api::ImportFinding& finding : findings) record.note(finding);
-            return mark_opened(record,
-                               "the source was lost, so its last transactions may be missing, and it must "
-                               "not accept writes again");
+            return {};
         },
         std::move(opening));
 }

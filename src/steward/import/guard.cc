@@ -38,8 +38,7 @@ class SourceGuard {
         PGHERD_CO_TRY(const Servers::Look seen, co_await import_.servers->look());
         import_.held_wal = seen.held_wal;
         // Until a stream has reported, the retained WAL is an upper bound.
-        const bool copied = std::ranges::all_of(import_.record().databases, &Database::copied);
-        import_.lag = copied && import_.applied.empty() ? seen.held_wal : std::nullopt;
+        import_.lag = import_.record().is_copied() && import_.applied.empty() ? seen.held_wal : std::nullopt;
         for (const auto& [staging, applied] : import_.applied)
             import_.lag = std::max(import_.lag.value_or(0),
                                    static_cast<std::int64_t>(bytes_between(applied, seen.end)));

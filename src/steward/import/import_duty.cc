@@ -76,7 +76,8 @@ class ImportDuty final : public steward::Duty {
                         .source = record().address,
                         .databases = record().source_names(),
                         .reopen = record().offline ? "" : record().allow_connections(true),
-                        .max_wal = record().limits.max_wal};
+                        .max_wal = record().limits.max_wal,
+                        .has_copy = record().has_copy()};
         if (!record().cutover.id.empty()) shown.orders[record().cutover.id] = record().cutover;
         if (!run_) return;
         const Import& state = run_->state();
@@ -200,12 +201,13 @@ class ImportDuty final : public steward::Duty {
                         ? state.progress.text().substr(0, state.progress.text().find_first_of(":,"))
                         : trouble()};
         if (report.trouble) {
-            report.hint = record().keeps_databases_closed()
-                              ? "Correct the cause, and the import continues. `pgherd ctl cancel` ends it "
-                                "and deletes the copy. If the source is lost, `pgherd ctl import --cutover "
-                                "--without-source` opens the copy."
-                              : "pgherd keeps trying. If the source is gone for good, run `pgherd ctl import "
-                                "--forget`.";
+            report.hint = fmt::format(
+                "{} {}",
+                record().keeps_databases_closed()
+                    ? "Correct the cause, and the import continues; `pgherd ctl cancel` ends it."
+                    : "pgherd keeps trying.",
+                record().has_copy() ? kChoicesWithoutSource
+                                    : "If the source is gone for good, run `pgherd ctl import --forget`.");
         } else if (!state.blocker.empty()) {
             report.warning = true;
             report.hint = "The import continues once that transaction has ended.";

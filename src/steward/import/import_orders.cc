@@ -109,7 +109,7 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
             done = false;
         else if (order.id == stored.operation.id)
             stored.abandon("cancelled");
-        else if (stored.phase == Phase::following)
+        else if (stored.phase == Phase::following || stored.phase == Phase::abandoned)
             stored.fail_cutover("cancelled; the source was not touched");
     }));
     if (order.id == ledger_.record().operation.id && ledger_.record().holds_names) {
@@ -123,14 +123,15 @@ Async<bool> ImportOrders::cancel(const api::Order& order) {
 // A cut-over is never postponed: the pause must come when somebody expects it.
 Async<void> ImportOrders::request_cutover(const api::Order& order) {
     const auto refusal = [&order](const Record& record) -> Status {
-        if (!record.keeps_databases_closed()) return invalid("no import is in progress");
+        if (!(order.forget ? record.has_copy() : record.keeps_databases_closed()))
+            return invalid("no import is in progress");
         if (record.offline)
             return invalid(
                 "an offline import has no cut-over; it opens the databases when it has copied them");
         // One that lost its source during the pause cannot end by itself.
         if (record.wants_cutover() && !(order.forget && record.phase == Phase::pausing))
             return invalid("a cut-over is already in progress");
-        if (!std::ranges::all_of(record.databases, &Database::copied))
+        if (!record.is_copied())
             return invalid(order.forget
                                ? "the copy was never complete, so it cannot be opened"
                                : "the import is still copying; `pgherd ctl import` waits until it is ready");
@@ -146,6 +147,8 @@ Async<void> ImportOrders::request_cutover(const api::Order& order) {
                               .state = OperationState::running,
                               .began = to_iso(around_.clock.wall())};
             record.without_source = order.forget;
+            if (record.phase == Phase::abandoned)
+                record.holds_names = true;  // The opening reserves them again.
             if (order.import) record.accept(order.import->accept);
             return allowed;
         });

@@ -113,7 +113,7 @@ Async<void> ImportRun::follow() {
 }
 
 // The operation ends even if the source is unreachable. The import remains as a failing duty until that is
-// clean.
+// clean. A complete copy is deleted only after that, since it may be all that is left of a lost source.
 Async<void> ImportRun::finish() {
     import_.ready = false;
     import_.obstacles.clear();
@@ -122,7 +122,9 @@ Async<void> ImportRun::finish() {
     news_.look_again();  // The accounts duty has left these databases alone so far.
     const Status source =
         import_.record().offline || import_.record().forgets_source ? Status{} : co_await tidy_source();
-    if (import_.record().operation.open()) PGHERD_CO_CHECK(co_await tidy_cluster());
+    const bool keeps_copy = !source && import_.record().has_copy();
+    if (!keeps_copy && (import_.record().operation.open() || import_.record().phase == Phase::abandoned))
+        PGHERD_CO_CHECK(co_await tidy_cluster());
     PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& record) {
         const bool opened = record.phase == Phase::opened;
         record.operation.state = opened ? api::OperationState::done : api::OperationState::failed;
@@ -131,6 +133,10 @@ Async<void> ImportRun::finish() {
             record.cutover.text = record.operation.text;
         }
         if (source) record.phase = Phase::ended;
+        if (keeps_copy)
+            record.note({false,
+                         "the copy is not deleted before the source answers, as it may be the only one",
+                         std::string(kChoicesWithoutSource)});
         if (source && !record.forgets_source) return;
         for (const Database& database : record.databases)
             if (database.published)
@@ -144,13 +150,20 @@ Async<void> ImportRun::finish() {
                          source ? "" : "pgherd keeps trying. ", database.staging,
                          import_.servers->manual_removal(database))});
     }));
-    if (!source)
-        co_return std::unexpected(
-            with_context(source.error(), "cannot remove the import's slots and publications"));
-    co_return Status{};
+    co_return source;
 }
 
 Async<void> ImportRun::tidy_source() {
+    if (const Status removed = co_await remove_from_source(); !removed)
+        co_return std::unexpected(
+            with_context(removed.error(), "cannot remove the import's slots and publications"));
+    if (!import_.record().has_copy()) co_return Status{};
+    PGHERD_CO_TRY(const bool lost, co_await import_.servers->source_is_lost());
+    if (lost) co_return fail(ErrorCode::conflict, "the copied databases are no longer on the source");
+    co_return Status{};
+}
+
+Async<void> ImportRun::remove_from_source() {
     const Record record = import_.record();
     PGHERD_CO_CHECK(co_await import_.servers->end_source_sessions());
     PGHERD_CO_CHECK(co_await import_.servers->drop_slots());
@@ -186,6 +199,10 @@ Async<void> ImportRun::tidy_cluster() {
         PGHERD_CO_CHECK(co_await import_.around.agent.demand(api::post_order(backup)));
         co_return Status{};
     }
+    PGHERD_CO_CHECK(co_await import_.ledger.change([](Record& stored) {
+        stored.keeps_copy = false;
+        stored.fail_cutover("the copy was not opened: the import has ended");
+    }));
     for (const Database& database : record.databases)
         PGHERD_CO_CHECK(co_await import_.servers->drop_copy(database));
     std::set<std::string> wished;

@@ -8,6 +8,10 @@
 
 namespace pgherd::importing {
 
+inline constexpr std::string_view kChoicesWithoutSource =
+    "If the source is lost, `pgherd ctl import --cutover --without-source` opens the copy, and `pgherd ctl "
+    "import --forget` deletes it.";
+
 class ImportRun {
   public:
     ImportRun(const Surroundings& around, Workplace& workplace, Ledger& ledger, steward::News& news)
@@ -26,6 +30,7 @@ class ImportRun {
     Async<void> finish();
     Async<void> tidy_cluster();
     Async<void> tidy_source();
+    Async<void> remove_from_source();
 
     Import import_;
     steward::News& news_;

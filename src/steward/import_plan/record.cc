@@ -73,6 +73,10 @@ const Database& Record::database(const std::string& staging) const {
     return *found;
 }
 
+bool Record::is_copied() const {
+    return std::ranges::all_of(databases, &Database::copied);
+}
+
 std::vector<std::string> Record::source_names() const {
     std::vector<std::string> names;
     for (const Database& one : databases) names.push_back(one.name);
@@ -115,6 +119,7 @@ void Record::abandon(std::string why) {
     if (!keeps_databases_closed()) return;
     phase = Phase::abandoned;
     holds_names = true;
+    keeps_copy = !offline && is_copied();
     fail_cutover(why);
     operation.text = std::move(why);
 }
@@ -150,6 +155,7 @@ void fields(Codec& codec, Record& record) {
     codec.always("max_wal", record.limits.max_wal);
     codec.always("max_pause_data", record.limits.max_pause_data);
     codec.always("jobs", record.limits.jobs);
+    codec.field("keeps_copy", record.keeps_copy);
     codec.field("without_source", record.without_source);
     codec.field("excluded_schemas", record.excluded.schemas);
     codec.field("excluded_tables", record.excluded.tables);

@@ -74,7 +74,9 @@ struct Record {
     bool takes_all = false;           // of the source's databases
     bool offline = false;
     bool forgets_source = false;
-    bool holds_names = false;     // it was abandoned, and nobody has cancelled it since
+    bool holds_names = false;  // it was abandoned, and nobody has cancelled it since
+    bool keeps_copy =
+        false;  // it was abandoned with a complete copy, which is not deleted before the source answers
     bool without_source = false;  // the latest cut-over was ordered for a source that is lost
     Limits limits;
     Exclusions excluded;
@@ -87,9 +89,9 @@ struct Record {
 
     bool keeps_databases_closed() const { return phase == Phase::following || phase == Phase::pausing; }
     bool wants_cutover() const { return !cutover.id.empty() && cutover.open(); }
-    bool wants_opening_without_source() const {
-        return keeps_databases_closed() && wants_cutover() && without_source;
-    }
+    bool has_copy() const { return keeps_databases_closed() || (keeps_copy && !forgets_source); }
+    bool is_copied() const;  // all of its databases
+    bool wants_opening_without_source() const { return has_copy() && wants_cutover() && without_source; }
     Database& database(const std::string& staging);
     const Database& database(const std::string& staging) const;
     std::vector<std::string> source_names() const;
