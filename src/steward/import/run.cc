@@ -159,7 +159,9 @@ Async<void> ImportRun::tidy_source() {
             with_context(removed.error(), "cannot remove the import's slots and publications"));
     if (!import_.record().has_copy()) co_return Status{};
     PGHERD_CO_TRY(const bool lost, co_await import_.servers->source_is_lost());
-    if (lost) co_return fail(ErrorCode::conflict, "the copied databases are no longer on the source");
+    if (lost)
+        co_return fail(ErrorCode::conflict,
+                       "the source has been replaced, or no longer has the copied databases");
     co_return Status{};
 }
 

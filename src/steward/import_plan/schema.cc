@@ -19,8 +19,15 @@ using Section = ArchiveEntry::Section;
 constexpr auto kNoObjects = std::to_array<std::string_view>(
     {"ENCODING", "STDSTRINGS", "SEARCHPATH", "DATABASE", "DATABASE PROPERTIES"});
 
+// The tag of an ACL is like "FUNCTION name(arguments)", and quotes the name.
+bool is_about_excluded_member(const ArchiveEntry& acl, const SchemaFacts& facts) {
+    const std::string name = acl.tag.substr(acl.tag.find(' ') + 1);
+    return facts.excluded_members.contains(plain_name(acl.schema + "." + name.substr(0, name.find('('))));
+}
+
 bool is_left_out(const ArchiveEntry& entry, const SchemaFacts& facts) {
     if (entry.kind == "EXTENSION") return std::ranges::count(facts.excluded_extensions, entry.tag) > 0;
+    if (entry.kind == "ACL") return is_about_excluded_member(entry, facts);
     if (entry.kind.starts_with("PUBLICATION")) return entry.tag.starts_with(kPrefix);
     return std::ranges::count(kNoObjects, entry.kind) > 0;
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,8 @@ struct SchemaFacts {
     std::vector<Addition> additions = {};
     std::map<std::string, Table> tables = {};  // by OID
     std::vector<std::string> excluded_extensions = {};
+    // The plain_name() SCHEMA.NAME of the functions, relations and types that are left out with those.
+    std::set<std::string> excluded_members = {};
     bool tablespaces = true;  // otherwise all objects go to the default one
 };
 Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& facts);

@@ -30,14 +30,13 @@ bool is_about_absent_object(const Error& error) {
     return std::ranges::count(kAbsent, error.sqlstate) > 0;
 }
 
-// The objects of extensions and of the catalog are named as the source's versions have them. The comparison
-// cannot match those, so a REVOKE from PUBLIC must not get lost, unless its extension may have been left out.
-bool may_be_left_out(const SchemaObject& object, const Error& error, const Exclusions& excluded) {
+// A dump names the objects of extensions and of the catalog as the source's versions have them. The cluster's
+// version may have one under another signature, which the comparison cannot match. A lost REVOKE from PUBLIC
+// would then widen access, so that one counts as a failure.
+bool may_be_left_out(const SchemaObject& object, const Error& error) {
     if (!is_about_absent_object(error)) return false;
     if (object.kind.ends_with(" PATH") || object.kind == "OWNER OF") return true;
-    return object.kind == "ACL" && object.needs.empty() &&
-           (!object.create.contains(" FROM PUBLIC;") || !excluded.extensions.empty() ||
-            !excluded.schemas.empty());
+    return object.kind == "ACL" && object.needs.empty() && !object.create.contains(" FROM PUBLIC;");
 }
 
 std::string state_statement(const std::string& key, bool created, const std::string& error) {
@@ -160,9 +159,7 @@ Async<void> SchemaBuilder::create_one(Session& session, const SchemaObject& obje
     State state{.created = true};
     if (!done) {
         if (done.error().code != ErrorCode::failed) co_return done;
-        state = {had, may_be_left_out(object, done.error(), transfer_.record.excluded)
-                          ? ""
-                          : done.error().message};
+        state = {had, may_be_left_out(object, done.error()) ? "" : done.error().message};
         if (!had && object.kind == "FK CONSTRAINT" && done.error().sqlstate == sql::kForeignKeyViolation) {
             done = co_await session.run(fmt::format("{} NOT VALID; {}",
                                                     object.create.substr(0, object.create.rfind(';')),
@@ -206,8 +203,7 @@ Async<Inventory> SchemaBuilder::try_seal(Exclusions excluded) {
         if (object.stage != Stage::sealing || has(object)) continue;
         PGHERD_CO_TRY(const Status done, co_await attempt(target_, creation(object)));
         if (!done)
-            seal_errors_[object.key] =
-                may_be_left_out(object, done.error(), transfer_.record.excluded) ? "" : done.error().message;
+            seal_errors_[object.key] = may_be_left_out(object, done.error()) ? "" : done.error().message;
     }
     PGHERD_CO_TRY(Inventory inventory, co_await read_database_inventory(target_, std::move(excluded)));
     PGHERD_CO_CHECK(co_await target_.run("ROLLBACK"));

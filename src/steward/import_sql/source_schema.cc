@@ -31,6 +31,13 @@ UNION ALL SELECT format('--exclude-table="%s"."%s"', replace(nspname, '"', '""')
   AND ('pg_class'::regclass::oid, c.oid) IN (TABLE excluded) AND ('pg_namespace'::regclass::oid, n.oid) NOT IN (TABLE excluded))";
 constexpr std::string_view kExcludedExtensions =
     "SELECT extname FROM pg_extension WHERE ('pg_extension'::regclass::oid, oid) IN (TABLE excluded)";
+// pg_dump cannot exclude an extension, so it dumps the privileges on its objects. A name that also belongs to
+// an object which is imported, such as another overload, is not listed.
+constexpr std::string_view kExcludedMembers = R"(
+SELECT nspname || '.' || name FROM (
+  SELECT tableoid, oid, pronamespace, proname FROM pg_proc UNION ALL SELECT tableoid, oid, relnamespace, relname FROM pg_class
+  UNION ALL SELECT tableoid, oid, typnamespace, typname FROM pg_type) objects(classid, objid, schema, name)
+JOIN pg_namespace n ON n.oid = schema GROUP BY 1 HAVING bool_and((classid, objid) IN (TABLE excluded)))";
 
 constexpr std::string_view kLockedRelation = R"(
 SELECT name FROM relations r JOIN pg_locks ON relation = r.oid WHERE mode = 'AccessExclusiveLock'
@@ -75,6 +82,10 @@ Async<void> read_in_snapshot(const Transfer& transfer, Session& source, const Da
         facts.tables[table.oid] = {table.incarnation, table.late == SourceTable::Late::no,
                                    table.former_identity};
     PGHERD_CO_TRY(facts.excluded_extensions, co_await source.column(with + std::string(kExcludedExtensions)));
+    if (!facts.excluded_extensions.empty()) {
+        PGHERD_CO_TRY(const Names members, co_await source.column(with + std::string(kExcludedMembers)));
+        for (const std::string& name : members) facts.excluded_members.insert(plain_name(name));
+    }
     PGHERD_CO_TRY(facts.additions, co_await read_additions(source, database.staging, excluded));
     schema.objects = schema_of(entries, facts);
     PGHERD_CO_TRY(schema.settings, co_await read_settings_for_writers(source));
