@@ -31,10 +31,11 @@ relations AS (
 
 // A publisher sends no generated columns. Since PostgreSQL 18 it refuses to update a table whose replica
 // identity includes one. A type's own hash is faster than that of its text, but it suits only types whose
-// equal values are identical.
+// equal values are identical. The binary format of COPY is faster than text, but only some built-in types
+// have the same one in all versions.
 constexpr std::string_view kTablesQuery = R"(
 SELECT c.oid, name, filter, of_extension, relpersistence, coalesce(pg_table_size(c.oid), 0) AS bytes,
-  {} AS lacks_identity, {} AS former_identity, a.columns, a.row_hashes, a.key, a.versions,
+  {} AS lacks_identity, {} AS former_identity, a.columns, a.row_hashes, a.key, a.versions, a.portable,
   a.generated_key OR (a.generated AND (a.key IS NULL OR relreplident IN ('f', 'n'))
                       AND current_setting('server_version_num')::int >= 180000) AS generated_key,
   a.generated AND EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid >= 16384 AND (classid, objid) IN (
@@ -46,6 +47,8 @@ LATERAL (
   SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attgenerated = '') AS columns,
     string_agg(hash, ', ' ORDER BY attnum) FILTER (WHERE attgenerated <> 'v') AS row_hashes,
     string_agg(hash, ', ' ORDER BY attnum) FILTER (WHERE in_key) AS key,
+    bool_and(atttypid = ANY ('{{bool,int2,int4,int8,float4,float8,numeric,text,varchar,bpchar,bytea,uuid,json,jsonb,inet,date,time,timestamp,timestamptz}}'::regtype[]))
+      FILTER (WHERE attgenerated = '') AS portable,
     bool_or(format_type(atttypid, NULL) ~ '^reg') AS names_objects,
     bool_or(attgenerated <> '') AS generated, bool_or(attgenerated <> '' AND in_key) AS generated_key,
     coalesce(string_agg(attnum || ':' || pg_attribute.xmin, ' ' ORDER BY attnum), '') AS versions
@@ -164,11 +167,13 @@ std::string with_relations(const Exclusions& excluded) {
 std::string SourceTable::copy_out() const {
     if (!filter.empty())
         return fmt::format("COPY (SELECT {} FROM ONLY {} {}) TO STDOUT", columns, name, filter);
-    return fmt::format("COPY {} {} TO STDOUT", name, columns.empty() ? "" : "(" + columns + ")");
+    return fmt::format("COPY {} {} TO STDOUT {}", name, columns.empty() ? "" : "(" + columns + ")",
+                       binary ? "(FORMAT binary)" : "");
 }
 
-std::string SourceTable::copy_in() const {
-    return fmt::format("COPY {} {} FROM STDIN", name, columns.empty() ? "" : "(" + columns + ")");
+std::string SourceTable::copy_in(bool freeze) const {
+    return fmt::format("COPY {} {} FROM STDIN (FORMAT {}, FREEZE {})", name,
+                       columns.empty() ? "" : "(" + columns + ")", binary ? "binary" : "text", freeze);
 }
 
 Async<std::vector<SourceTable>> read_tables(Session& source, const Record& record) {
@@ -194,6 +199,8 @@ Async<std::vector<SourceTable>> read_tables(Session& source, const Record& recor
                           .bytes = parse_int(text("bytes")).value_or(0),
                           .late = late,
                           .lacks_identity = text("lacks_identity") == "t",
+                          // Another version of an extension may give its table other types.
+                          .binary = text("portable") == "t" && late != of_extension,
                           .may_drift = text("may_drift") == "t",
                           .former_identity = text("former_identity"),
                           .incarnation = fmt::format("{} {} {}", text("oid"), late == no, text("versions"))});

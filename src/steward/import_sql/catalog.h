@@ -40,13 +40,14 @@ struct SourceTable {
     std::int64_t bytes = 0;
     Late late = Late::no;
     bool lacks_identity = false;
+    bool binary = false;  // its rows are copied in the binary format
     // It computes a column with users' code, or holds OIDs of objects that may be created again.
     bool may_drift = false;
     std::string former_identity;  // see kFormerIdentity
     std::string incarnation;  // changes when it is replaced by a table that looks the same, or is rewritten
 
     std::string copy_out() const;
-    std::string copy_in() const;
+    std::string copy_in(bool freeze = false) const;
 };
 // The largest first.
 Async<std::vector<SourceTable>> read_tables(Session& source, const Record& record);

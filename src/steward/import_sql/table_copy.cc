@@ -80,12 +80,13 @@ class TableCopier {
             link.source, table.copy_out() + "; COMMIT",
             fmt::format("DELETE FROM pgherd_import.tables WHERE source = {0}; INSERT INTO "
                         "pgherd_import.tables VALUES "
-                        "({0}, {1}, 'copied', NULL, {2}); TRUNCATE ONLY {3}; {4} (FREEZE)",
-                        table.oid, quote_literal(table.name), facts, table.name, table.copy_in()),
+                        "({0}, {1}, 'copied', NULL, {2}); TRUNCATE ONLY {3}; {4}",
+                        table.oid, quote_literal(table.name), facts, table.name,
+                        table.copy_in(/*freeze=*/true)),
             [&](std::size_t bytes) { count(number, copied_[number] + static_cast<std::int64_t>(bytes)); });
     }
 
-    // A table's text is about as long as its files.
+    // A table's COPY data is about as long as its files.
     void count(std::size_t number, std::int64_t bytes) {
         bytes = std::min(bytes, tables_[number]->bytes);
         done_ += bytes - std::exchange(copied_[number], bytes);
