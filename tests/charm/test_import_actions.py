@@ -11,7 +11,9 @@ UNIT = "pgherd/0"
 
 def test_a_database_is_checked_imported_cancelled_and_moved():
     with contextlib.closing(Source(paths.postgres_bin())) as source, contextlib.closing(Alone()) as charm:
-        source.create("create table notes as select generate_series(1, 100) as n")
+        source.create("create table notes as select generate_series(1, 100) as n", "create table scratch ()", "create schema service",
+                      "create table service.users (id int primary key)", "alter table notes add owner int references service.users",
+                      "create extension pg_trgm")
         source.sql("alter role app nologin", "alter role reader nologin")
         charm.until("an active unit", charm.is_active, 120)
 
@@ -25,10 +27,13 @@ def test_a_database_is_checked_imported_cancelled_and_moved():
             charm.until("a ready import", lambda: action("import-status")["state"] == "ready")
 
         order = {"source": f"host={source.folder} port={source.port} user=admin", "databases": "shop=store",
+                 "exclude-schemas": "service", "exclude-tables": "absent, scratch", "exclude-extensions": "pg_trgm",
                  "password-secret": charm.juju.put_secret("hidden", {"password": PASSWORD}, granted=False)}
         assert "granted to this application" in charm.juju.action(UNIT, "import", **order)[1]
         assert "no import" in charm.juju.action(UNIT, "cutover")[1]
         order["password-secret"] = charm.juju.put_secret("old", {"password": PASSWORD + "\n"})  # as `password#file=` stores it
+        assert "1 obstacle" in charm.juju.action(UNIT, "import", check=True, **order)[1]
+        order["accept"] = "function f(a, b); table constraint notes_owner_fkey *"
         assert "nothing prevents" in action("import", check=True, **order)["result"]
         start_and_wait()
         assert "public.notes" in action("import-status")["findings"]
@@ -36,9 +41,10 @@ def test_a_database_is_checked_imported_cancelled_and_moved():
 
         start_and_wait()
         source.sql("delete from notes where n > 10")
+        assert "the source answers" in charm.juju.action(UNIT, "cutover", **{"without-source": True})[1]
         operator = f"postgresql://operator:{action('get-password')['password']}@x"
         assert "accepts: postgres." in charm.juju.action(UNIT, "cutover")[1]
         charm.psql(f"{operator}/postgres", "alter role postgres nologin", unit=UNIT)
         assert "ALLOW_CONNECTIONS true" in action("cutover")["reopen-source"]
-        moved = charm.psql(f"{operator}/store", "select count(*) from notes", unit=UNIT)
-        assert (moved.stdout.strip(), source.databases()["shop"]) == ("10", False), moved.stderr
+        moved = charm.psql(f"{operator}/store", "select count(*), to_regclass('scratch'), to_regproc('similarity') from notes", unit=UNIT)
+        assert (moved.stdout.strip(), source.databases()["shop"]) == ("10||", False), moved.stderr

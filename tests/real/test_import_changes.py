@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from herdtest import backed_up, imports, paths, programs
+from herdtest import imports, paths, programs
 from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import, table_files
 from herdtest.libpq import Connection, Refused
 from herdtest.local import kill
@@ -46,8 +46,36 @@ def test_ddl_just_before_the_cutover_costs_only_the_tables_that_it_has_changed(b
                "revoke select on notes from reader", "grant insert on notes to readers", "comment on table notes is null",
                "update notes set note = id", "create unique index on notes (note)", "reset role", "alter table notes owner to admin",
                "alter database shop set work_mem = '5MB'")
-    cut_over_and_compare(source, herd)
+    assert re.search(r"follows a change to the schema of .shop.: .*table public\.added", herd.ctl("import", "--cutover", "--force"))
+    imports.assert_same_contents(source, herd)
     assert copied_again(before, herd) == {"added", "renamed", "rewritten", "log", "felt"}
+
+
+def test_a_long_migration_costs_only_its_table(both_sides):
+    source, herd = both_sides
+    superuser_import(source, herd)
+    before = table_files(herd)
+    numbers = itertools.count()
+
+    def migrate(ended):
+        while not ended.wait(0.3):
+            source.sql(f"alter table notes add column c{next(numbers)} int", "update notes set note = note || '.'")
+    with meanwhile(migrate):
+        wait_for("another copy", lambda: table_files(herd)["notes"] != before["notes"], 60)
+    cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == {"notes"}
+
+
+def test_ddl_that_commits_while_the_source_is_being_closed_opens_it_again(both_sides):
+    source, herd = both_sides
+    with contextlib.closing(imports.Link(source)) as link:
+        herd.ctl(*import_words(source, user="postgres", port=link.port))
+        with link.holding("ALLOW_CONNECTIONS false", 1) as closing:  # after its rehearsal
+            client = herd.begin_ctl("import", "--cutover", "--force")
+            closing()
+            source.sql("create table later as select 1 as n")
+        assert re.search("source is open again.*changed during the cut-over", client.communicate()[0])
+        cut_over_and_compare(source, herd)
 
 
 def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both_sides):
@@ -111,11 +139,8 @@ def test_a_source_that_keeps_getting_partitions_and_scratch_tables_is_imported(b
         superuser_import(source, herd)
         wait_for("a new partition", lambda: herd.sql("select count(*) > 1 from parts", database=staging(herd)) == "t", 60)
         before = {name: file for name, file in table_files(herd).items() if name in ("notes", "log", "part_0", "part_1")}
-        # DDL in the last milliseconds before the source is closed makes a cut-over fail.
-        if (first := herd.try_ctl("import", "--cutover", "--force")).returncode:
-            assert "changed during the cut-over" in first.stderr
-            herd.ctl("import", "--cutover", "--force")
-    imports.assert_same_contents(source, herd)
+    source.sql("set role app", "create table part_last partition of parts default", "insert into parts values (-1, 1)")
+    cut_over_and_compare(source, herd)
     assert copied_again(before, herd) == set()
 
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from herdtest import backed_up, imports, paths, programs
+from herdtest import backed_up, imports, programs
 from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import
 from herdtest.waiting import wait_for
 
@@ -155,6 +155,7 @@ def test_publications_and_event_triggers_arrive_without_seeing_the_import(both_s
 def test_schemas_tables_and_extensions_can_be_left_out(both_sides):
     source, herd = both_sides
     source.sql("create schema service", "create table service.users (id int primary key)", "create extension pg_trgm",
+               "revoke all on function similarity from public", "revoke all on type gtrgm from public",
                "update pg_extension set extname = 'only_there' where extname = 'pg_trgm'", "set role app",
                "create table tmp_1 (id serial primary key)", "reset role", "alter table notes add owner int references service.users")
     words = import_words(source, "--exclude-schema", "service", "--exclude-table", "public.tmp_*", "--exclude-extension", "only_there")
@@ -165,6 +166,30 @@ def test_schemas_tables_and_extensions_can_be_left_out(both_sides):
     herd.ctl("import", "--cutover", "--force")
     assert herd.sql("select string_agg(relname, ' ' order by relname) from pg_class where oid >= 16384 and relkind in ('r', 'S')",
                     database="shop") == "log notes notes_id_seq"
+
+
+def test_a_revocation_that_the_clusters_version_of_an_extension_would_lose_is_named(both_sides):
+    source, herd = both_sides
+    source.sql("create schema service", "create extension pgrowlocks", "create extension pageinspect version '1.8'",
+               "revoke all on function get_raw_page(text, int) from public")
+    for exclusions in ((), ("--exclude-schema", "service"), ("--exclude-extension", "pgrowlocks")):
+        assert check(source, herd, *exclusions) == {"privileges on FUNCTION get_raw_page(text, integer) in public"}
+
+
+def test_patterns_and_values_do_not_depend_on_the_encoding_or_on_oids(both_sides):
+    source, herd = both_sides
+    source.sql("create database latin encoding 'LATIN1' locale 'C' template template0", database="postgres")
+    source.sql("set client_encoding = 'UTF8'", 'create table "größe" (n int)', "create table plain (word text, x float8, n numeric)",
+               "insert into plain values ('grün', '-0', 1.50), (null, 'NaN', 'NaN')", 'create table kinds (c "char", which regclass)',
+               """insert into kinds values ((-23)::"char", 'plain')""", database="latin")
+    try:
+        said = herd.ctl(*import_words(source, "--offline", "--exclude-table", "größ*", user="postgres", database="latin"))
+        assert "matches the exclusion" not in said and "copied again" not in said
+        queries = ("table plain", "select c::int, which from kinds", "select count(*) from pg_tables where schemaname = 'public'")
+        answers = [herd.sql(query, database="latin client_encoding=UTF8") for query in queries]
+        assert answers == ["grün|-0|1.50\n|NaN|NaN", "-23|plain", "2"]
+    finally:
+        source.sql("drop database latin", database="postgres")
 
 
 @pytest.mark.programs(postgres="newest", pgbackrest="newest")

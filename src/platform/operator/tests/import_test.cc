@@ -55,6 +55,22 @@ TEST(Import, IsOrderedWithThePasswordAndCutOverOnlyWhenTheSpecSaysSo) {
     EXPECT_EQ(cluster.reason(), "");
 }
 
+TEST(Import, IsOrderedAgainWithOtherExclusionsOrAcceptances) {
+    Importing cluster;
+    cluster.begin("{state: running, ready: true}");
+    cluster.change(
+        "import: {excludeSchemas: [auth], excludeTables: ['tmp_*'], excludeExtensions: [pg_cron], accept: "
+        "[role postgres]}");
+    const api::Order order = cluster.orders().at(0);
+    EXPECT_FALSE(order.cancels);
+    const api::ImportOptions options = order.import.value_or(api::ImportOptions{});
+    using Texts = std::vector<std::string>;
+    EXPECT_EQ(options.exclude_schemas, Texts{"auth"});
+    EXPECT_EQ(options.exclude_tables, Texts{"tmp_*"});
+    EXPECT_EQ(options.exclude_extensions, Texts{"pg_cron"});
+    EXPECT_EQ(options.accept, Texts{"role postgres"});
+}
+
 TEST(Import, IsCutOverBeforeAMajorUpgradeThatWasRequestedMeanwhile) {
     Importing cluster;
     cluster.begin("{do: import, state: running, ready: true}");
