@@ -13,17 +13,19 @@ using namespace std::chrono_literals;
 constexpr Duration kTimeToEnd = 5s;
 // A failover of the source must not undo it.
 constexpr std::string_view kDurably = "SET LOCAL synchronous_commit = on; ";
-constexpr std::string_view kMayEnd =
-    "(current_setting('is_superuser') = 'on' OR NOT rolsuper AND (pg_has_role(r.oid, 'USAGE') OR "
-    "pg_has_role('pg_signal_backend', 'USAGE')))";
+constexpr std::string_view kMayEnd = R"(
+(current_setting('is_superuser') = 'on' OR rolsuper IS NOT true
+   AND (pg_has_role(r.oid, 'USAGE') IS true OR pg_has_role('pg_signal_backend', 'USAGE'))))";
 
-// An autovacuum worker has no role.
+// A session outlives its role if that is dropped; only an autovacuum worker has none at all. The source's own
+// subscribers may stream its last changes. Any session can hold a temporary slot, and still run statements.
+constexpr std::string_view kSessionsToEnd = R"(
+pg_stat_activity a LEFT JOIN pg_roles r ON r.oid = usesysid
+WHERE datname = ANY ({}) AND usesysid IS NOT NULL AND NOT starts_with(application_name, {}) AND NOT EXISTS (
+  SELECT FROM pg_replication_slots JOIN pg_stat_replication s ON s.pid = active_pid WHERE s.pid = a.pid AND NOT temporary))";
+
 std::string sessions_to_end(const Record& record, const std::string& application) {
-    return fmt::format(
-        "pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ANY ({}) AND NOT "
-        "starts_with(application_name, {}) AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid "
-        "= pid)",
-        name_array(record.source_names()), quote_literal(application));
+    return fmt::format(kSessionsToEnd, name_array(record.source_names()), quote_literal(application));
 }
 
 class SqlFence final : public Fence {
@@ -80,10 +82,11 @@ Async<void> SqlFence::await_logins() {
 
 Async<void> SqlFence::end_sessions() {
     for (const Instant deadline = after(kTimeToEnd);; co_await pause_for(2ms)) {
-        PGHERD_CO_TRY(const auto left, co_await session_.column(
-                                           fmt::format("SELECT rolname || ' (process ' || pid || ')', CASE "
-                                                       "WHEN {} THEN pg_terminate_backend(pid) END FROM {}",
-                                                       kMayEnd, sessions_)));
+        PGHERD_CO_TRY(const auto left,
+                      co_await session_.column(
+                          fmt::format("SELECT pg_get_userbyid(usesysid) || ' (process ' || pid || ')', CASE "
+                                      "WHEN {} THEN pg_terminate_backend(pid) END FROM {}",
+                                      kMayEnd, sessions_)));
         if (left.empty()) co_return Status{};
         if (boottime_now() > deadline)
             co_return fail(ErrorCode::timeout, "cannot end these sessions on the source: " + name_list(left));
@@ -95,7 +98,8 @@ Async<void> SqlFence::check_closed() {
                   co_await session_.column(fmt::format(
                       "SELECT format('database %I accepts connections', datname) FROM pg_database WHERE "
                       "datname = ANY ({0}) AND datallowconn UNION ALL SELECT format('role %I has a session', "
-                      "rolname) FROM {1} UNION ALL SELECT format('transaction %L is prepared', gid) FROM "
+                      "pg_get_userbyid(usesysid)) FROM {1} UNION ALL SELECT format('transaction %L is "
+                      "prepared', gid) FROM "
                       "pg_prepared_xacts WHERE database = ANY ({0})",
                       databases_, sessions_)));
     if (ways.empty()) co_return Status{};
@@ -113,8 +117,9 @@ Async<std::vector<api::ImportFinding>> find_fence_obstacles(Session& source, Rec
                                                             std::string application) {
     std::vector<api::ImportFinding> obstacles;
     PGHERD_CO_TRY(const auto roles,
-                  co_await source.column(fmt::format("SELECT DISTINCT rolname FROM {} AND NOT {} ORDER BY 1",
-                                                     sessions_to_end(record, application), kMayEnd)));
+                  co_await source.column(
+                      fmt::format("SELECT DISTINCT pg_get_userbyid(usesysid) FROM {} AND NOT {} ORDER BY 1",
+                                  sessions_to_end(record, application), kMayEnd)));
     if (!roles.empty())
         obstacles.push_back(
             {true,
