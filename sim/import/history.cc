@@ -99,6 +99,7 @@ void History::order_import() {
 void History::order_cutover(bool without_source) {
     api::Order order = api::Order::of(OperationKind::cutover, fmt::format("cutover-{}", ++orders_));
     order.forget = without_source;
+    order.import = {.accept = options_.accept};
     send(std::move(order));
 }
 
@@ -200,6 +201,8 @@ void History::administer() {
     if (record.phase == Phase::ended || !report.orders.contains(record.operation.id)) return order_import();
     if (world_.lost) {
         const bool can_open = record.has_copy() && !record.offline && record.is_copied();
+        for (const importing::Difference& difference : record.differences)
+            if (!listed(options_.accept, difference.name)) options_.accept.push_back(difference.name);
         if (report.fails())
             can_open ? order_cutover(/*without_source=*/true) : cancel(record.operation.id, true);
         return;

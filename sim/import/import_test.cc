@@ -92,6 +92,22 @@ TEST(Import, DeletesTheCopyOfACancelledImportWhenItsSourceAnswersAgain) {
     EXPECT_EQ(world.record().phase, Phase::ended);
 }
 
+TEST(Import, IsNotOpenedWithoutItsSourceBeforeItsDifferencesAreAccepted) {
+    History history(1);
+    World& world = history.world();
+    world.create_table(world.source.at("shop"), Flaw::alien);
+    history.order_import();
+    history.wait(30s);
+    world.lose_source(/*replace=*/false);
+    history.order_cutover(/*without_source=*/true);
+    history.wait(30s);
+
+    EXPECT_TRUE(world.record().cutover.text.contains("--accept 'table t")) << world.record().cutover.text;
+    EXPECT_FALSE(world.opened());
+    EXPECT_EQ(history.complete(), "");
+    EXPECT_TRUE(world.opened());
+}
+
 TEST(Import, WarnsOfATableThatChangesFasterThanItIsCopied) {
     History history(1);
     World& world = history.world();

@@ -196,9 +196,13 @@ Async<void> open_without_source(Import& import) {
     if (!lost)
         co_return fail(ErrorCode::conflict,
                        "the source answers, so both sides would accept writes; run an ordinary cut-over");
+    std::vector<api::ImportFinding> findings = judge(import.record().differences, import.record().accepted);
+    std::string obstacles;
+    for (const api::ImportFinding& finding : findings)
+        if (finding.obstacle) obstacles += "\n" + finding.lines();
+    if (!obstacles.empty()) co_return fail(ErrorCode::conflict, "it differed from the source" + obstacles);
     PGHERD_CO_CHECK(co_await import.servers->end_cluster_sessions());
     const std::vector<Database> databases = import.record().databases;
-    std::vector<api::ImportFinding> findings;
     for (const Database& database : databases) {
         PGHERD_CO_CHECK(co_await import.servers->reserve_name(database.staging));
         const std::unique_ptr<DatabaseCopy> copy = import.servers->copy_of(database);

@@ -102,12 +102,18 @@ class Rounds {
 
     Async<void> find_obstacles() {
         PGHERD_CO_TRY(Servers::Rehearsal rehearsal, co_await import_.servers->rehearse());
-        if (rehearsal.opening != import_.record().opening)
-            PGHERD_CO_CHECK(
-                co_await import_.ledger.change([&](Record& record) { record.opening = rehearsal.opening; }));
-        std::vector<api::ImportFinding> obstacles = obstacles_to_copying();
         for (const Follower& follower : followers_)
             std::ranges::move(follower.differences(), std::back_inserter(rehearsal.differences));
+        // An opening without the source needs both.
+        std::vector<Difference> unaccepted = rehearsal.differences;
+        std::erase_if(unaccepted,
+                      [this](const Difference& one) { return is_accepted(one, import_.record().accepted); });
+        if (rehearsal.opening != import_.record().opening || unaccepted != import_.record().differences)
+            PGHERD_CO_CHECK(co_await import_.ledger.change([&](Record& record) {
+                record.opening = rehearsal.opening;
+                record.differences = unaccepted;
+            }));
+        std::vector<api::ImportFinding> obstacles = obstacles_to_copying();
         for (api::ImportFinding& finding : judge(rehearsal.differences, import_.record().accepted)) {
             if (finding.obstacle)
                 obstacles.push_back(std::move(finding));

@@ -239,7 +239,7 @@ Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource sour
         record.operation.id = order.id;
         record.source = source;
         record.limits = limits;
-        record.excluded = read_exclusions(options, record.excluded);
+        record.excluded = read_exclusions(options);
         record.accept(options.accept);
     });
 }

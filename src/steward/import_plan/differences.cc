@@ -97,32 +97,39 @@ std::vector<Difference> compare_inventories(const Inventory& source, const Inven
     return differences;
 }
 
+bool is_accepted(const Difference& difference, const std::vector<std::string>& accepted) {
+    return std::ranges::any_of(
+        accepted, [&](const std::string& pattern) { return matches(plain_name(pattern), difference.name); });
+}
+
 std::vector<api::ImportFinding> judge(const std::vector<Difference>& differences,
                                       const std::vector<std::string>& accepted) {
     std::vector<api::ImportFinding> findings;
-    std::vector<std::string> allowed;
-    std::vector<std::string> others;
-    for (const Difference& one : differences) {
-        const auto names_it = [&](const std::string& pattern) {
-            return matches(plain_name(pattern), one.name);
-        };
-        const std::string place = one.database.empty() ? "" : fmt::format("database \"{}\": ", one.database);
-        if (std::ranges::any_of(accepted, names_it))
-            allowed.push_back(one.name);
-        else if (findings.size() == kMostShownDifferences)
-            others.push_back(one.name);
-        else
-            findings.push_back(
-                {true, fmt::format("{}{}: {}", place, one.name, one.detail),
-                 fmt::format("Make both sides equal, or accept the difference with --accept {}.",
-                             shell_word(one.name)),
-                 one.name});
+    for (const bool obstacle : {true, false}) {
+        std::size_t shown = 0;
+        std::vector<std::string> others;
+        for (const Difference& one : differences) {
+            if (is_accepted(one, accepted) == obstacle) continue;
+            const std::string text = fmt::format(
+                "{}{}{}: {}", one.database.empty() ? "" : fmt::format("database \"{}\": ", one.database),
+                obstacle ? "" : "accepted: ", one.name, one.detail);
+            if (++shown > kMostShownDifferences)
+                others.push_back(one.name);
+            else if (obstacle)
+                findings.push_back(
+                    {true, text,
+                     fmt::format("Make both sides equal, or accept the difference with --accept {}.",
+                                 shell_word(one.name)),
+                     one.name});
+            else
+                findings.push_back({false, text});
+        }
+        if (others.empty()) continue;
+        findings.push_back(
+            obstacle ? api::ImportFinding{true, "these objects differ too: " + name_list(others),
+                                          "In the names for --accept, * matches any characters."}
+                     : api::ImportFinding{false, "these differences are accepted too: " + name_list(others)});
     }
-    if (!others.empty())
-        findings.push_back({true, "these objects differ too: " + name_list(others),
-                            "In the names for --accept, * matches any characters."});
-    if (!allowed.empty())
-        findings.push_back({false, "these differences are accepted: " + name_list(allowed)});
     return findings;
 }
 

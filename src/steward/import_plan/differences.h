@@ -38,7 +38,8 @@ bool matches(std::string_view pattern, std::string_view name);
 
 // An item "extension NAME" announces the version in its `extension`, and is compared whatever that is.
 std::vector<Difference> compare_inventories(const Inventory& source, const Inventory& cluster);
-// Returns an obstacle for each difference, and one warning for those that are accepted. Long lists are cut
+bool is_accepted(const Difference& difference, const std::vector<std::string>& accepted);
+// Returns an obstacle for each difference, followed by a warning for each accepted one. Long lists are cut
 // short.
 std::vector<api::ImportFinding> judge(const std::vector<Difference>& differences,
                                       const std::vector<std::string>& accepted);

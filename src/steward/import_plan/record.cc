@@ -54,11 +54,8 @@ Result<Limits> read_limits(const api::ImportOptions& options, Limits limits) {
     return limits;
 }
 
-Exclusions read_exclusions(const api::ImportOptions& options, Exclusions excluded) {
-    if (!options.exclude_schemas.empty()) excluded.schemas = options.exclude_schemas;
-    if (!options.exclude_tables.empty()) excluded.tables = options.exclude_tables;
-    if (!options.exclude_extensions.empty()) excluded.extensions = options.exclude_extensions;
-    return excluded;
+Exclusions read_exclusions(const api::ImportOptions& options) {
+    return {options.exclude_schemas, options.exclude_tables, options.exclude_extensions};
 }
 
 Database& Record::database(const std::string& staging) {
@@ -103,10 +100,11 @@ void Record::accept(const std::vector<std::string>& patterns) {
         if (std::ranges::count(accepted, pattern) == 0) accepted.push_back(pattern);
 }
 
-// The settings of a database can hold keys.
+// Settings can hold keys, and the digest of the importing role includes its password.
 void Record::forget_secrets() {
     source = {};
     opening.clear();
+    roles.clear();
 }
 
 void Record::fail_cutover(std::string why) {
@@ -134,10 +132,16 @@ void fields(Codec& codec, Database& database) {
     codec.field("placeholder", database.placeholder);
 }
 
+void fields(Codec& codec, Difference& difference) {
+    codec.always("name", difference.name);
+    codec.always("detail", difference.detail);
+    codec.field("database", difference.database);
+}
+
 void fields(Codec& codec, Role& role) {
     codec.always("digest", role.digest);
     codec.field("awaits_password", role.awaits_password);
-    codec.field("had_password", role.had_password);
+    codec.field("password_digest", role.password_digest);
 }
 
 void fields(Codec& codec, Record& record) {
@@ -162,6 +166,7 @@ void fields(Codec& codec, Record& record) {
     codec.field("excluded_extensions", record.excluded.extensions);
     codec.field("accepted", record.accepted);
     codec.field("opening", record.opening);
+    codec.field("differences", record.differences);
     codec.always("databases", record.databases);
     codec.field("roles", record.roles);
     codec.always("id", record.operation.id);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/api/operation.h"
+#include "steward/import_plan/differences.h"
 
 namespace pgherd::importing {
 
@@ -41,7 +42,8 @@ struct Database {
 struct Role {
     std::string digest;            // of its definition on the source
     bool awaits_password = false;  // the source's could not be read, or is an MD5 hash
-    bool had_password = false;     // on the source
+    std::string password_digest =
+        {};  // of what the source stores; empty if there is none, or it is unreadable
     bool operator==(const Role&) const = default;
 };
 
@@ -60,8 +62,7 @@ struct Exclusions {
     std::vector<std::string> extensions;
     bool operator==(const Exclusions&) const = default;
 };
-// A kind that `options` leaves open is as in `excluded`.
-Exclusions read_exclusions(const api::ImportOptions& options, Exclusions excluded = {});
+Exclusions read_exclusions(const api::ImportOptions& options);
 
 struct Record {
     std::string tag;      // random; tells this import's objects from those of any other
@@ -80,8 +81,9 @@ struct Record {
     bool without_source = false;  // the latest cut-over was ordered for a source that is lost
     Limits limits;
     Exclusions excluded;
-    std::vector<std::string> accepted;  // patterns for the names of differences
-    std::vector<std::string> opening;   // statements for roles and databases, from the last rehearsal
+    std::vector<std::string> accepted;    // patterns for the names of differences
+    std::vector<std::string> opening;     // statements for roles and databases, from the last rehearsal
+    std::vector<Difference> differences;  // that it found, and that had not been accepted then
     std::vector<Database> databases;
     std::map<std::string, Role> roles;
     api::Operation operation;
@@ -108,6 +110,7 @@ struct Record {
 };
 
 void fields(Codec& codec, Database& database);
+void fields(Codec& codec, Difference& difference);
 void fields(Codec& codec, Role& role);
 void fields(Codec& codec, Record& record);
 

@@ -55,6 +55,10 @@ bool is_md5(const std::string& stored) {
     return stored.starts_with("md5");
 }
 
+std::string digest_of(const std::string& text) {
+    return text.empty() ? "" : fmt::format("{:016x}", hash_of(text));
+}
+
 std::vector<std::string> list_items(std::string_view list) {
     std::vector<std::string> items(1);
     bool quoted = false;
@@ -70,6 +74,12 @@ std::vector<std::string> list_items(std::string_view list) {
             items.back() += c;
     }
     return items;
+}
+
+std::string grant_membership(const std::string& member, const std::string& group,
+                             const std::string& options) {
+    return fmt::format("GRANT {} TO {}{}", quote_identifier(group), quote_identifier(member),
+                       options.empty() ? "" : " WITH " + options);
 }
 
 class RolePlanner {
@@ -89,6 +99,7 @@ class RolePlanner {
             kept_.push_back(name);
             if (!facts_.reserved.contains(name)) equip(name, plan_.at_cutover);
         }
+        find_gains();
         lock_dropped_roles();
         report();
         return std::move(plan_);
@@ -107,9 +118,11 @@ class RolePlanner {
         std::string stored = role.password.value_or("");
         if (!role.known_password.empty() && (!role.password || is_md5(stored))) stored = role.known_password;
         const auto former = facts_.created.find(name);
-        if (stored.empty() && role.password && former != facts_.created.end() && former->second.had_password)
-            return " PASSWORD NULL";
-        if (stored.empty() || (is_md5(stored) && !now.empty() && !is_md5(now))) return {};
+        const bool changed = role.password && former != facts_.created.end() &&
+                             !former->second.password_digest.empty() &&
+                             former->second.password_digest != digest_of(*role.password);
+        if (stored.empty()) return changed ? " PASSWORD NULL" : "";
+        if (is_md5(stored) && !changed && !now.empty() && !is_md5(now)) return {};
         return " PASSWORD " + quote_literal(stored);
     }
 
@@ -118,11 +131,11 @@ class RolePlanner {
         const bool service = is_service_role(name);
         const std::string definition =
             fmt::format("{} {} {} {} {}", role.attributes, role.password.value_or(""), role.groups,
-                        role.settings, role.comment + join(role.privileges, ""));
-        const Role next{.digest = fmt::format("{:016x}", hash_of(definition)),
+                        role.settings, role.comment + join(role.privileges, "") + role.given_password);
+        const Role next{.digest = digest_of(definition),
                         .awaits_password = role.login && !service && role.known_password.empty() &&
                                            (!role.password || is_md5(*role.password)),
-                        .had_password = !role.password.value_or("").empty()};
+                        .password_digest = digest_of(role.password.value_or(""))};
         const bool is_new = !facts_.cluster.contains(name);
         if (service && role.login) demoted_.push_back(name);
         if (std::exchange(plan_.created[name], next) == next && !is_new) return false;
@@ -151,14 +164,43 @@ class RolePlanner {
                !facts_.cluster.at(group).superuser;
     }
 
+    bool reaches_further(const std::string& group) const {
+        return may_join(group) && existed(group) && !facts_.cluster.at(group).other_database.empty();
+    }
+
+    // A group that both sides have gives the source's members what it has in the cluster, and the cluster's
+    // members what it has on the source. The former wait for the cut-over, and so for their acceptance.
+    void find_gains() {
+        const auto add = [this](const std::string& member, const std::string& group, std::string detail) {
+            plan_.gains.push_back(
+                {plain_name(fmt::format("membership of {} in {}", member, group)), std::move(detail)});
+        };
+        for (const auto& [name, role] : facts_.source) {
+            if (is_service_role(name) || facts_.reserved.contains(name)) continue;
+            const auto present = facts_.cluster.find(name);
+            for (const auto& [group, options] : role.groups) {
+                if (!reaches_further(group)) continue;
+                plan_.at_cutover.push_back(grant_membership(name, group, options));
+                if (present == facts_.cluster.end() || !present->second.groups.contains(group))
+                    add(name, group,
+                        fmt::format("in the cluster it would also give access to database \"{}\"",
+                                    facts_.cluster.at(group).other_database));
+            }
+        }
+        for (const auto& [name, role] : facts_.cluster) {
+            if (facts_.source.contains(name) || !existed(name) || role.superuser || is_service_role(name))
+                continue;
+            for (const std::string& group : role.groups)
+                if (facts_.source.contains(group) && may_join(group))
+                    add(name, group, "only the cluster has it, and it would give access to what is imported");
+        }
+    }
+
     void equip(const std::string& name, std::vector<std::string>& statements) {
         const SourceRole& role = facts_.source.at(name);
-        for (const auto& [group, options] : role.groups) {
-            if (may_join(group))
-                statements.push_back(fmt::format("GRANT {} TO {}{}", quote_identifier(group),
-                                                 quote_identifier(name),
-                                                 options.empty() ? "" : " WITH " + options));
-        }
+        for (const auto& [group, options] : role.groups)
+            if (may_join(group) && !reaches_further(group))
+                statements.push_back(grant_membership(name, group, options));
         for (const std::string& privilege : role.privileges)
             statements.push_back(fmt::format("GRANT {} TO {}", privilege, quote_identifier(name)));
         for (const std::string& setting : role.settings)
@@ -255,7 +297,9 @@ std::vector<Difference> compare_roles(Inventory source, Inventory cluster, const
         if (const auto item = cluster.find(plain_name("role " + name));
             role.awaits_password && item != cluster.end() && item->second.aspects["login"] == "NOLOGIN")
             item->second.aspects.erase("login");
-    return compare_inventories(source, cluster);
+    std::vector<Difference> differences = compare_inventories(source, cluster);
+    differences.insert(differences.end(), plan.gains.begin(), plan.gains.end());
+    return differences;
 }
 
 }  // namespace pgherd::importing

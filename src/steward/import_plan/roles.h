@@ -1,8 +1,9 @@
 // From the roles of the source and those of the cluster, to the statements that carry them over.
 //
 // A role that the cluster had before keeps its attributes and its password, and nobody becomes a member of
-// one of its superusers. A role that the import has created follows each change on the source. Whatever an
-// administrator changes in the cluster, such as a password, stays until then.
+// one of its superusers. Sharing such a role with the source must not widen anybody's access unnoticed. A
+// role that the import has created follows each change on the source. Whatever an administrator changes in
+// the cluster, such as a password, stays until then.
 #pragma once
 
 #include <map>
@@ -33,6 +34,7 @@ struct SourceRole {
     std::vector<std::string> privileges = {};  // "SET ON PARAMETER work_mem"
     std::string comment = {};
     bool imports = false;
+    std::string given_password = {};  // that `known_password` was made from, with a new salt each time
 };
 
 struct ClusterRole {
@@ -40,6 +42,7 @@ struct ClusterRole {
     std::string password = {};
     std::set<std::string> groups = {};  // without those that the cluster spec has given
     std::vector<std::string> privileges = {};
+    std::string other_database = {};  // one that is not imported, in which it has objects or privileges
 };
 
 struct RoleFacts {
@@ -54,6 +57,7 @@ struct RolePlan {
     std::vector<std::string> at_cutover;  // for the roles that the cluster had before
     std::map<std::string, Role> created;  // after `statements`
     std::vector<api::ImportFinding> findings;
+    std::vector<Difference> gains;  // memberships that give more than they do on their own side
     std::string importer;
 };
 RolePlan plan_roles(const RoleFacts& facts);

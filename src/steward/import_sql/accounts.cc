@@ -36,6 +36,12 @@ constexpr const char* kParameterPrivileges = R"(
 SELECT rolname, format('%s ON PARAMETER %I', privilege_type, parname) AS privilege
 FROM pg_parameter_acl, aclexplode(paracl) JOIN pg_roles r ON r.oid = grantee WHERE grantee <> 10 ORDER BY 1, 2)";
 
+constexpr std::string_view kOtherDatabases = R"(
+SELECT pg_get_userbyid(refobjid) AS role, min(datname::text) AS name FROM pg_shdepend
+JOIN pg_database d ON d.oid = CASE classid WHEN 'pg_database'::regclass THEN objid ELSE dbid END
+WHERE refclassid = 'pg_authid'::regclass AND datname !~ '^pgherd_import_' AND datname <> ALL ({})
+  AND pg_get_userbyid(refobjid) !~ '^pg_' GROUP BY 1)";
+
 // A restore needs owners and grantors, and some objects need a superuser as their owner.
 constexpr const char* kRolesForSchema = R"(
 SELECT concat_ws('; ',
@@ -103,8 +109,9 @@ Async<void> read_source_roles(Session& source, std::string password, RoleFacts& 
                                                  .login = roles.at(row, "rolcanlogin") == "t",
                                                  .comment = to_utf8(roles.at(row, "comment"))};
         role.imports = roles.at(row, "imports") == "t";
-        if (role.imports && !password.empty())
-            role.known_password = source.connection().encrypt_password(name, password).value_or("");
+        if (!role.imports || password.empty()) continue;
+        role.given_password = password;
+        role.known_password = source.connection().encrypt_password(name, password).value_or("");
     }
     PGHERD_CO_TRY(const sql::Table memberships, co_await source.query(kSourceMemberships));
     for (std::size_t row = 0; row < memberships.rows.size(); ++row)
@@ -120,7 +127,7 @@ Async<void> read_source_roles(Session& source, std::string password, RoleFacts& 
     co_return Status{};
 }
 
-Async<void> read_cluster_roles(Session& cluster, RoleFacts& facts) {
+Async<void> read_cluster_roles(Session& cluster, Names targets, RoleFacts& facts) {
     PGHERD_CO_TRY(
         const sql::Table roles,
         co_await cluster.query(
@@ -134,6 +141,10 @@ Async<void> read_cluster_roles(Session& cluster, RoleFacts& facts) {
     }
     PGHERD_CO_TRY(const auto privileges, co_await read_parameter_privileges(cluster));
     for (const auto& [name, privilege] : privileges) facts.cluster[name].privileges.push_back(privilege);
+    PGHERD_CO_TRY(const sql::Table others,
+                  co_await cluster.query(fmt::format(kOtherDatabases, name_array(targets))));
+    for (std::size_t row = 0; row < others.rows.size(); ++row)
+        facts.cluster[others.at(row, "role")].other_database = to_utf8(others.at(row, "name"));
     co_return Status{};
 }
 
@@ -143,7 +154,9 @@ Async<RolePlan> plan_role_import(const Transfer& transfer, Session& source, Sess
     RoleFacts facts{.reserved = agents_roles(transfer.tools), .created = transfer.record.roles};
     PGHERD_CO_TRY(auto login, transfer.sides().source_login(""));
     PGHERD_CO_CHECK(co_await read_source_roles(source, login["password"], facts));
-    PGHERD_CO_CHECK(co_await read_cluster_roles(cluster, facts));
+    Names targets;
+    for (const Database& database : transfer.record.databases) targets.push_back(database.target);
+    PGHERD_CO_CHECK(co_await read_cluster_roles(cluster, std::move(targets), facts));
     PGHERD_CO_CHECK(co_await read_usable_settings(source, cluster, facts));
     PGHERD_CO_TRY(const auto privileges, co_await read_parameter_privileges(source));
     for (const auto& [name, privilege] : privileges)

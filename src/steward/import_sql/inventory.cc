@@ -19,6 +19,8 @@ struct Catalog {
     std::string_view definition = "NULL";
     std::string_view relation = "NULL";  // the OID of the table that the object belongs to
     std::string_view condition = "true";
+    std::string_view security =
+        "NULL";  // unlike the definition, it is also compared for an extension's object
 };
 
 // clang-format off
@@ -26,13 +28,14 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
     {"pg_namespace", "nspowner", "coalesce(nspacl, acldefault('n', nspowner))"},
     {"pg_class", "relowner", R"(coalesce(relacl, acldefault(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END::"char", relowner)))",
      R"(concat_ws(', ', CASE WHEN relpersistence = 'u' AND relkind = 'r' THEN 'unlogged' END,
-          CASE WHEN relrowsecurity THEN 'row security' END, CASE WHEN relforcerowsecurity THEN 'forced' END,
-          (SELECT string_agg(option, ', ' ORDER BY option COLLATE "C") FROM unnest(reloptions) option WHERE option !~ '^(vacuum_cleanup|recheck_on)'),
+          (SELECT string_agg(option, ', ' ORDER BY option COLLATE "C") FROM unnest(reloptions) option WHERE option !~ '^(vacuum_cleanup|recheck_on|security_)'),
           CASE WHEN relkind = 'r' THEN 'replica identity ' || coalesce(left({identity}, 1), relreplident::text) END,
           (SELECT 'inherits ' || string_agg(inhparent::regclass::text, ' and ' ORDER BY inhseqno) FROM pg_inherits WHERE inhrelid = c.oid),
           (SELECT concat_ws(' ', seqtypid::regtype, 'from', seqmin, 'to', seqmax, 'by', seqincrement, seqcycle) FROM pg_sequence WHERE seqrelid = c.oid)))",
      "(SELECT min(refobjid::bigint) FROM pg_depend WHERE (classid, objid, refclassid) = (c.tableoid, c.oid, c.tableoid) AND relkind = 'S' AND deptype IN ('a', 'i'))",
-     "relkind IN ('r', 'p', 'v', 'm', 'S', 'f')"},
+     "relkind IN ('r', 'p', 'v', 'm', 'S', 'f')",
+     R"(concat_ws(', ', CASE WHEN relrowsecurity THEN 'row security' END, CASE WHEN relforcerowsecurity THEN 'forced' END,
+          (SELECT string_agg(option, ', ' ORDER BY option COLLATE "C") FROM unnest(reloptions) option WHERE option ~ '^security_')))"},
     {"pg_class", "NULL", "NULL",
      "(SELECT concat_ws(', ', CASE WHEN indisunique THEN 'unique' END, indnatts || ' columns', CASE WHEN indpred IS NOT NULL THEN 'partial' END) FROM pg_index WHERE indexrelid = c.oid)",
      "(SELECT indrelid FROM pg_index WHERE indexrelid = c.oid)",
@@ -49,8 +52,10 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
      R"(concat_ws(', ', polcmd, polpermissive, (SELECT string_agg(role::regrole::text, ' ' ORDER BY role::regrole::text COLLATE "C") FROM unnest(polroles) role)))",
      "polrelid"},
     {"pg_proc", "proowner", "coalesce(proacl, acldefault('f', proowner))",
-     "concat_ws(', ', format_type(prorettype, NULL), provolatile, CASE WHEN prosecdef THEN 'security definer' END, left(md5(concat(prosrc, translate(array_to_string(proconfig, ';'), '\" ', ''))), 8))",
-     "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')"},
+     "concat_ws(', ', format_type(prorettype, NULL), provolatile, left(md5(prosrc), 8))",
+     "NULL", "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')",
+     R"(concat_ws(', ', CASE WHEN prosecdef THEN 'security definer' END, CASE WHEN proleakproof THEN 'leakproof' END,
+          'settings ' || left(md5(translate(array_to_string(proconfig, ';'), '" ', '')), 8)))"},
     {"pg_type", "typowner", "coalesce(typacl, acldefault('T', typowner))",
      R"(concat_ws(', ', typtype, format_type(nullif(typbasetype, 0), typtypmod), CASE WHEN typnotnull THEN 'not null' END,
           (SELECT string_agg(enumlabel, ' ' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = c.oid)))",
@@ -87,7 +92,7 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
 //
 // An owner's own privileges are left out: it can change them at will, and PostgreSQL 17 has added MAINTAIN.
 constexpr std::string_view kDatabaseItems = R"(,
-objects(classid, objid, owner, acl, definition, relation) AS ({}),
+objects(classid, objid, owner, acl, definition, relation, security) AS ({}),
 administrators AS (SELECT oid FROM pg_roles WHERE rolsuper OR rolname = 'postgres'),
 members AS (
   SELECT classid, objid, extname || ' ' || extversion AS extension, NOT (d.xmin = e.xmin OR EXISTS (
@@ -104,12 +109,12 @@ listed AS MATERIALIZED (
   LEFT JOIN (SELECT objid AS relation, extension FROM members WHERE classid = 'pg_class'::regclass) whole USING (relation)
   WHERE (classid, objid) NOT IN (TABLE excluded))
 SELECT type || ' ' || identity AS name, classid || ' ' || objid AS id,
-  CASE WHEN type <> 'table' AND joined IS NOT true THEN extension END AS extension,
+  CASE WHEN type NOT IN ('table', 'policy', 'trigger', 'rule') AND joined IS NOT true THEN extension END AS extension, security,
   (SELECT type || ' ' || identity FROM pg_identify_object('pg_class'::regclass, relation, 0)) AS part_of,
   CASE WHEN extension IS NOT NULL AND owner IN (TABLE administrators) THEN 'a superuser' ELSE pg_get_userbyid(owner) END AS owner,
   CASE WHEN extension IS NULL THEN coalesce(definition, '') END AS definition,
   CASE WHEN extension IS NULL THEN coalesce(left(md5((SELECT description FROM pg_description
-    WHERE (objoid, classoid, objsubid) = (objid, classid, 0) AND objid >= 16384 AND identity <> 'public')), 8), '') END AS comment,
+    WHERE (objoid, classoid, objsubid) = (objid, classid, 0) AND identity <> 'public')), 8), '') END AS comment,
   CASE WHEN extension IS NULL THEN (SELECT coalesce(string_agg(concat_ws(' ', attname, format_type(atttypid, atttypmod),
       (SELECT collname FROM pg_collation WHERE oid = attcollation AND collname <> 'default'), CASE WHEN attnotnull THEN 'not null' END,
       CASE WHEN attidentity <> '' AND NOT (SELECT relispartition FROM pg_class WHERE oid = shape) THEN 'identity' WHEN attgenerated <> '' THEN 'generated' WHEN atthasdef THEN 'default' END),
@@ -130,6 +135,10 @@ SELECT name, name AS part_of, definition FROM (
     WHERE nspname = 'information_schema'
   UNION ALL SELECT 'view information_schema.' || relname, 'readable by all: ' || has_table_privilege('public', oid, 'SELECT')
     FROM pg_class WHERE relnamespace = to_regnamespace('information_schema') AND relkind = 'v' AND relname <> 'transforms'
+  UNION ALL SELECT 'language ' || lanname, 'usable by all: ' || (lanpltrusted AND has_language_privilege('public', oid, 'USAGE'))
+    FROM pg_language WHERE NOT lanispl
+  UNION ALL SELECT 'built-in functions', coalesce('changed: ' || string_agg(proname, ' ' ORDER BY proname), 'unchanged')
+    FROM pg_proc WHERE oid < 16384 AND (prosecdef OR proconfig IS NOT NULL OR proowner <> 10)
   UNION ALL SELECT 'text search dictionary ' || dictname, coalesce(dictinitoption, '') FROM pg_ts_dict WHERE oid < 16384
   UNION ALL SELECT 'text search configuration ' || cfgname,
       left(md5(string_agg(maptokentype || ' ' || mapdict::regdictionary, ' ' ORDER BY maptokentype, mapseqno)), 8)
@@ -194,12 +203,13 @@ Async<Inventory> read_database_inventory(Session& session, Exclusions excluded) 
     std::string objects;
     for (const Catalog& catalog : kCatalogs)
         objects += fmt::format(
-            "{} SELECT tableoid, oid, {}::oid, {}::aclitem[], {}::text, {}::oid FROM {} c WHERE (oid >= "
+            "{} SELECT tableoid, oid, {}::oid, {}::aclitem[], {}::text, {}::oid, {}::text FROM {} c WHERE "
+            "(oid >= "
             "16384 OR {}) AND ({})",
             objects.empty() ? "" : " UNION ALL", catalog.owner, catalog.acl,
             fmt::format(fmt::runtime(catalog.definition), fmt::arg("identity", kFormerIdentity)),
-            catalog.relation, catalog.name, catalog.name == "pg_namespace" ? "oid = 2200" : "false",
-            catalog.condition);
+            catalog.relation, catalog.security, catalog.name,
+            catalog.name == "pg_namespace" ? "oid = 2200" : "false", catalog.condition);
     Inventory inventory;
     PGHERD_CO_CHECK(co_await add_items(
         session, with_relations(excluded) + fmt::format(kDatabaseItems, objects), inventory));

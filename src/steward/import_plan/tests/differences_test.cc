@@ -39,12 +39,13 @@ TEST(Differences, AreObstaclesUntilTheyAreAcceptedByName) {
     const auto findings =
         judge({{"table public.it's", "gone", "shop"}, {"table old.a", "gone"}, {"role Odd", "differs"}},
               {"table old.*", "role \"Odd\"", "table public"});
-    ASSERT_EQ(findings.size(), 2U);
+    ASSERT_EQ(findings.size(), 3U);
     EXPECT_EQ(
         findings[0].lines(),
         "OBSTACLE: database \"shop\": table public.it's: gone\n"
         "  HINT: Make both sides equal, or accept the difference with --accept 'table public.it'\\''s'.");
-    EXPECT_EQ(findings[1].lines(), "WARNING: these differences are accepted: table old.a, role Odd");
+    EXPECT_EQ(findings[1].lines(), "WARNING: accepted: table old.a: gone");
+    EXPECT_EQ(findings[2].lines(), "WARNING: accepted: role Odd: differs");
 }
 
 TEST(Differences, StayObstaclesBeyondThoseThatAreShown) {

@@ -67,6 +67,35 @@ TEST(Roles, APasswordThatTheSourceHasRemovedIsRemoved) {
     EXPECT_TRUE(statements.contains(R"(ALTER ROLE "certified" ;)"));
 }
 
+TEST(Roles, APasswordThatTheSourceHasReplacedDoesNotStayValid) {
+    RoleFacts facts = with_cluster({{"app", {.password = "SCRAM-1"}},
+                                    {"importer", {.known_password = "SCRAM-a", .given_password = "old"}}});
+    facts.created = plan_roles(facts).created;
+    facts.cluster["app"] = {.password = "SCRAM-1"};
+    facts.cluster["importer"] = {.password = "SCRAM-a"};
+    facts.source["importer"].known_password = "SCRAM-with-another-salt";
+    EXPECT_EQ(script(plan_roles(facts)), "");
+
+    facts.source["app"].password = "md5abc";
+    facts.source["importer"] = {.known_password = "SCRAM-b", .given_password = "new"};
+    EXPECT_TRUE(script(plan_roles(facts)).contains(R"("app"  PASSWORD 'md5abc')"));
+    EXPECT_TRUE(script(plan_roles(facts)).contains(R"("importer"  PASSWORD 'SCRAM-b')"));
+}
+
+TEST(Roles, AGroupThatBothSidesHaveWidensNobodysAccessUnnoticed) {
+    RoleFacts facts =
+        with_cluster({{"readers", {}}, {"app", {}}, {"clerk", {.groups = {{"app", ""}, {"readers", ""}}}}});
+    facts.cluster["app"] = {};
+    facts.cluster["readers"] = {.other_database = "payroll"};
+    facts.cluster["intern"] = {.groups = {"pg_monitor", "readers"}};
+    const RolePlan plan = plan_roles(facts);
+    std::vector<std::string> names;
+    for (const Difference& one : compare_roles({}, {}, plan)) names.push_back(one.name);
+    EXPECT_EQ(join(names, "; "), "membership of clerk in readers; membership of intern in readers");
+    EXPECT_TRUE(script(plan).ends_with(R"(IS ''; GRANT "app" TO "clerk")"));
+    EXPECT_EQ(join(plan.at_cutover, "; "), R"(GRANT "readers" TO "clerk")");
+}
+
 TEST(Roles, DifferOnlyWhereNobodyHasMeantIt) {
     const auto role = [](std::string attributes, std::string login = "LOGIN") {
         return Item{.aspects = {{"attributes", std::move(attributes)}, {"login", std::move(login)}}};
