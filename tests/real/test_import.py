@@ -9,7 +9,7 @@ import pytest
 
 from herdtest import backed_up, imports, paths, programs, soaks
 from herdtest.imports import APP_PASSWORD, PASSWORD, SMALL, Source, app_dsn, application, import_words, refusal, staging, superuser_import
-from herdtest.libpq import Connection
+from herdtest.libpq import Connection, Refused
 from herdtest.waiting import wait_for
 
 
@@ -190,6 +190,38 @@ def test_a_cutover_that_cannot_stop_all_writes_leaves_the_source_open(both_sides
     assert "--force" in refusal(herd, "import", "--cutover") and source.databases()["shop"]
     herd.ctl("import", "--cutover", "--force")
     imports.assert_same_contents(source, herd)
+
+
+def test_no_session_on_the_source_outlives_the_cutover(both_sides):
+    source, herd = both_sides
+    source.sql("create role lease login in role app password 'x'", "alter role lease set role = app")
+    with Connection(f"host=127.0.0.1 port={source.port} user=lease password=x dbname=shop") as leased, Connection(source.dsn()) as poller:
+        source.sql("drop role lease")
+        poller.value("select pg_create_logical_replication_slot('poller', 'pgoutput', temporary => true)")
+        superuser_import(source, herd)
+        herd.ctl("import", "--cutover", "--force")
+        for session in (leased, poller):
+            with pytest.raises(Refused):
+                session.command("insert into notes (note) values ('too late')")
+
+
+def test_unusual_settings_and_foreign_tables_do_not_hold_up_an_import(both_sides):
+    source, herd = both_sides
+    source.sql("create extension postgres_fdw", "create server far foreign data wrapper postgres_fdw options (host '127.0.0.1', port '1')",
+               "create user mapping for public server far", "create table parts (n int) partition by list (n)",
+               "create table near partition of parts default", "create foreign table away partition of parts for values in (1) server far",
+               "create foreign table old_log () inherits (log) server far", "alter database shop set datestyle = german",
+               "alter database shop set role = app")
+    assert "DateStyle" not in superuser_import(source, herd)
+    herd.ctl("import", "--cutover", "--force")
+    assert herd.sql("select to_regnamespace('pgherd_import')", database="shop") == ""
+
+
+def test_the_check_finds_an_event_trigger_that_would_refuse_a_replica_identity(both_sides):
+    source, herd = both_sides
+    source.sql("create function refuse() returns event_trigger language plpgsql as $$ begin raise 'the schema is frozen'; end $$",
+               "create event trigger frozen on ddl_command_start when tag in ('ALTER TABLE') execute function refuse()")
+    assert re.search("cannot be published .* is frozen", refusal(herd, *import_words(source, "--check", user="postgres")))
 
 
 def test_a_cutover_that_is_held_up_does_not_open_the_cluster(both_sides):

@@ -100,6 +100,76 @@ def test_changes_to_partitioned_and_derived_objects_cost_no_other_table(both_sid
     assert (copied_again(before, herd), herd.sql("table counted", database="shop")) == ({"p2", "child", "log"}, "4")
 
 
+def test_ddl_is_undone_without_side_effects(both_sides):
+    source, herd = both_sides
+    source.sql("alter schema public owner to app", "create table parent (n serial)", "create table child () inherits (parent)",
+               "alter table child alter n set default 3", "create table keyed (id int primary key, code int not null unique)",
+               "alter table keyed replica identity using index keyed_code_key")
+    superuser_import(source, herd)
+    before = table_files(herd)
+    source.sql("alter schema public owner to pg_database_owner", "alter sequence parent_n_seq increment 2",
+               "alter table keyed replica identity default", "alter table notes add check (id > 50) not valid")
+    cut_over_and_compare(source, herd)
+    assert copied_again(before, herd) == set()
+
+
+def test_the_schema_public_may_appear_during_an_import(both_sides):
+    source, herd = both_sides
+    source.sql("create schema old", "alter table notes set schema old", "drop schema public cascade")
+    superuser_import(source, herd)
+    source.sql("create schema public", "create table later as select 1 as n")
+    cut_over_and_compare(source, herd)
+
+
+def test_what_is_copied_during_the_pause_is_not_held_to_more_than_on_the_source(both_sides):
+    source, herd = both_sides
+    source.sql("set role app", "create unlogged table visits (note int references notes, n int)", "insert into visits values (1, -1)",
+               "alter table visits add check (n > 0) not valid", "create domain amount int",
+               "create materialized view owed as select (-1)::amount as n", "alter domain amount add check (value > 0) not valid")
+
+    def visit(ended):
+        with Connection(imports.app_dsn(source.port)) as session, contextlib.suppress(Refused):
+            while not ended.wait(0.002):
+                session.command("with new as (insert into notes default values returning id) insert into visits select id, 1 from new")
+    with meanwhile(visit):
+        assert "OBSTACLE" not in superuser_import(source, herd)
+        herd.ctl("import", "--cutover", "--force")
+    imports.assert_same_contents(source, herd)
+
+
+def test_a_table_that_cannot_be_published_holds_up_no_other(both_sides):
+    source, herd = both_sides
+    herd.ctl(*import_words(source))
+    source.sql("begin", "create table late (id int primary key)", "grant select on late to app", "commit",
+               "insert into notes (note) values ('follows')")
+    herd.wait_report("import", "table public.late cannot be copied")
+    assert herd.sql("select count(*) from notes", database=staging(herd)) == "101"
+
+
+def test_what_the_check_would_refuse_or_warn_of_is_found_again_at_the_cutover(both_sides):
+    source, herd = both_sides
+    superuser_import(source, herd)
+    source.sql("create type color as enum ('red')", "create table hashed (c color) partition by hash (c)",
+               "create subscription feed connection 'host=127.0.0.1 port=1' publication news with (connect = false, slot_name = none)")
+    try:
+        assert "hash of an enum" in refusal(herd, "import", "--cutover", "--force")
+        assert "these subscriptions are left out: feed" in herd.ctl("import")
+    finally:
+        source.sql("drop subscription feed")
+
+
+def test_a_stream_that_is_held_up_is_reported_and_lets_the_source_shut_down(both_sides):
+    source, herd = both_sides
+    superuser_import(source, herd)
+    with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
+        blocker.command("begin; lock table notes in share mode")
+        source.sql("begin", "insert into notes (note) values ('waits')", "create table later ()", "commit")
+        herd.wait_report("import", "applying a long transaction")
+        source.control("restart", "-m", "fast")
+    herd.ctl("import")
+    cut_over_and_compare(source, herd)
+
+
 def test_a_unique_index_waits_for_the_changes_that_made_it_possible(both_sides):
     source, herd = both_sides
     source.sql("update notes set note = 1 where id = 2")
@@ -166,7 +236,7 @@ def test_a_transaction_that_spans_the_publishing_of_a_table_is_not_lost(both_sid
     superuser_import(source, herd, "--exclude-table", "hidden")
     with Connection(source.dsn()) as writer:
         writer.command("begin; insert into hidden values (1)")
-        client = herd.begin_ctl(*import_words(source, "--exclude-table", "nothing", user="postgres"))
+        client = herd.begin_ctl(*import_words(source, user="postgres"))
         warning = r"import WARNING .* waiting for process \d+"
         wait_for("a warning", lambda: re.search(warning, " ".join(herd.try_ctl("status").stdout.split())), 60)
         writer.command("insert into hidden values (2); commit")
@@ -289,7 +359,8 @@ def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target
             assert "the copy is not deleted before the source answers" in herd.ctl("cancel")
         assert "deletes the cluster's copy of shop" in refusal(herd, "import", "--forget")
         assert "--force" in refusal(herd, "import", "--cutover", "--without-source")
-        assert "its last transactions may be missing" in herd.ctl("import", "--cutover", "--without-source", "--force")
+        said = herd.ctl("import", "--cutover", "--without-source", "--force")
+        assert "its last transactions may be missing" in said and "older or newer" not in said
         source.control("start")
     facts = "insert into notes (note) values ('new') returning id > 101, current_setting('work_mem'), (select count(*) from pg_default_acl)"
     assert herd.sql(facts, database="shop") == "t|5MB|1"

@@ -36,14 +36,37 @@ def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_clus
     source.sql("revoke select on information_schema.tables from public", "alter text search dictionary english_stem (stopwords)",
                "create table lines (note int references notes)", "alter table lines disable trigger all",
                "alter role reader set session_preload_libraries = absent", "alter role app set session_preload_libraries = auto_explain",
-               "alter role readers in database shop set local_preload_libraries = absent", "grant readers to pg_monitor")
+               "alter role readers in database shop set local_preload_libraries = absent", "grant readers to pg_monitor",
+               "revoke usage on language sql from public", "alter function pg_ls_waldir security definer")
     try:
         assert check(source, herd) == {
             "view information_schema.tables", "text search dictionary english_stem", "table constraint lines_note_fkey on public.lines",
             "setting session_preload_libraries of role reader", "setting local_preload_libraries of role readers in the database",
-            "membership of pg_monitor in readers"}
+            "membership of pg_monitor in readers", "language sql", "built-in functions"}
     finally:
         source.sql("alter role reader reset all", "alter role app reset session_preload_libraries", "revoke readers from pg_monitor")
+
+
+def test_the_check_names_changes_to_the_access_to_an_extensions_objects(both_sides):
+    source, herd = both_sides
+    source.sql("create extension pg_trgm", "alter function show_limit security definer", "create extension pg_buffercache",
+               "alter view pg_buffercache set (security_invoker)")
+    assert check(source, herd) == {"function public.show_limit()", "view public.pg_buffercache"}
+
+
+def test_a_group_that_the_cluster_has_too_gives_nobody_access_before_that_is_accepted(both_sides):
+    source, herd = both_sides
+    herd.sql("create role readers", "create role intern in role readers")
+    herd.sql("create database payroll")
+    herd.sql("create table salaries ()", "grant select on salaries to readers", database="payroll")
+    try:
+        assert check(source, herd) == {"membership of reader in readers", "membership of intern in readers"}
+        superuser_import(source, herd, "--accept", "membership of * in readers")
+        assert herd.sql("select pg_has_role('reader', 'readers', 'member')") == "f"
+        herd.ctl("import", "--cutover", "--force")
+        assert herd.sql("select pg_has_role('reader', 'readers', 'member')") == "t"
+    finally:
+        herd.sql("drop role intern")
 
 
 def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_theirs(both_sides):

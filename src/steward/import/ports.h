@@ -75,7 +75,7 @@ class DatabaseCopy {
     // Drops the objects that are outdated, stale or sealed, and creates the new ones that precede the rows.
     virtual Async<void> update_schema() = 0;
     // Adds the tables to the publication. From then on, each of their changes is either visible in a later
-    // snapshot or delivered by the slot.
+    // snapshot or delivered by the slot. A table that the source refuses fails in copy_tables().
     virtual Async<void> publish(Names tables) = 0;
     // Copies each table in its own transaction. Returns the tables for which a server reported an error.
     virtual Async<Failures> copy_tables(Names tables) = 0;

@@ -8,6 +8,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::int64_t kWalWorthReleasing = std::int64_t{16} << 20U;
+constexpr Duration kUsualTransaction = 1s;
 constexpr Duration kShortestConnection = 5s;
 constexpr Duration kLongestConnection = 1min;
 // Each connection decodes again from the start of the source's oldest transaction, which can take long.
@@ -62,9 +63,19 @@ void Stream::applied(Lsn position) {
     changed_->notify();
 }
 
+// A source that shuts down waits for its WAL sender, which waits for a stream that is busy. So this must fail
+// when the guard has lost the source.
 Async<void> Stream::stop() {
     stopping_ = true;
-    while (running_ && !idle_) co_await wait_for_change(Instant::max());
+    for (const Instant began = import_.now(); running_ && !idle_;) {
+        co_await wait_for_change(import_.now() + kUsualTransaction);
+        if (import_.now() - began < kUsualTransaction) continue;
+        if (!import_.guard_trouble.empty()) co_return fail(ErrorCode::unavailable, import_.guard_trouble);
+        import_.ready = false;
+        import_.progress.wait(
+            "applying a long transaction of the source",
+            "If it does not end, look in the cluster's pg_stat_activity for a lock or a slow statement.");
+    }
     // A call that is cancelled may end with an error.
     const Status before = outcome_;
     co_await abort();

@@ -19,6 +19,12 @@ using Section = ArchiveEntry::Section;
 constexpr auto kNoObjects = std::to_array<std::string_view>(
     {"ENCODING", "STDSTRINGS", "SEARCHPATH", "DATABASE", "DATABASE PROPERTIES"});
 
+// As initdb creates it.
+constexpr const char* kCreatePublic = R"(
+DO $$ BEGIN IF to_regnamespace('public') IS NULL THEN
+  CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC; COMMENT ON SCHEMA public IS 'standard public schema';
+END IF; END $$)";
+
 // The tag of an ACL is like "FUNCTION name(arguments)", and quotes the name.
 bool is_about_excluded_member(const ArchiveEntry& acl, const SchemaFacts& facts) {
     const std::string name = acl.tag.substr(acl.tag.find(' ') + 1);
@@ -32,10 +38,37 @@ bool is_left_out(const ArchiveEntry& entry, const SchemaFacts& facts) {
     return std::ranges::count(kNoObjects, entry.kind) > 0;
 }
 
+bool is_not_valid(const ArchiveEntry& entry) {
+    return entry.kind.ends_with("CONSTRAINT") && trim(entry.create).ends_with(" NOT VALID;");
+}
+
+// A dump takes this schema for granted, and lists it only if it has an unusual owner.
+std::vector<ArchiveEntry> with_public_schema(std::vector<ArchiveEntry> entries, const std::string& owner) {
+    std::erase_if(entries,
+                  [](const ArchiveEntry& one) { return one.kind == "SCHEMA" && one.tag == "public"; });
+    if (!owner.empty())
+        entries.insert(entries.begin(), {.kind = "SCHEMA",
+                                         .tag = "public",
+                                         .section = Section::pre_data,
+                                         .create = kCreatePublic,
+                                         .drop = "DROP SCHEMA public;",
+                                         .owner = owner});
+    return entries;
+}
+
+// The rows of a table that is copied during the pause are from another moment than all others, so a
+// validation would find false violations. The key takes over the source's verdict instead.
+void skip_validation(SchemaObject& foreign_key) {
+    foreign_key.create =
+        foreign_key.create.substr(0, foreign_key.create.rfind(';')) +
+        " NOT VALID; UPDATE pg_constraint SET convalidated = true WHERE contype = 'f' AND age(xmin) = 0;";
+}
+
 // A partition is attached after its indexes exist, or its parent would create them under other names.
 Stage own_stage(const ArchiveEntry& entry) {
     if (entry.kind.starts_with("PUBLICATION") || entry.kind == "EVENT TRIGGER" || entry.kind == "DEFAULT ACL")
         return Stage::sealing;
+    if (is_not_valid(entry) && entry.kind != "FK CONSTRAINT") return Stage::sealing;
     if ((entry.kind == "TRIGGER" || entry.kind == "RULE") &&
         (entry.create.contains(" ENABLE ALWAYS ") || entry.create.contains(" ENABLE REPLICA ")))
         return Stage::sealing;
@@ -76,6 +109,9 @@ SchemaObject object_of(const ArchiveEntry& entry, const SchemaFacts& facts) {
                         .set_owner = owner_statement(entry),
                         .undo = undo_statement(entry)};
     std::string incarnation = entry.kind == "MATERIALIZED VIEW" ? entry.oid : "";
+    if (const auto type = facts.dropped_attributes.find(entry.oid);
+        entry.kind == "TYPE" && type != facts.dropped_attributes.end())
+        incarnation = type->second;
     if (entry.kind == "TABLE" || entry.kind == "MATERIALIZED VIEW") object.table = entry.oid;
     if (const auto table = facts.tables.find(object.table); table != facts.tables.end()) {
         restore_identity(object.create, table->second.former_identity);
@@ -101,6 +137,24 @@ void add(const std::vector<SchemaFacts::Addition>& additions, Schema& schema) {
     }
 }
 
+// `facts` lacks the partitioned tables, which cannot have a NOT VALID foreign key before PostgreSQL 18.
+void fit_to_tables(SchemaObject& object, const ArchiveEntry& entry, const std::vector<std::string>& tables,
+                   const SchemaFacts& facts) {
+    if (is_not_valid(entry)) return;
+    const auto has_rows = [&](const std::string& oid) { return facts.tables.contains(oid); };
+    const auto is_followed = [&](const std::string& oid) {
+        return has_rows(oid) && facts.tables.at(oid).followed;
+    };
+    if (const auto indexed = std::ranges::find_if(tables, is_followed);
+        object.is_index() && indexed != tables.end()) {
+        object.stage = Stage::index;
+        object.table = *indexed;
+    }
+    if (object.kind == "FK CONSTRAINT" && std::ranges::all_of(tables, has_rows) &&
+        !std::ranges::all_of(tables, is_followed))
+        skip_validation(object);
+}
+
 // Attaching a partition creates the indexes that it lacks, and an event trigger would see the other sealing
 // objects being created.
 int rank_of(const SchemaObject& object, const std::set<std::string>& partitions,
@@ -119,7 +173,8 @@ std::string SchemaObject::title() const {
     return plain_name(fmt::format("{} {}", kind == "ACL" ? "privileges on" : to_lower(kind), name));
 }
 
-Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& facts) {
+Schema schema_of(const std::vector<ArchiveEntry>& dump, const SchemaFacts& facts) {
+    const std::vector<ArchiveEntry> entries = with_public_schema(dump, facts.owner_of_public);
     std::set<std::int64_t> left_out;
     std::map<std::int64_t, std::size_t> places;
     Schema schema;
@@ -140,7 +195,7 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
     for (std::size_t at = 0; at < schema.size(); ++at) {
         SchemaObject& object = schema[at];
         if (object.kind == "EVENT TRIGGER") event_triggers.insert(object.key);
-        std::string indexed;
+        std::vector<std::string> tables;  // the OIDs of those that it needs
         for (const std::int64_t number : origins[at]->needs) {
             const auto place = places.find(number);
             if (place == places.end()) continue;
@@ -149,15 +204,9 @@ Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& fa
             if (object.kind == "TABLE ATTACH" && need.name == object.name) partitions.insert(need.key);
             object.stage =
                 std::max(object.stage, need.stage == Stage::index ? Stage::after_rows : need.stage);
-            if (const auto table = facts.tables.find(need.table); need.kind == "TABLE" &&
-                                                                  table != facts.tables.end() &&
-                                                                  table->second.followed && indexed.empty())
-                indexed = need.table;
+            if (need.kind == "TABLE") tables.push_back(need.table);
         }
-        if (object.is_index() && !indexed.empty()) {
-            object.stage = Stage::index;
-            object.table = indexed;
-        }
+        fit_to_tables(object, *origins[at], tables, facts);
     }
     add(facts.additions, schema);
     std::map<std::pair<Stage, int>, Schema> groups;

@@ -16,7 +16,7 @@ enum class Stage : std::uint8_t {
     before_rows,
     index,       // of one table, right after its rows
     after_rows,  // once all tables have reached the same moment
-    sealing,     // what would react to the import's own statements, so it waits for the pause
+    sealing,     // what would react to the import's own statements, or refuse its rows
 };
 
 struct SchemaObject {
@@ -53,13 +53,15 @@ struct SchemaFacts {
         std::string of = {};  // the `id` of an object that it changes
     };
     std::vector<Addition> additions = {};
-    std::map<std::string, Table> tables = {};  // by OID
+    std::map<std::string, Table> tables = {};                    // by OID
+    std::map<std::string, std::string> dropped_attributes = {};  // by the OID of a composite type
+    std::string owner_of_public = {};                            // empty if there is no such schema
     std::vector<std::string> excluded_extensions = {};
     // The plain_name() SCHEMA.NAME of the functions, relations and types that are left out with those.
     std::set<std::string> excluded_members = {};
     bool tablespaces = true;  // otherwise all objects go to the default one
 };
-Schema schema_of(const std::vector<ArchiveEntry>& entries, const SchemaFacts& facts);
+Schema schema_of(const std::vector<ArchiveEntry>& dump, const SchemaFacts& facts);
 
 // Statements may have any encoding, and this text is ASCII.
 std::string schema_text(const Schema& schema);

@@ -93,14 +93,6 @@ std::vector<const SchemaObject*> objects_to_undo(const Schema& former, const Sch
             (object.kind == "TABLE" && stale.contains(object.table)))
             doomed.add(object);
     doomed.add_partitioned_indexes();
-    for (const SchemaObject& object : former)
-        if (!doomed.objects().contains(&object)) wanted.erase(object.key);
-    // A parent must pass a NOT VALID check on to a new child, and only after the child's rows have arrived.
-    if (std::ranges::any_of(
-            next, [&](const SchemaObject& one) { return one.kind == "TABLE" && wanted.contains(one.key); }))
-        for (const SchemaObject& object : former)
-            if (object.kind == "CHECK CONSTRAINT" && object.create.contains(" NOT VALID;"))
-                doomed.add(object);
     return {doomed.objects().rbegin(), doomed.objects().rend()};
 }
 

@@ -87,6 +87,17 @@ std::string undo_statement(const ArchiveEntry& entry) {
     if (entry.kind == "TRIGGER" && !trim(sql).starts_with("CREATE"))
         for (const char* state : {" DISABLE TRIGGER ", " ENABLE ALWAYS TRIGGER ", " ENABLE REPLICA TRIGGER "})
             if (replace_words(sql, state, " ENABLE TRIGGER ")) return sql;
+    // The children have defaults of their own.
+    if (entry.kind == "DEFAULT" && find_words(entry.drop, " TABLE ONLY ") == std::string::npos) {
+        sql = entry.drop;
+        replace_words(sql, " TABLE ", " TABLE ONLY ");
+        return sql;
+    }
+    // A table keeps this identity when its index is dropped.
+    if (const std::size_t at = sql.rfind(" REPLICA IDENTITY USING INDEX ");
+        at != std::string::npos && (entry.kind == "INDEX" || entry.kind == "CONSTRAINT"))
+        if (const std::size_t begin = sql.rfind("\nALTER TABLE ONLY ", at); begin != std::string::npos)
+            return fmt::format("{}{} REPLICA IDENTITY DEFAULT", entry.drop, sql.substr(begin, at - begin));
     // A dump does not list all that a schema holds, such as the shell of an operator.
     if (entry.kind == "SCHEMA" && entry.drop.starts_with("DROP "))
         return entry.drop.substr(0, entry.drop.rfind(';')) + " CASCADE";

@@ -69,6 +69,7 @@ class Applier {
             const auto oid = static_cast<std::uint32_t>(parse_uint(tables.at(row, "source")).value_or(0));
             PGHERD_CO_TRY(const Lsn end, parse_lsn(tables.at(row, "wal_end")));
             PGHERD_CO_TRY(snapshots[oid], Snapshot::parse(tables.at(row, "snapshot"), end));
+            latest_copy_ = std::max(latest_copy_, end);
             names_[oid] = tables.at(row, "name");
         }
         reader_.emplace(std::move(snapshots));
@@ -154,7 +155,8 @@ class Applier {
     Async<void> commit(bool ends) {
         PGHERD_CO_CHECK(co_await send());
         if (stale_) co_return Status{};
-        if (begun_ || bytes_between(stored_, received_) > (ends ? 0 : kIdleBytesWorthStoring)) {
+        const bool urgent = ends || stored_ < latest_copy_;
+        if (begun_ || bytes_between(stored_, received_) > (urgent ? 0 : kIdleBytesWorthStoring)) {
             PGHERD_CO_CHECK(co_await link_.target.run(
                 fmt::format("INSERT INTO pgherd_import.positions VALUES ('{}'){}", to_string(received_),
                             std::exchange(begun_, false) ? "; COMMIT" : ""),
@@ -177,6 +179,7 @@ class Applier {
     Instant batch_began_;
     Lsn received_;  // all transactions before it are applied, in the batch, or in the copy's open transaction
     Lsn stored_;
+    Lsn latest_copy_;              // of a table; the tables count as consistent once `stored_` has passed it
     bool in_transaction_ = false;  // of the source
     bool begun_ = false;           // a transaction in the copy
     bool reached_limit_ = false;

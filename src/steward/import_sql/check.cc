@@ -41,9 +41,6 @@ SELECT min(free) FROM (
   UNION ALL SELECT datconnlimit - (SELECT count(*) FROM pg_stat_activity WHERE datid = d.oid) FROM pg_database d
     WHERE datname = ANY ({}) AND datconnlimit >= 0 AND current_setting('is_superuser') = 'off') limits(free))";
 
-constexpr std::string_view kExtensions =
-    ", extensions AS (SELECT * FROM pg_extension WHERE (tableoid, oid) NOT IN (TABLE excluded)) ";
-
 // The names that a pattern of each kind is matched against.
 constexpr std::string_view kSchemaNames = "SELECT nspname FROM pg_namespace";
 constexpr std::string_view kTableNames =
@@ -247,9 +244,9 @@ class Checker {
                    "Let the importing role connect, or leave it out.");
             co_return Status{};
         }
-        for (const Probe& probe : kProbes)
-            if (probe.when == Probe::always || !record_.offline)
-                PGHERD_CO_CHECK(co_await apply(probe, *source, database));
+        PGHERD_CO_TRY(const auto findings,
+                      co_await probe_database(*source, cluster_, record_, database.name, ProbeTime::check));
+        for (const api::ImportFinding& finding : findings) add(finding);
         PGHERD_CO_CHECK(co_await check_locales(*source, database));
         PGHERD_CO_TRY(const auto tablespaces, co_await missing_tablespaces(*source, cluster_));
         if (!tablespaces.empty())
@@ -262,22 +259,6 @@ class Checker {
             co_await source->value("SELECT pg_database_size(current_database())", std::chrono::minutes(5)));
         bytes_ += parse_int(size).value_or(0);
         co_return record_.offline ? Status{} : co_await check_tables(*source, database);
-    }
-
-    Async<void> apply(const Probe& probe, Session& source, const Database& database) {
-        PGHERD_CO_TRY(auto names,
-                      co_await source.column(fmt::format(
-                          "{}{}{} ORDER BY 1", with_relations(record_.excluded), kExtensions, probe.query)));
-        if (!names.empty() && !probe.available.empty()) {
-            PGHERD_CO_TRY(const auto available, co_await cluster_.column(std::string(probe.available)));
-            std::erase_if(names,
-                          [&](const std::string& name) { return std::ranges::count(available, name) > 0; });
-        }
-        if (!names.empty())
-            add({probe.kind == Probe::obstacle,
-                 fmt::format("database \"{}\": {}: {}", database.name, probe.text, name_list(names)),
-                 fmt::format(fmt::runtime(probe.remedy), fmt::arg("user", server_.at(0, "role")))});
-        co_return Status{};
     }
 
     // lc_time accepts exactly the locales that the operating system has.
@@ -302,12 +283,17 @@ class Checker {
     }
 
     Async<void> check_tables(Session& source, const Database& database) {
+        PGHERD_CO_TRY(const auto tables, co_await read_tables(source, record_));
+        const auto is_keyless = [](const SourceTable& table) {
+            return table.late == SourceTable::Late::no && table.lacks_identity;
+        };
         if (obstacles_.empty())
-            if (const Status tried = co_await try_publishing(source, database); !tried)
-                refuse(fmt::format("database \"{}\": a publication cannot be created {}", database.name,
+            if (const Status tried =
+                    co_await try_publishing(source, database, std::ranges::any_of(tables, is_keyless));
+                !tried)
+                refuse(fmt::format("database \"{}\": its tables cannot be published {}", database.name,
                                    tried.error().message),
                        "If an event trigger refuses it, disable that until the import has ended.");
-        PGHERD_CO_TRY(const auto tables, co_await read_tables(source, record_));
         const auto warn_of = [&](std::string_view text, std::string remedy, auto condition) {
             std::vector<std::string> names;
             for (const SourceTable& table : tables)
@@ -321,7 +307,7 @@ class Checker {
             "these tables have no replica identity, and get REPLICA IDENTITY FULL on the source until the "
             "import ends",
             "Give a large one a primary key if it is updated often, since each changed row is searched for.",
-            [](const SourceTable& table) { return table.late == no && table.lacks_identity; });
+            is_keyless);
         for (const auto& [late, text] :
              {std::pair(unlogged, "these unlogged tables are copied during the pause"),
               std::pair(of_extension, "these tables of extensions are copied during the pause"),

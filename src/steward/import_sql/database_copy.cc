@@ -105,18 +105,28 @@ class SqlCopy final : public DatabaseCopy {
     }
 
     Async<void> publish(Names tables) override {
-        const Status published = co_await publish_tables(transfer_, source_, database_, tables_named(tables));
-        if (published || published.error().code != ErrorCode::failed) co_return published;
-        PGHERD_CO_TRY(const bool unchanged, co_await source_is_unchanged());
-        // Nothing may be copied then, as the publication may lack changes.
-        awaits_new_schema_ = schema_.stamp;
-        co_return unchanged ? published : Status{};
+        PGHERD_CO_TRY(unpublished_,
+                      co_await publish_tables(transfer_, source_, database_, tables_named(tables)));
+        co_return Status{};
     }
 
-    Async<Failures> copy_tables(Names tables) override {
-        if (std::exchange(awaits_new_schema_, {}) == schema_.stamp) co_return Failures{};
+    // A table that DDL has overtaken is no failure: the next round has its new definition.
+    Async<Failures> copy_tables(Names names) override {
+        std::vector<const SourceTable*> tables;
+        Failures refused;
+        for (const SourceTable* table : tables_named(names)) {
+            if (const auto refusal = unpublished_.find(table->oid); refusal != unpublished_.end())
+                refused[table->name] = refusal->second;
+            else
+                tables.push_back(table);
+        }
+        if (!refused.empty()) {
+            PGHERD_CO_TRY(const bool unchanged, co_await source_is_unchanged());
+            if (!unchanged) refused.clear();
+        }
         PGHERD_CO_TRY(Failures failures,
-                      co_await copy_table_rows(transfer_, database_, schema_, tables_named(tables)));
+                      co_await copy_table_rows(transfer_, database_, schema_, std::move(tables)));
+        failures.merge(refused);
         PGHERD_CO_CHECK(co_await create_indexes());
         co_return failures;
     }
@@ -318,7 +328,7 @@ class SqlCopy final : public DatabaseCopy {
     SourceSchema schema_;
     Exclusions excluded_;                       // with which it was read
     std::string cutover_;                       // the ID of the latest one then
-    std::string awaits_new_schema_;             // its stamp, if DDL has made publish() fail
+    Failures unpublished_;                      // by OID, from the last publish()
     std::map<std::string, TableState> states_;  // by OID on the source
     Instant retry_;                             // of the objects that have failed
 };

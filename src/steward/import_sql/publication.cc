@@ -64,9 +64,17 @@ Async<void> run_politely(Progress& progress, Session& source, std::string statem
     }
 }
 
-// This lock does not conflict with writes. An autovacuum gives way to it only after a longer wait, for which
-// each table gets a statement of its own.
-Async<void> alter_publication(Session& source, std::string statement, Names tables) {
+// A refusal concerns only its table.
+Status note_refusal(Status done, const std::string& table, Failures& failures) {
+    if (done || done.error().code != ErrorCode::failed) return done;
+    failures[table] = done.error().message;
+    return {};
+}
+
+// This lock does not conflict with writes. An autovacuum gives way to it only after a longer wait. For that,
+// and after a refusal, each table gets a statement of its own.
+Async<void> alter_publication(Session& source, std::string statement, Names tables, Failures& failures) {
+    std::erase_if(tables, [&](const std::string& table) { return failures.contains(table); });
     const auto for_tables = [&](std::span<const std::string> some) {
         return std::string(kUsualPath) +
                fmt::format(fmt::runtime(statement), fmt::format("ONLY {}", fmt::join(some, ", ONLY ")));
@@ -75,9 +83,10 @@ Async<void> alter_publication(Session& source, std::string statement, Names tabl
         const auto some = std::span(tables).subspan(at, std::min(kTablesPerStatement, tables.size() - at));
         const Status done = co_await source.run(std::string(kBriefLockWaits) + for_tables(some), kNoLimit);
         if (done) continue;
-        if (done.error().sqlstate != sql::kLockNotAvailable) co_return done;
+        if (!source.ok()) co_return done;
         for (const std::string& table : some)
-            PGHERD_CO_CHECK(co_await source.run(for_tables({&table, 1}), kNoLimit));
+            PGHERD_CO_CHECK(
+                note_refusal(co_await source.run(for_tables({&table, 1}), kNoLimit), table, failures));
     }
     co_return Status{};
 }
@@ -106,9 +115,14 @@ std::string publication_list(const Database& database) {
     return join(names, ", ");
 }
 
-Async<void> try_publishing(Session& source, Database database) {
-    const Status tried = co_await source.run(
-        fmt::format("BEGIN; {0}CREATE PUBLICATION {1}; DROP PUBLICATION {1}", kUsualPath, database.staging));
+// Event triggers also fire for a table that does not exist, and that needs no lock.
+Async<void> try_publishing(Session& source, Database database, bool alters_tables) {
+    const std::string alter =
+        fmt::format("ALTER TABLE IF EXISTS {0}.{0} REPLICA IDENTITY FULL", database.staging);
+    const Status tried =
+        co_await source.run(fmt::format("BEGIN; {0}CREATE PUBLICATION {1}; ALTER PUBLICATION {1} SET "
+                                        "(publish = 'insert'); DROP PUBLICATION {1}; {2}",
+                                        kUsualPath, database.staging, alters_tables ? alter : ""));
     PGHERD_CO_CHECK(co_await source.run("ROLLBACK"));
     co_return tried;
 }
@@ -116,18 +130,19 @@ Async<void> try_publishing(Session& source, Database database) {
 // A transaction that wrote to a table before it was published is incomplete in the slot, so the copy must see
 // it. Before the minor releases of May 2025, decoding it also left the table marked as unpublished, until the
 // next change of its membership.
-Async<void> publish_tables(const Transfer& transfer, Session& source, Database database,
-                           std::vector<const SourceTable*> tables) {
+Async<Failures> publish_tables(const Transfer& transfer, Session& source, Database database,
+                               std::vector<const SourceTable*> tables) {
     PGHERD_CO_CHECK(co_await unpublish_keyless(source, database));
     Names oids;
     for (const SourceTable* table : tables) oids.push_back(table->oid);
-    PGHERD_CO_TRY(const sql::Table found,
-                  co_await source.query(fmt::format("SELECT c.oid::regclass AS name, {} AS lacks_identity, "
-                                                    "relreplident, (SELECT pubname FROM pg_publication p "
-                                                    "JOIN pg_publication_rel ON prpubid = p.oid WHERE "
-                                                    "prrelid = c.oid AND starts_with(pubname, '{}')) FROM "
-                                                    "pg_class c WHERE c.oid = ANY ('{{{}}}')",
-                                                    kLacksIdentity, database.staging, join(oids, ","))));
+    PGHERD_CO_TRY(const sql::Table found, co_await source.query(fmt::format(
+                                              "SELECT c.oid, c.oid::regclass AS name, {} AS lacks_identity, "
+                                              "relreplident, (SELECT pubname FROM pg_publication p "
+                                              "JOIN pg_publication_rel ON prpubid = p.oid WHERE "
+                                              "prrelid = c.oid AND starts_with(pubname, '{}')) FROM "
+                                              "pg_class c WHERE c.oid = ANY ('{{{}}}')",
+                                              kLacksIdentity, database.staging, join(oids, ","))));
+    Failures failures;
     Names keyed;
     std::map<std::string, Names> members;  // by publication
     for (std::size_t row = 0; row < found.rows.size(); ++row) {
@@ -135,27 +150,32 @@ Async<void> publish_tables(const Transfer& transfer, Session& source, Database d
         std::string publication = found.at(row, "pubname");
         if (publication.empty() && found.at(row, "lacks_identity") == "t") {
             publication = database.staging + (found.at(row, "relreplident") == "d" ? "_default" : "_nothing");
-            PGHERD_CO_CHECK(co_await run_politely(
+            const Status done = co_await run_politely(
                 transfer.progress, source,
                 fmt::format(
                     "ALTER TABLE ONLY {0} REPLICA IDENTITY FULL; ALTER PUBLICATION {1} ADD TABLE ONLY {0}",
                     name, publication),
-                "table " + name));
+                "table " + name);
+            PGHERD_CO_CHECK(note_refusal(done, name, failures));
             continue;
         }
         if (publication.empty()) keyed.push_back(name);
         members[publication.empty() ? database.staging : publication].push_back(name);
     }
     PGHERD_CO_CHECK(co_await alter_publication(
-        source, "ALTER PUBLICATION " + database.staging + " ADD TABLE {0}", keyed));
+        source, "ALTER PUBLICATION " + database.staging + " ADD TABLE {0}", keyed, failures));
     PGHERD_CO_CHECK(co_await await_writers(transfer.progress, source, join(oids, ",")));
     for (const auto& [publication, names] : members)
         PGHERD_CO_CHECK(co_await alter_publication(
             source,
             fmt::format("ALTER PUBLICATION {0} DROP TABLE {{0}}; ALTER PUBLICATION {0} ADD TABLE {{0}}",
                         publication),
-            names));
-    co_return Status{};
+            names, failures));
+    Failures by_oid;
+    for (std::size_t row = 0; row < found.rows.size(); ++row)
+        if (const auto failure = failures.find(found.at(row, "name")); failure != failures.end())
+            by_oid[found.at(row, "oid")] = failure->second;
+    co_return by_oid;
 }
 
 Async<Memberships> read_memberships(Session& source, Database database) {

@@ -17,10 +17,10 @@ namespace pgherd::importing {
 
 std::string publication_list(const Database& database);
 // Runs the first steps of publishing, and rolls them back. The source's event triggers may refuse them.
-Async<void> try_publishing(Session& source, Database database);
-// See DatabaseCopy::publish().
-Async<void> publish_tables(const Transfer& transfer, Session& source, Database database,
-                           std::vector<const SourceTable*> tables);
+Async<void> try_publishing(Session& source, Database database, bool alters_tables);
+// See DatabaseCopy::publish(). Returns the source's refusals, by the OID of the table.
+Async<Failures> publish_tables(const Transfer& transfer, Session& source, Database database,
+                               std::vector<const SourceTable*> tables);
 // Maps the OID of each published table to that of its row in pg_publication_rel. The latter changes when the
 // table is removed and published again, which would leave a gap in its changes.
 using Memberships = std::map<std::string, std::string>;

@@ -11,6 +11,7 @@
 #include "steward/import_sql/database_copy.h"
 #include "steward/import_sql/fence.h"
 #include "steward/import_sql/guard_sessions.h"
+#include "steward/import_sql/probes.h"
 #include "steward/import_sql/publication.h"
 #include "steward/import_sql/staging.h"
 #include "steward/import_sql/standing.h"
@@ -75,6 +76,7 @@ class SqlServers final : public Servers {
                 obstacles.begin(),
                 {true, "these roles have no password that the cluster accepts: " + name_list(roles),
                  "In `pgherd ctl psql`, run \\password NAME or ALTER ROLE NAME NOLOGIN for each."});
+        if (record().wants_cutover()) PGHERD_CO_CHECK(co_await probe_again(obstacles));
         co_return obstacles;
     }
 
@@ -157,6 +159,22 @@ class SqlServers final : public Servers {
     Async<void> connect_source() {
         if (source_.ok()) co_return Status{};
         PGHERD_CO_TRY(source_, co_await transfer_.source(record().databases.front().name));
+        co_return Status{};
+    }
+
+    // For what the source has gained since the check.
+    Async<void> probe_again(std::vector<api::ImportFinding>& obstacles) {
+        for (const std::string& name : record().source_names()) {
+            PGHERD_CO_TRY(Session source, co_await transfer_.source(name));
+            PGHERD_CO_TRY(const auto findings,
+                          co_await probe_database(source, cluster_, record(), name, ProbeTime::cutover));
+            for (const api::ImportFinding& finding : findings) {
+                if (finding.obstacle)
+                    obstacles.push_back(finding);
+                else
+                    PGHERD_CO_CHECK(co_await ledger_.note(finding));
+            }
+        }
         co_return Status{};
     }
 

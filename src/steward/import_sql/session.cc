@@ -127,7 +127,8 @@ Result<sql::ConnectionParameters> Sides::source_login(const std::string& databas
     parameters["application_name"] = application_;
     // Both sides have the same encoding, so text is passed on as bytes.
     parameters["client_encoding"] = "SQL_ASCII";
-    parameters["options"] += kProofOfDirectLogin;
+    // The setting `role` of the importing role or of the database would replace its privileges.
+    parameters["options"] = "-c role=none " + parameters["options"] + kProofOfDirectLogin;
     return parameters;
 }
 

@@ -39,6 +39,11 @@ SELECT nspname || '.' || name FROM (
   UNION ALL SELECT tableoid, oid, typnamespace, typname FROM pg_type) objects(classid, objid, schema, name)
 JOIN pg_namespace n ON n.oid = schema GROUP BY 1 HAVING bool_and((classid, objid) IN (TABLE excluded)))";
 
+// Dropping an attribute and adding it again changes the values of a type, and not its definition.
+constexpr const char* kDroppedAttributes = R"(
+SELECT reltype, string_agg(attnum::text, ' ' ORDER BY attnum) AS numbers FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+WHERE relkind = 'c' AND attisdropped GROUP BY 1)";
+
 constexpr std::string_view kLockedRelation = R"(
 SELECT name FROM relations r JOIN pg_locks ON relation = r.oid WHERE mode = 'AccessExclusiveLock'
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 1)";
@@ -81,6 +86,12 @@ Async<void> read_in_snapshot(const Transfer& transfer, Session& source, const Da
     for (const SourceTable& table : schema.tables)
         facts.tables[table.oid] = {table.incarnation, table.late == SourceTable::Late::no,
                                    table.former_identity};
+    PGHERD_CO_TRY(const sql::Table types, co_await source.query(kDroppedAttributes));
+    for (std::size_t row = 0; row < types.rows.size(); ++row)
+        facts.dropped_attributes[types.at(row, "reltype")] = types.at(row, "numbers");
+    PGHERD_CO_TRY(
+        facts.owner_of_public,
+        co_await source.value("SELECT pg_get_userbyid(nspowner) FROM pg_namespace WHERE nspname = 'public'"));
     PGHERD_CO_TRY(facts.excluded_extensions, co_await source.column(with + std::string(kExcludedExtensions)));
     if (!facts.excluded_extensions.empty()) {
         PGHERD_CO_TRY(const Names members, co_await source.column(with + std::string(kExcludedMembers)));

@@ -17,10 +17,12 @@ SELECT format('%s, %L, %L', r.oid, txid_current_snapshot(), pg_current_wal_inser
 FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
 WHERE prrelid = {1} AND prrelid = {2}::regclass AND starts_with(pubname, '{3}'))";
 
-// Autovacuum never analyzes a partitioned table. Analyzing one also analyzes its partitions.
+// Autovacuum never analyzes a partitioned table. Analyzing one also analyzes its partitions, and
+// would connect to the servers of foreign ones.
 constexpr const char* kUnanalyzed = R"(
 SELECT coalesce(root.oid, c.oid)::regclass FROM pgherd_import.tables t JOIN pg_class c ON c.oid = to_regclass(t.name)
 LEFT JOIN pg_class root ON root.oid = pg_partition_root(c.oid) AND root.reltuples < 0
+  AND NOT EXISTS (SELECT FROM pg_partition_tree(root.oid) JOIN pg_foreign_table ON ftrelid = relid)
 WHERE analyzed IS NOT true GROUP BY 1 ORDER BY sum(c.relpages) DESC)";
 
 class TableCopier {
@@ -107,10 +109,11 @@ class TableCopier {
     Failures failures_;
 };
 
-// An expression in an index or in statistics may fail for a row, as it would for the source's autovacuum.
+// An expression in an index may fail for a row, or the server of a foreign child may be unreachable, as for
+// the source's autovacuum.
 Async<void> analyze_table(Session& session, std::string name) {
     const Status done = co_await session.run("ANALYZE " + name, kNoLimit);
-    co_return done || done.error().code == ErrorCode::failed ? Status{} : done;
+    co_return session.ok() ? Status{} : done;
 }
 
 }  // namespace

@@ -95,6 +95,12 @@ TEST(Schema, DropsTheIndexOfAPartitionWithThatOfItsParentAndKeepsTheRows) {
     EXPECT_EQ(undone(next), "comment INDEX part_i, index attach part_i, index orders_i, index part_i");
 }
 
+TEST(Schema, ReplacesACompositeTypeWhoseAttributeWasDroppedAndAddedAgain) {
+    const Entries types{entry(1, "TYPE", "pair", pre_data)};
+    EXPECT_NE(schema_of(types, {}).at(0).key,
+              schema_of(types, {.dropped_attributes = {{"1", "2"}}}).at(0).key);
+}
+
 TEST(Schema, HidesWhatTheImportHasDoneToTheSource) {
     Entries next = shop();
     next[3].create += "\nALTER TABLE ONLY items REPLICA IDENTITY FULL;\n";
