@@ -81,6 +81,28 @@ def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_the
                     database="shop") == "app|watch"
 
 
+def test_the_configuration_of_an_extension_arrives_before_what_depends_on_it(both_sides):
+    source, herd = both_sides
+    new_system = "insert into spatial_ref_sys select {}, 'own', 1, srtext, proj4text from spatial_ref_sys where srid = 4326".format
+    source.sql("create extension postgis", "create extension postgis_topology", "grant usage on schema topology to reader",
+               new_system(990001), "create table places (id int primary key, fixed geography(point, 990001), free geography)",
+               "insert into places values (1, 'SRID=990001;POINT(1 2)', null)")
+    superuser_import(source, herd)
+    source.sql(new_system(990002), "insert into places values (2, null, 'SRID=990002;POINT(3 4)')")
+    herd.ctl("import", "--cutover", "--force")
+    assert herd.sql("select st_srid(coalesce(fixed, free)) from places order by id", database="shop") == "990001\n990002"
+    assert herd.sql("select count(*) from pg_init_privs where initprivs::text ~ 'reader'", database="shop") == "0"
+
+
+def test_the_check_refuses_a_configuration_that_names_an_excluded_table(both_sides):
+    source, herd = both_sides
+    source.sql("create table watched (which regclass)", "insert into watched values ('notes')",
+               "update pg_extension set extconfig = array['watched'::regclass], extcondition = '{\"\"}' where extname = 'plpgsql'")
+    words = import_words(source, "--check", "--exclude-table", "notes", user="postgres")
+    assert "cannot copy table public.watched" in refusal(herd, *words)
+    herd.ctl(*words, "--exclude-table", "watched")
+
+
 def test_an_offline_import_waits_without_a_snapshot_and_sees_the_remedy(both_sides):
     source, herd = both_sides
     source.sql("create table orphans (note int references notes)", "set session_replication_role = replica",
@@ -225,7 +247,7 @@ def test_privileges_and_formats_of_the_oldest_source_arrive_in_the_newest_versio
         source.sql("create extension hstore", "alter role reader set search_path = json, public", "set role app",
                    "create table parts (id int generated always as identity, n int) partition by list (n)",
                    "create table part partition of parts default", "create function mine() returns int language sql as 'select 1'")
-        source.sql("alter extension hstore add function mine")
+        source.sql("alter extension hstore add function mine", "create transform for int language sql (to sql with function int4recv(internal))")
         said = refusal(herd, *import_words(source, "--check", user="postgres"))
         assert differences(said) == {"function public.mine()"} and "DateStyle = sql, dmy" in said
         source.sql("alter extension hstore drop function mine")

@@ -132,9 +132,9 @@ Async<void> ImportOrders::request_cutover(const api::Order& order) {
         if (record.wants_cutover() && !(order.forget && record.phase == Phase::pausing))
             return invalid("a cut-over is already in progress");
         if (!record.is_copied())
-            return invalid(order.forget
-                               ? "the copy was never complete, so it cannot be opened"
-                               : "the import is still copying; `pgherd ctl import` waits until it is ready");
+            return invalid(order.forget ? "the copy was never complete, so it cannot be opened"
+                                        : "the import is still copying; `pgherd ctl import` shows its "
+                                          "progress and any obstacles");
         return {};
     };
     Status accepted = refusal(ledger_.record());

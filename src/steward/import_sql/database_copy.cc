@@ -9,6 +9,7 @@
 #include "steward/import_sql/applier.h"
 #include "steward/import_sql/builder.h"
 #include "steward/import_sql/compare.h"
+#include "steward/import_sql/extensions.h"
 #include "steward/import_sql/publication.h"
 #include "steward/import_sql/salvage.h"
 #include "steward/import_sql/staging.h"
@@ -99,8 +100,7 @@ class SqlCopy final : public DatabaseCopy {
         for (const auto& [oid, state] : states_)
             if (state.word == "stale") stale.insert(oid);
         PGHERD_CO_CHECK(co_await builder_.adopt(schema_.objects, schema_.settings, std::move(stale)));
-        PGHERD_CO_CHECK(
-            co_await builder_.create(Stage::before_rows, [](const SchemaObject&) { return true; }));
+        PGHERD_CO_CHECK(co_await create_extensions_and_tables(transfer_, database_, schema_, builder_));
         co_return co_await create_indexes();
     }
 
@@ -124,6 +124,7 @@ class SqlCopy final : public DatabaseCopy {
             PGHERD_CO_TRY(const bool unchanged, co_await source_is_unchanged());
             if (!unchanged) refused.clear();
         }
+        PGHERD_CO_CHECK(co_await copy_extension_tables(transfer_, database_, schema_));
         PGHERD_CO_TRY(Failures failures,
                       co_await copy_table_rows(transfer_, database_, schema_, std::move(tables)));
         failures.merge(refused);

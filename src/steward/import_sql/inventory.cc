@@ -91,6 +91,7 @@ constexpr auto kCatalogs = std::to_array<Catalog>({
 // not reproduce, so such an object is compared even if the versions of the extension differ.
 //
 // An owner's own privileges are left out: it can change them at will, and PostgreSQL 17 has added MAINTAIN.
+// Older versions write a transform's name with "on".
 constexpr std::string_view kDatabaseItems = R"(,
 objects(classid, objid, owner, acl, definition, relation, security) AS ({}),
 administrators AS (SELECT oid FROM pg_roles WHERE rolsuper OR rolname = 'postgres'),
@@ -108,7 +109,8 @@ listed AS MATERIALIZED (
   FROM objects o LEFT JOIN members own USING (classid, objid)
   LEFT JOIN (SELECT objid AS relation, extension FROM members WHERE classid = 'pg_class'::regclass) whole USING (relation)
   WHERE (classid, objid) NOT IN (TABLE excluded))
-SELECT type || ' ' || identity AS name, classid || ' ' || objid AS id,
+SELECT type || ' ' || CASE type WHEN 'transform' THEN replace(identity, ' on language ', ' language ') ELSE identity END AS name,
+  classid || ' ' || objid AS id,
   CASE WHEN type NOT IN ('table', 'policy', 'trigger', 'rule') AND joined IS NOT true THEN extension END AS extension, security,
   (SELECT type || ' ' || identity FROM pg_identify_object('pg_class'::regclass, relation, 0)) AS part_of,
   CASE WHEN extension IS NOT NULL AND owner IN (TABLE administrators) THEN 'a superuser' ELSE pg_get_userbyid(owner) END AS owner,

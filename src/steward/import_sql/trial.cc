@@ -10,8 +10,7 @@
 #include "postgres/host/binaries.h"
 #include "postgres/host/child.h"
 #include "steward/import/crew.h"
-#include "steward/import_sql/builder.h"
-#include "steward/import_sql/source_schema.h"
+#include "steward/import_sql/extensions.h"
 #include "steward/import_sql/standing.h"
 
 namespace pgherd::importing {
@@ -123,7 +122,12 @@ class Trial {
         SchemaBuilder builder(transfer_, database);
         PGHERD_CO_CHECK(co_await builder.open());
         PGHERD_CO_CHECK(co_await builder.adopt(schema.objects, schema.settings, {}));
-        for (const Stage stage : {Stage::before_rows, Stage::index, Stage::after_rows})
+        PGHERD_CO_CHECK(co_await create_extensions_and_tables(transfer_, database, schema, builder));
+        PGHERD_CO_TRY(const Failures failures, co_await copy_extension_tables(transfer_, database, schema));
+        if (!failures.empty())
+            co_return invalid(fmt::format("database \"{}\": {}; correct its rows, or use --exclude-table",
+                                          database.name, failures.begin()->second));
+        for (const Stage stage : {Stage::index, Stage::after_rows})
             PGHERD_CO_CHECK(co_await builder.create(stage, [](const SchemaObject&) { return true; }));
         PGHERD_CO_TRY(const Inventory inventory, co_await builder.try_seal(transfer_.record.excluded));
         for (Difference& one :
