@@ -20,6 +20,8 @@ constexpr Duration kBetweenLooks = 5min;  // between two looks for what somebody
 constexpr Duration kStatementTime = 60s;
 
 constexpr Duration kLoginTime = 5s;  // The owner of a database can make logins to it wait.
+constexpr const char* kDatabases =
+    "SELECT string_agg(oid || datname, ' ' ORDER BY oid) AS list FROM pg_database";
 
 // Nobody's queries shall queue behind a statement of ours that waits for a lock.
 Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const std::string& database) {
@@ -28,15 +30,6 @@ Async<std::unique_ptr<sql::Connection>> open_session(const Tools& tools, const s
     PGHERD_CO_CHECK(co_await session->query("SET client_min_messages = error; SET lock_timeout = '3s'",
                                             after(kStatementTime)));
     co_return session;
-}
-
-Async<std::set<std::string>> read_importing(const Tools& tools) {
-    PGHERD_CO_TRY(const auto session, co_await open_session(tools, std::string(care::kHomeDatabase)));
-    PGHERD_CO_TRY(const sql::Table found,
-                  co_await session->query(sql::reserved_names_query(), after(kStatementTime)));
-    std::set<std::string> names;
-    for (std::size_t row = 0; row < found.rows.size(); ++row) names.insert(found.at(row, "name"));
-    co_return names;
 }
 
 // An import replaces its databases as a whole, so they get their owners and privileges after the cut-over.
@@ -121,7 +114,7 @@ Async<Report> AccountsDuty::apply_wishes(News& news) {
     const bool may_import =
         !importing_.empty() || std::ranges::count(now->orders, api::kImportDuty, &api::Order::duty) > 0;
     if (may_import || settled_ != wishes || boottime_now() >= look_again_) {
-        PGHERD_CO_TRY(importing_, co_await read_importing(tools_));
+        PGHERD_CO_CHECK(co_await look_for_imports());
         wishes = wishes_of(*now, importing_);
     }
     const bool anew = settled_ != wishes;
@@ -144,6 +137,18 @@ Async<Report> AccountsDuty::apply_wishes(News& news) {
     co_return Report{fmt::format("{}, {}", count_of(wishes.databases.size(), "database"),
                                  count_of(wishes.users.size(), "user")),
                      left_until(look_again_)};
+}
+
+// An import can also reserve a name and replace its database between two looks.
+Async<void> AccountsDuty::look_for_imports() {
+    PGHERD_CO_TRY(const auto session, co_await open_session(tools_, std::string(care::kHomeDatabase)));
+    PGHERD_CO_TRY(const sql::Table found,
+                  co_await session->query(sql::reserved_names_query(), after(kStatementTime)));
+    importing_.clear();
+    for (std::size_t row = 0; row < found.rows.size(); ++row) importing_.insert(found.at(row, "name"));
+    PGHERD_CO_TRY(const sql::Table all, co_await session->query(kDatabases, after(kStatementTime)));
+    if (std::exchange(databases_, all.at(0, "list")) != all.at(0, "list")) settled_.reset();
+    co_return Status{};
 }
 
 // The owner's own relations have default privileges, but those of other roles may not (policy/rights.h).

@@ -38,6 +38,7 @@ class AccountsDuty : public Duty {
     Async<care::ServerSeen> settle_server(const care::AccountWishes& wishes, Planner& plan);
     Async<void> visit(std::string database, care::Visit next);
     Async<void> settle_inside(const std::string& database, const care::Visit& next);
+    Async<void> look_for_imports();
     Async<void> cover_new_relations();
     void watch_relations(const care::AccountWishes& wishes, const care::ServerSeen& seen);
     Async<void> settle_pgbouncer_functions(const std::string& database);
@@ -56,6 +57,7 @@ class AccountsDuty : public Duty {
     std::map<std::string, std::string> passwords_;  // of these: "none", "own", or the salt of the wished one
     std::map<std::string, care::Visit> visited_;    // the databases that had no problem
     std::set<std::string> importing_;               // databases that are left to an import
+    std::string databases_;                         // the OIDs and names of all, when `importing_` was read
     Instant look_again_;
     News* news_ = nullptr;
     NewRelations new_relations_{tools_.loop, [this] { news_->look_again(); }};
