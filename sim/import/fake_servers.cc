@@ -84,11 +84,11 @@ class FakeServers final : public importing::Servers {
         PGHERD_CO_CHECK(co_await ask(Session::source, "may_open_source"));
         co_return world_.source.begin()->second.open || world_.held_wal(ledger_.record());
     }
-    Async<bool> source_is_lost() override {
-        static_cast<void>(co_await ask(Session::source, "source_is_lost"));
+    Async<Names> lost_databases() override {
+        static_cast<void>(co_await ask(Session::source, "lost_databases"));
         const bool silent = world_.clock.now() < world_.source_server.back;
         if (silent && ledger_.record().wants_opening_without_source()) world_.forget_source();
-        co_return silent || world_.lost;
+        co_return silent || world_.lost ? ledger_.record().source_names() : Names();
     }
 
     Async<Look> look() override {

@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -246,6 +247,15 @@ def assert_same_contents(source, herd, but=()):
                    for dsn in (herd.dsn(more="dbname=shop target_session_attrs=read-write"), source.dsn()))
     assert len(there) > 20
     assert here == there, f"only on the source: {sorted(set(there) - set(here))[:20]}\nonly here: {sorted(set(here) - set(there))[:20]}"
+
+
+def differences(said):
+    return set(re.findall(r"--accept '(.*)'\.", said))
+
+
+def check(source, herd, *more, database="shop"):
+    """The differences for which the check refuses an import by the superuser."""
+    return differences(refusal(herd, *import_words(source, "--check", *more, user="postgres", database=database)))
 
 
 def reset(source, herd):

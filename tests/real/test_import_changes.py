@@ -124,13 +124,16 @@ def test_the_schema_public_may_appear_during_an_import(both_sides):
 def test_what_is_copied_during_the_pause_is_not_held_to_more_than_on_the_source(both_sides):
     source, herd = both_sides
     source.sql("set role app", "create unlogged table visits (note int references notes, n int)", "insert into visits values (1, -1)",
+               "create table days (id serial primary key) partition by list (id)", "create table other_days partition of days default",
+               "alter table visits add day int references days",
                "alter table visits add check (n > 0) not valid", "create domain amount int",
                "create materialized view owed as select (-1)::amount as n", "alter domain amount add check (value > 0) not valid")
 
     def visit(ended):
         with Connection(imports.app_dsn(source.port)) as session, contextlib.suppress(Refused):
             while not ended.wait(0.002):
-                session.command("with new as (insert into notes default values returning id) insert into visits select id, 1 from new")
+                session.command("with note as (insert into notes default values returning id), day as (insert into days default values "
+                                "returning id) insert into visits select note.id, 1, day.id from note, day")
     with meanwhile(visit):
         assert "OBSTACLE" not in superuser_import(source, herd)
         herd.ctl("import", "--cutover", "--force")
@@ -365,3 +368,32 @@ def test_the_copy_of_a_lost_source_is_kept_and_opened_with_consent(import_target
     facts = "insert into notes (note) values ('new') returning id > 101, current_setting('work_mem'), (select count(*) from pg_default_acl)"
     assert herd.sql(facts, database="shop") == "t|5MB|1"
     herd.sql("drop database shop with (force)", "drop role admin, app, reader, readers")
+
+
+def test_a_copy_is_kept_if_the_source_has_lost_one_of_its_databases(both_sides):
+    source, herd = both_sides
+    source.create(*SMALL, database="blog")
+    superuser_import(source, herd, "--database", "shop", "--database", "blog")
+    source.sql("alter database blog allow_connections false",
+               "select pg_terminate_backend(pid, 5000) from pg_stat_activity where datname = 'blog'", "drop database blog with (force)")
+    assert "the copy is not deleted" in herd.ctl("cancel")
+    herd.wait_report("import", "no longer has these databases: blog")
+    assert len(staging(herd).split()) == 2
+    herd.ctl("import", "--forget", "--force")
+
+
+def test_differences_are_remembered_while_a_table_cannot_be_copied(both_sides):
+    source, herd = both_sides
+    superuser_import(source, herd)
+    source.sql("create extension pg_trgm", "create table adopted ()", "alter extension pg_trgm add table adopted")
+    assert "table public.adopted" in refusal(herd, "import", "--cutover", "--force")
+    source.sql("begin", "create function valid() returns bool language sql return true", "create table checked (n int check (valid()))",
+               "insert into checked values (1)", "create or replace function valid() returns bool language sql return false", "commit")
+    said = superuser_import(source, herd)
+    assert "table public.checked cannot be copied" in said and "table public.adopted" in said
+
+
+def test_a_repeated_import_names_the_exclusions_that_it_ends(both_sides):
+    source, herd = both_sides
+    superuser_import(source, herd, "--exclude-table", "log")
+    assert "these are no longer excluded: log" in superuser_import(source, herd)

@@ -5,16 +5,8 @@ import re
 import pytest
 
 from herdtest import backed_up, imports, programs
-from herdtest.imports import SMALL, Source, import_words, refusal, staging, superuser_import
+from herdtest.imports import SMALL, Source, check, differences, import_words, refusal, staging, superuser_import
 from herdtest.waiting import wait_for
-
-
-def differences(said):
-    return set(re.findall(r"--accept '(.*)'\.", said))
-
-
-def check(source, herd, *more, database="shop"):
-    return differences(refusal(herd, *import_words(source, "--check", *more, user="postgres", database=database)))
 
 
 def test_the_check_names_what_a_dump_loses_or_cannot_restore(both_sides):
@@ -247,7 +239,8 @@ def test_privileges_and_formats_of_the_oldest_source_arrive_in_the_newest_versio
         source.sql("create extension hstore", "alter role reader set search_path = json, public", "set role app",
                    "create table parts (id int generated always as identity, n int) partition by list (n)",
                    "create table part partition of parts default", "create function mine() returns int language sql as 'select 1'")
-        source.sql("alter extension hstore add function mine", "create transform for int language sql (to sql with function int4recv(internal))")
+        source.sql("alter extension hstore add function mine",
+                   "create transform for int language sql (to sql with function int4recv(internal))")
         said = refusal(herd, *import_words(source, "--check", user="postgres"))
         assert differences(said) == {"function public.mine()"} and "DateStyle = sql, dmy" in said
         source.sql("alter extension hstore drop function mine")

@@ -192,8 +192,8 @@ Async<void> open_offline_copy(Import& import, std::list<Follower>& followers) {
 
 Async<void> open_without_source(Import& import) {
     import.progress.tell("opening the copy without its source");
-    PGHERD_CO_TRY(const bool lost, co_await import.servers->source_is_lost());
-    if (!lost)
+    PGHERD_CO_TRY(const Names lost, co_await import.servers->lost_databases());
+    if (lost.size() < import.record().databases.size())
         co_return fail(ErrorCode::conflict,
                        "the source answers, so both sides would accept writes; run an ordinary cut-over");
     std::vector<api::ImportFinding> findings = judge(import.record().differences, import.record().accepted);

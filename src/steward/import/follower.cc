@@ -222,11 +222,17 @@ Async<bool> Follower::finish() {
     co_return true;
 }
 
+// While a table is missing there is no rehearsal, and the findings of the last one stand.
 std::vector<Difference> Follower::differences() const {
-    std::vector<Difference> all = rehearsed_ ? differences_ : std::vector<Difference>();
+    constexpr std::string_view kRows = "rows of ";
+    std::vector<Difference> all = rehearsed_ ? differences_ : import_.record().differences;
+    if (!rehearsed_)
+        std::erase_if(all, [&](const Difference& one) {
+            return one.database != database_.name || one.name.starts_with(kRows);
+        });
     for (const std::string& table : backlog_.differing)
         all.push_back(
-            {plain_name("rows of " + table), "they differ from the source's, also in a second copy"});
+            {plain_name(std::string(kRows) + table), "they differ from the source's, also in a second copy"});
     for (Difference& one : all) one.database = database_.name;
     return all;
 }

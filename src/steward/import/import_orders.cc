@@ -17,6 +17,14 @@ constexpr std::size_t kKeptOperations = 8;
 constexpr Duration kBetweenLoads = std::chrono::seconds(1);
 constexpr Duration kWaitForPrimary = std::chrono::seconds(20);
 
+Names ended_exclusions(const Exclusions& former, const Exclusions& next) {
+    Names ended;
+    for (const auto kind : {&Exclusions::schemas, &Exclusions::tables, &Exclusions::extensions})
+        for (const std::string& pattern : former.*kind)
+            if (std::ranges::count(next.*kind, pattern) == 0) ended.push_back(pattern);
+    return ended;
+}
+
 }  // namespace
 
 void ImportOrders::take(const steward::Situation& now) {
@@ -233,13 +241,17 @@ Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource sour
             "another import from {} is in progress; finish it, or end it with `pgherd ctl cancel`",
             running.address));
     PGHERD_CO_TRY(const Limits limits, read_limits(options, running.limits));
+    const Exclusions excluded = read_exclusions(options);
     PGHERD_CO_CHECK(co_await workplace_.try_login(
         source, running.offline ? running.databases.front().name : running.home));
     co_return co_await ledger_.change([&](Record& record) {
         record.operation.id = order.id;
         record.source = source;
         record.limits = limits;
-        record.excluded = read_exclusions(options);
+        if (const Names ended = ended_exclusions(std::exchange(record.excluded, excluded), excluded);
+            !ended.empty())
+            record.note({false, "these are no longer excluded: " + name_list(ended),
+                         "To keep an exclusion, give it each time that you repeat the import."});
         record.accept(options.accept);
     });
 }

@@ -166,8 +166,8 @@ class Servers {
     virtual Async<std::string> prepare_renaming(std::string staging) = 0;
     // False if the source is closed and has none of the import's slots, as after a cut-over.
     virtual Async<bool> may_open_source() = 0;
-    // Whether the server that was copied no longer answers, or has been replaced.
-    virtual Async<bool> source_is_lost() = 0;
+    // Those that the source has dropped; all of them if it no longer answers, or has been replaced.
+    virtual Async<Names> lost_databases() = 0;
 
     // The guard makes these three calls at any time, so they use sessions of their own.
     virtual Async<Look> look() = 0;

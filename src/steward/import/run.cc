@@ -8,6 +8,7 @@
 #include "steward/import/cutover.h"
 #include "steward/import/follow.h"
 #include "steward/import/guard.h"
+#include "steward/import_plan/texts.h"
 
 namespace pgherd::importing {
 namespace {
@@ -158,10 +159,10 @@ Async<void> ImportRun::tidy_source() {
         co_return std::unexpected(
             with_context(removed.error(), "cannot remove the import's slots and publications"));
     if (!import_.record().has_copy()) co_return Status{};
-    PGHERD_CO_TRY(const bool lost, co_await import_.servers->source_is_lost());
-    if (lost)
+    PGHERD_CO_TRY(const Names lost, co_await import_.servers->lost_databases());
+    if (!lost.empty())
         co_return fail(ErrorCode::conflict,
-                       "the source has been replaced, or no longer has the copied databases");
+                       "the source has been replaced, or no longer has these databases: " + name_list(lost));
     co_return Status{};
 }
 

@@ -82,6 +82,18 @@ std::string grant_membership(const std::string& member, const std::string& group
                        options.empty() ? "" : " WITH " + options);
 }
 
+std::string grant_privilege(const std::string& role, const std::string& privilege) {
+    return fmt::format("GRANT {} TO {}", privilege, quote_identifier(role));
+}
+
+std::string alter_setting(const std::string& role, const std::string& setting) {
+    return fmt::format("ALTER ROLE {} {}", quote_identifier(role), set_clause(setting));
+}
+
+std::string name_of(const std::string& setting) {
+    return setting.substr(0, setting.find('='));
+}
+
 class RolePlanner {
   public:
     explicit RolePlanner(const RoleFacts& facts) : facts_(facts) { plan_.created = facts.created; }
@@ -93,13 +105,16 @@ class RolePlanner {
             if (!existed(name) && define(name, role)) changed.push_back(name);
         }
         for (const std::string& name : changed) take_back(name);
-        for (const std::string& name : changed) equip(name, plan_.statements);
+        for (const std::string& name : changed) equip(name);
         for (const auto& [name, role] : facts_.source) {
-            if (!existed(name) || is_service_role(name)) continue;
-            kept_.push_back(name);
-            if (!facts_.reserved.contains(name)) equip(name, plan_.at_cutover);
+            if (role.group_of) check_database_group(name, *role.group_of);
+            if (is_service_role(name)) continue;
+            if (existed(name)) kept_.push_back(name);
+            if (facts_.reserved.contains(name)) continue;
+            join_at_cutover(name, role);
+            if (existed(name)) equip_at_cutover(name, role);
         }
-        find_gains();
+        find_members_of_cluster();
         lock_dropped_roles();
         report();
         return std::move(plan_);
@@ -160,52 +175,91 @@ class RolePlanner {
 
     bool may_join(const std::string& group) const {
         if (!existed(group)) return plan_.created.contains(group);
-        return !facts_.reserved.contains(group) && !is_service_role(group) &&
+        const auto role = facts_.source.find(group);
+        const bool of_database = role != facts_.source.end() && role->second.group_of;
+        return !facts_.reserved.contains(group) && (of_database || !is_service_role(group)) &&
                !facts_.cluster.at(group).superuser;
     }
 
-    bool reaches_further(const std::string& group) const {
-        return may_join(group) && existed(group) && !facts_.cluster.at(group).other_database.empty();
+    bool reaches_further(const std::string& name) const {
+        return existed(name) && !facts_.cluster.at(name).other_database.empty();
     }
 
-    // A group that both sides have gives the source's members what it has in the cluster, and the cluster's
-    // members what it has on the source. The former wait for the cut-over, and so for their acceptance.
-    void find_gains() {
-        const auto add = [this](const std::string& member, const std::string& group, std::string detail) {
-            plan_.gains.push_back(
-                {plain_name(fmt::format("membership of {} in {}", member, group)), std::move(detail)});
-        };
-        for (const auto& [name, role] : facts_.source) {
-            if (is_service_role(name) || facts_.reserved.contains(name)) continue;
-            const auto present = facts_.cluster.find(name);
-            for (const auto& [group, options] : role.groups) {
-                if (!reaches_further(group)) continue;
-                plan_.at_cutover.push_back(grant_membership(name, group, options));
-                if (present == facts_.cluster.end() || !present->second.groups.contains(group))
-                    add(name, group,
-                        fmt::format("in the cluster it would also give access to database \"{}\"",
-                                    facts_.cluster.at(group).other_database));
-            }
+    std::string also(std::string_view effect, const std::string& role) const {
+        return fmt::format("in the cluster it would also {} database \"{}\"", effect,
+                           facts_.cluster.at(role).other_database);
+    }
+
+    void add_gain(const std::string& name, std::string detail) {
+        plan_.gains.push_back({plain_name(name), std::move(detail)});
+    }
+
+    void equip(const std::string& name) {
+        const SourceRole& role = facts_.source.at(name);
+        for (const auto& [group, options] : role.groups)
+            if (may_join(group) && !reaches_further(group))
+                plan_.statements.push_back(grant_membership(name, group, options));
+        for (const std::string& privilege : role.privileges)
+            plan_.statements.push_back(grant_privilege(name, privilege));
+        for (const std::string& setting : role.settings)
+            plan_.statements.push_back(alter_setting(name, setting));
+    }
+
+    // A group that both sides have gives the source's members what it has in the cluster. They wait for the
+    // cut-over, and so for their acceptance.
+    void join_at_cutover(const std::string& name, const SourceRole& role) {
+        const auto present = facts_.cluster.find(name);
+        for (const auto& [group, options] : role.groups) {
+            if (!may_join(group) || !(existed(name) || existed(group))) continue;
+            if (present != facts_.cluster.end() &&
+                (present->second.groups.contains(group) || present->second.groups_of_spec.contains(group)))
+                continue;
+            plan_.at_cutover.push_back(grant_membership(name, group, options));
+            if (reaches_further(group))
+                add_gain(fmt::format("membership of {} in {}", name, group), also("give access to", group));
         }
+    }
+
+    // Settings and privileges on parameters apply in all databases.
+    void equip_at_cutover(const std::string& name, const SourceRole& role) {
+        const ClusterRole& present = facts_.cluster.at(name);
+        for (const std::string& privilege : role.privileges) {
+            if (std::ranges::count(present.privileges, privilege) > 0) continue;
+            plan_.at_cutover.push_back(grant_privilege(name, privilege));
+            if (reaches_further(name))
+                add_gain(fmt::format("privilege {} for {}", privilege, name), also("apply in", name));
+        }
+        for (const std::string& setting : role.settings) {
+            if (std::ranges::count(present.settings, setting) > 0) continue;
+            plan_.at_cutover.push_back(alter_setting(name, setting));
+            const std::string title = fmt::format("setting {} of role {}", name_of(setting), name);
+            if (reaches_further(name))
+                add_gain(title, also("apply in", name));
+            else if (std::ranges::count(present.settings, name_of(setting), name_of) > 0)
+                add_gain(title, "it would replace the value that the cluster has");
+        }
+    }
+
+    // The cluster's members of a group that both sides have get what it has on the source.
+    void find_members_of_cluster() {
         for (const auto& [name, role] : facts_.cluster) {
             if (facts_.source.contains(name) || !existed(name) || role.superuser || is_service_role(name))
                 continue;
             for (const std::string& group : role.groups)
                 if (facts_.source.contains(group) && may_join(group))
-                    add(name, group, "only the cluster has it, and it would give access to what is imported");
+                    add_gain(fmt::format("membership of {} in {}", name, group),
+                             "only the cluster has it, and it would give access to what is imported");
         }
     }
 
-    void equip(const std::string& name, std::vector<std::string>& statements) {
-        const SourceRole& role = facts_.source.at(name);
-        for (const auto& [group, options] : role.groups)
-            if (may_join(group) && !reaches_further(group))
-                statements.push_back(grant_membership(name, group, options));
-        for (const std::string& privilege : role.privileges)
-            statements.push_back(fmt::format("GRANT {} TO {}", privilege, quote_identifier(name)));
-        for (const std::string& setting : role.settings)
-            statements.push_back(
-                fmt::format("ALTER ROLE {} {}", quote_identifier(name), set_clause(setting)));
+    // Such a group is named after its database, and gets its members from the cluster spec.
+    void check_database_group(const std::string& name, const Database& database) {
+        if (database.name == database.target && !reaches_further(name)) return;
+        add_gain(
+            "role " + name,
+            fmt::format("it has privileges in \"{}\", and the cluster spec would grant it to the users of "
+                        "another database",
+                        database.target));
     }
 
     // The copy may still have objects of theirs.

@@ -34,15 +34,19 @@ struct SourceRole {
     std::vector<std::string> privileges = {};  // "SET ON PARAMETER work_mem"
     std::string comment = {};
     bool imports = false;
-    std::string given_password = {};  // that `known_password` was made from, with a new salt each time
+    std::string given_password = {};        // that `known_password` was made from, with a new salt each time
+    std::optional<Database> group_of = {};  // another pgherd uses this group for an imported database
 };
 
 struct ClusterRole {
     bool superuser = false;
     std::string password = {};
     std::set<std::string> groups = {};  // without those that the cluster spec has given
+    std::set<std::string> groups_of_spec = {};
+    std::vector<std::string> settings = {};
     std::vector<std::string> privileges = {};
-    std::string other_database = {};  // one that is not imported, in which it has objects or privileges
+    // One that is not imported, and in which it or one of its groups has objects or privileges.
+    std::string other_database = {};
 };
 
 struct RoleFacts {
@@ -54,10 +58,10 @@ struct RoleFacts {
 
 struct RolePlan {
     std::vector<std::string> statements;
-    std::vector<std::string> at_cutover;  // for the roles that the cluster had before
+    std::vector<std::string> at_cutover;  // what concerns the roles that the cluster had before
     std::map<std::string, Role> created;  // after `statements`
     std::vector<api::ImportFinding> findings;
-    std::vector<Difference> gains;  // memberships that give more than they do on their own side
+    std::vector<Difference> gains;  // what would have more effect than it has on its own side
     std::string importer;
 };
 RolePlan plan_roles(const RoleFacts& facts);

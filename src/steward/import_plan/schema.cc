@@ -137,21 +137,24 @@ void add(const std::vector<SchemaFacts::Addition>& additions, Schema& schema) {
     }
 }
 
-// `facts` lacks the partitioned tables, which cannot have a NOT VALID foreign key before PostgreSQL 18.
+// `facts` lacks the partitioned tables. Those cannot have a NOT VALID foreign key before PostgreSQL 18, and a
+// dump alters them without ONLY.
 void fit_to_tables(SchemaObject& object, const ArchiveEntry& entry, const std::vector<std::string>& tables,
                    const SchemaFacts& facts) {
     if (is_not_valid(entry)) return;
-    const auto has_rows = [&](const std::string& oid) { return facts.tables.contains(oid); };
     const auto is_followed = [&](const std::string& oid) {
-        return has_rows(oid) && facts.tables.at(oid).followed;
+        return facts.tables.contains(oid) && facts.tables.at(oid).followed;
+    };
+    const auto is_late = [&](const std::string& oid) {
+        return facts.tables.contains(oid) && !is_followed(oid);
     };
     if (const auto indexed = std::ranges::find_if(tables, is_followed);
         object.is_index() && indexed != tables.end()) {
         object.stage = Stage::index;
         object.table = *indexed;
     }
-    if (object.kind == "FK CONSTRAINT" && std::ranges::all_of(tables, has_rows) &&
-        !std::ranges::all_of(tables, is_followed))
+    if (object.kind == "FK CONSTRAINT" && std::ranges::any_of(tables, is_late) &&
+        entry.create.starts_with("ALTER TABLE ONLY ") && !trim(entry.create).ends_with(" NOT ENFORCED;"))
         skip_validation(object);
 }
 

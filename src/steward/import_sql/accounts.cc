@@ -36,11 +36,35 @@ constexpr const char* kParameterPrivileges = R"(
 SELECT rolname, format('%s ON PARAMETER %I', privilege_type, parname) AS privilege
 FROM pg_parameter_acl, aclexplode(paracl) JOIN pg_roles r ON r.oid = grantee WHERE grantee <> 10 ORDER BY 1, 2)";
 
+constexpr const char* kClusterRoles = R"(
+SELECT rolname, rolsuper, rolpassword, (SELECT rolname FROM pg_authid WHERE oid = roleid) AS role,
+  pg_get_userbyid(grantor) = 'pgherd_steward' AS by_spec
+FROM pg_authid a LEFT JOIN pg_auth_members ON member = a.oid)";
+
+// Superusers and some predefined roles have access to all databases.
 constexpr std::string_view kOtherDatabases = R"(
-SELECT pg_get_userbyid(refobjid) AS role, min(datname::text) AS name FROM pg_shdepend
-JOIN pg_database d ON d.oid = CASE classid WHEN 'pg_database'::regclass THEN objid ELSE dbid END
-WHERE refclassid = 'pg_authid'::regclass AND datname !~ '^pgherd_import_' AND datname <> ALL ({})
-  AND pg_get_userbyid(refobjid) !~ '^pg_' GROUP BY 1)";
+WITH RECURSIVE others AS (SELECT * FROM pg_database WHERE datname !~ '^pgherd_import_' AND datname <> ALL ({})),
+access(role, name) AS (
+  SELECT refobjid, datname FROM pg_shdepend JOIN others d ON d.oid = CASE classid WHEN 'pg_database'::regclass THEN objid ELSE dbid END
+    WHERE refclassid = 'pg_authid'::regclass AND pg_get_userbyid(refobjid) !~ '^pg_'
+  UNION SELECT r.oid, datname FROM pg_roles r, others WHERE NOT datistemplate AND datname <> 'postgres'
+    AND (rolsuper OR rolname ~ '^pg_(.*_all_data|.*_server_(files|program)|maintain)$')
+  UNION SELECT member, name FROM access JOIN pg_auth_members ON roleid = role)
+SELECT pg_get_userbyid(role) AS role, min(name::text) AS name FROM access GROUP BY 1)";
+
+constexpr std::string_view kDatabaseGroups = R"(
+SELECT DISTINCT rolname FROM pg_roles r JOIN pg_shdepend ON refobjid = r.oid JOIN pg_database d ON d.oid = dbid
+WHERE rolname ~ '^pgherd_.*_(reads|writes|heirs)$' AND datname = {})";
+
+// The accounts duty sets these for each role that may create tables in one of the spec's databases.
+constexpr std::string_view kDatabasesWithDefaults = R"(
+SELECT DISTINCT datname FROM pg_shdepend JOIN pg_database d ON d.oid = dbid
+WHERE classid = 'pg_default_acl'::regclass AND pg_get_userbyid(refobjid) = ANY ({}) AND datallowconn)";
+constexpr std::string_view kRevokeDefaults = R"(
+SELECT string_agg(DISTINCT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s REVOKE ALL ON %s FROM %s', defaclrole::regrole,
+  CASE defaclobjtype WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES' ELSE 'SCHEMAS' END, grantee::regrole), '; ')
+FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclnamespace = 0 AND defaclobjtype IN ('r', 'S', 'n')
+  AND pg_get_userbyid(defaclrole) = ANY ({}) AND pg_get_userbyid(grantee) ~ '^pgherd_')";
 
 // A restore needs owners and grantors, and some objects need a superuser as their owner.
 constexpr const char* kRolesForSchema = R"(
@@ -128,23 +152,35 @@ Async<void> read_source_roles(Session& source, std::string password, RoleFacts& 
 }
 
 Async<void> read_cluster_roles(Session& cluster, Names targets, RoleFacts& facts) {
-    PGHERD_CO_TRY(
-        const sql::Table roles,
-        co_await cluster.query(
-            "SELECT rolname, rolsuper, rolpassword, pg_get_userbyid(roleid) AS role FROM pg_authid a LEFT "
-            "JOIN pg_auth_members ON member = a.oid AND pg_get_userbyid(grantor) <> 'pgherd_steward'"));
+    PGHERD_CO_TRY(const sql::Table roles, co_await cluster.query(kClusterRoles));
     for (std::size_t row = 0; row < roles.rows.size(); ++row) {
         ClusterRole& role = facts.cluster[roles.at(row, "rolname")];
         role.superuser = roles.at(row, "rolsuper") == "t";
         role.password = roles.at(row, "rolpassword");
-        if (std::string group = roles.at(row, "role"); !group.empty()) role.groups.insert(std::move(group));
+        if (std::string group = roles.at(row, "role"); !group.empty())
+            (roles.at(row, "by_spec") == "t" ? role.groups_of_spec : role.groups).insert(std::move(group));
     }
+    PGHERD_CO_TRY(const sql::Table settings, co_await cluster.query(kRoleSettings));
+    for (std::size_t row = 0; row < settings.rows.size(); ++row)
+        facts.cluster[settings.at(row, "rolname")].settings.push_back(settings.at(row, "setting"));
     PGHERD_CO_TRY(const auto privileges, co_await read_parameter_privileges(cluster));
     for (const auto& [name, privilege] : privileges) facts.cluster[name].privileges.push_back(privilege);
     PGHERD_CO_TRY(const sql::Table others,
                   co_await cluster.query(fmt::format(kOtherDatabases, name_array(targets))));
     for (std::size_t row = 0; row < others.rows.size(); ++row)
         facts.cluster[others.at(row, "role")].other_database = to_utf8(others.at(row, "name"));
+    co_return Status{};
+}
+
+Async<void> revoke_defaults_of_spec(const Transfer& transfer, Session& cluster, Names roles) {
+    PGHERD_CO_TRY(const Names databases,
+                  co_await cluster.column(fmt::format(kDatabasesWithDefaults, name_array(roles))));
+    for (const std::string& database : databases) {
+        PGHERD_CO_TRY(Session inside, co_await transfer.cluster(database));
+        PGHERD_CO_TRY(const std::string revoke,
+                      co_await inside.value(fmt::format(kRevokeDefaults, name_array(roles))));
+        if (!revoke.empty()) PGHERD_CO_CHECK(co_await inside.run(revoke));
+    }
     co_return Status{};
 }
 
@@ -155,7 +191,15 @@ Async<RolePlan> plan_role_import(const Transfer& transfer, Session& source, Sess
     PGHERD_CO_TRY(auto login, transfer.sides().source_login(""));
     PGHERD_CO_CHECK(co_await read_source_roles(source, login["password"], facts));
     Names targets;
-    for (const Database& database : transfer.record.databases) targets.push_back(database.target);
+    const std::vector<Database> databases = transfer.record.databases;
+    for (const Database& database : databases) {
+        targets.push_back(database.target);
+        PGHERD_CO_TRY(const Names groups,
+                      co_await source.column(fmt::format(kDatabaseGroups, quote_literal(database.name))));
+        for (const std::string& group : groups)
+            if (const auto role = facts.source.find(group); role != facts.source.end())
+                role->second.group_of = database;
+    }
     PGHERD_CO_CHECK(co_await read_cluster_roles(cluster, std::move(targets), facts));
     PGHERD_CO_CHECK(co_await read_usable_settings(source, cluster, facts));
     PGHERD_CO_TRY(const auto privileges, co_await read_parameter_privileges(source));
@@ -215,12 +259,15 @@ Async<std::vector<std::string>> roles_without_password(Record record, Session& c
                     name_array(awaited)));
 }
 
-Async<void> drop_imported_roles(Ledger& ledger, Session& cluster, std::set<std::string> wished) {
+Async<void> drop_imported_roles(const Transfer& transfer, Ledger& ledger, Session& cluster,
+                                std::set<std::string> wished) {
+    Names roles;
+    for (const auto& [name, role] : ledger.record().roles)
+        if (!wished.contains(name)) roles.push_back(name);
+    PGHERD_CO_CHECK(co_await revoke_defaults_of_spec(transfer, cluster, roles));
     PGHERD_CO_TRY(const auto privileges, co_await read_parameter_privileges(cluster));
     std::vector<std::string> kept;
-    const std::map<std::string, Role> roles = ledger.record().roles;
-    for (const auto& [name, role] : roles) {
-        if (wished.contains(name)) continue;
+    for (const std::string& name : roles) {
         std::string statements;
         for (auto [at, end] = privileges.equal_range(name); at != end; ++at)
             statements += fmt::format("REVOKE {} FROM {}; ", at->second, quote_identifier(name));

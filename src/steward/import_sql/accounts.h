@@ -26,6 +26,7 @@ Async<std::string> read_accounts_stamp(Session& source, bool with_databases);
 // Those of the import's roles that could not log in after a cut-over.
 Async<std::vector<std::string>> roles_without_password(Record record, Session& cluster);
 // Those that have come into use stay, and are named in the record.
-Async<void> drop_imported_roles(Ledger& ledger, Session& cluster, std::set<std::string> wished);
+Async<void> drop_imported_roles(const Transfer& transfer, Ledger& ledger, Session& cluster,
+                                std::set<std::string> wished);
 
 }  // namespace pgherd::importing

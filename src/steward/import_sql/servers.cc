@@ -101,20 +101,22 @@ class SqlServers final : public Servers {
     }
 
     // A server that refuses the login, or has closed the database, is not lost.
-    Async<bool> source_is_lost() override {
+    Async<Names> lost_databases() override {
+        Names lost;
         const std::vector<Database> databases = record().databases;
         for (const Database& database : databases) {
             auto session = co_await transfer_.source(database.name);
             if (!session) {
                 const SqlState state = session.error().sqlstate;
-                if (state == SqlState() || state == sql::kInvalidCatalogName) continue;
-                co_return false;
+                if (state == SqlState() || state == sql::kInvalidCatalogName) lost.push_back(database.name);
+                continue;
             }
             const auto standing = co_await find_standing(transfer_, *session, database);
-            if (standing) co_return false;
+            if (standing) continue;
             if (standing.error().code != ErrorCode::conflict) co_return std::unexpected(standing.error());
+            lost.push_back(database.name);
         }
-        co_return true;
+        co_return lost;
     }
 
     Async<Look> look() override { return guard_.look(); }
@@ -146,7 +148,7 @@ class SqlServers final : public Servers {
     }
     Async<void> drop_copy(Database database) override { return drop_staging(transfer_, std::move(database)); }
     Async<void> drop_imported_roles(std::set<std::string> keep) override {
-        return importing::drop_imported_roles(ledger_, cluster_, std::move(keep));
+        return importing::drop_imported_roles(transfer_, ledger_, cluster_, std::move(keep));
     }
 
   private:

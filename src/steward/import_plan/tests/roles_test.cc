@@ -17,6 +17,12 @@ std::string script(const RolePlan& plan) {
     return join(plan.statements, "; ");
 }
 
+std::string gains(const RolePlan& plan) {
+    std::vector<std::string> names;
+    for (const Difference& one : compare_roles({}, {}, plan)) names.push_back(one.name);
+    return join(names, "; ");
+}
+
 TEST(Roles, ASettingStaysText) {
     EXPECT_EQ(set_clause("app.x=it's, a=b"), R"(SET "app.x" = 'it''s, a=b')");
     EXPECT_EQ(set_clause(R"(search_path="$user", public, "a, ""b""")"),
@@ -38,7 +44,7 @@ TEST(Roles, NobodyJoinsASuperuserOrAnAgentOfTheCluster) {
     EXPECT_EQ(
         script(plan),
         R"(CREATE ROLE "app" ; COMMENT ON ROLE "app" IS ''; GRANT "pg_monitor" TO "app" WITH ADMIN OPTION)");
-    EXPECT_TRUE(plan.at_cutover.empty());
+    EXPECT_EQ(join(plan.at_cutover, "; "), R"(GRANT "pg_monitor" TO "app" WITH ADMIN OPTION)");
 }
 
 TEST(Roles, ThoseOfAManagedServiceCannotLogIn) {
@@ -89,11 +95,39 @@ TEST(Roles, AGroupThatBothSidesHaveWidensNobodysAccessUnnoticed) {
     facts.cluster["readers"] = {.other_database = "payroll"};
     facts.cluster["intern"] = {.groups = {"pg_monitor", "readers"}};
     const RolePlan plan = plan_roles(facts);
-    std::vector<std::string> names;
-    for (const Difference& one : compare_roles({}, {}, plan)) names.push_back(one.name);
-    EXPECT_EQ(join(names, "; "), "membership of clerk in readers; membership of intern in readers");
+    EXPECT_EQ(gains(plan), "membership of clerk in readers; membership of intern in readers");
     EXPECT_TRUE(script(plan).ends_with(R"(IS ''; GRANT "app" TO "clerk")"));
-    EXPECT_EQ(join(plan.at_cutover, "; "), R"(GRANT "readers" TO "clerk")");
+
+    facts.created = plan.created;
+    facts.cluster["clerk"] = {.groups = {"app"}};
+    facts.cluster["readers"].other_database.clear();
+    EXPECT_EQ(join(plan_roles(facts).at_cutover, "; "), R"(GRANT "readers" TO "clerk")");
+}
+
+TEST(Roles, OneThatBothSidesHaveChangesNowhereElseUnnoticed) {
+    const SourceRole role{.settings = {"a.new=1", "a.other=1", "a.same=1"},
+                          .privileges = {"SET ON PARAMETER x"}};
+    RoleFacts facts = with_cluster({{"here", role}, {"shared", role}});
+    facts.cluster["here"] = {.settings = {"a.other=2", "a.same=1"}};
+    facts.cluster["shared"] = {.settings = {"a.other=2", "a.same=1"}, .other_database = "payroll"};
+    EXPECT_EQ(gains(plan_roles(facts)),
+              "setting a.other of role here; privilege SET ON PARAMETER x for shared; setting a.new of role "
+              "shared; setting a.other of role shared");
+}
+
+TEST(Roles, TheGroupOfADatabaseKeepsItsMembersAndIsNamedIfTheDatabaseIsRenamed) {
+    const SourceRole member{.groups = {{"pgherd_blog_reads", ""}, {"pgherd_shop_reads", ""}}};
+    RoleFacts facts = with_cluster({{"alice", member},
+                                    {"report", member},
+                                    {"pgherd_blog_reads", {}},
+                                    {"pgherd_shop_reads", {.group_of = Database{"shop", "shop"}}}});
+    facts.cluster["pgherd_blog_reads"] = facts.cluster["pgherd_shop_reads"] = {};
+    facts.cluster["report"] = {.groups_of_spec = {"pgherd_shop_reads"}};
+    EXPECT_EQ(join(plan_roles(facts).at_cutover, "; "), R"(GRANT "pgherd_shop_reads" TO "alice")");
+    EXPECT_EQ(gains(plan_roles(facts)), "");
+
+    facts.source["pgherd_shop_reads"].group_of = Database{"shop", "store"};
+    EXPECT_EQ(gains(plan_roles(facts)), "role pgherd_shop_reads");
 }
 
 TEST(Roles, DifferOnlyWhereNobodyHasMeantIt) {
