@@ -167,7 +167,7 @@ def test_an_open_transaction_holds_up_the_import_and_not_the_sources_writers(bot
 def test_the_import_is_abandoned_when_the_source_retains_too_much_wal(both_sides):
     source, herd = both_sides
     herd.ctl(*import_words(source, "--max-wal", "1GB"))
-    assert "pgherd_steward_import_held_wal_bytes" in herd.get("metrics")
+    wait_for("the guard's first look at the slot", lambda: "pgherd_steward_import_held_wal_bytes" in herd.get("metrics"), 5)
     herd.ctl(*import_words(source, "--max-wal", "20MB"))
     with Connection(herd.dsn(more=f"dbname={staging(herd)}")) as blocker:
         blocker.command("begin; lock table notes")
