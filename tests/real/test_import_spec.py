@@ -4,11 +4,12 @@ import contextlib
 import pytest
 
 from herdtest import backed_up, paths
-from herdtest.imports import SMALL, Source, check, import_words, superuser_import
+from herdtest.imports import SMALL, Source, check, differences, import_words, refusal, superuser_import
 from herdtest.waiting import wait_for
 
 DATABASES = {"shop": {"owner": "app"}, "payroll": {}}
-USERS = {"app": {}, "analyst": {"reads": ["shop"]}, "auditors": {"login": False, "reads": ["payroll"]}}
+USERS = {"app": {}, "analyst": {"reads": ["shop"]}, "auditors": {"login": False, "reads": ["payroll"]},
+         "intern": {"roles": ["auditors"]}}
 
 
 @pytest.fixture
@@ -22,15 +23,21 @@ def sides():
 def test_nobody_reaches_another_database_before_that_is_accepted(sides):
     source, herd = sides
     source.sql("create role auditors role reader", "alter role auditors set search_path = public", "grant pg_write_all_data to reader",
-               "create role pgherd_shop_reads role reader", "grant select on log to pgherd_shop_reads")
-    gains = {"membership of reader in auditors", "membership of reader in pg_write_all_data", "setting search_path of role auditors"}
-    assert check(source, herd) == gains
+               "create role pgherd_shop_reads role reader", "grant select on log to pgherd_shop_reads",
+               "grant pg_read_all_data to admin", "create role pgherd_steward", "create role analyst login",
+               "grant pgherd_shop_reads to analyst granted by pgherd_steward")
+    gains = {"membership of reader in auditors", "membership of reader in pg_write_all_data", "setting search_path of role auditors",
+             "membership of intern in auditors"}
+    assert differences(refusal(herd, *import_words(source, "--check"))) == gains
     assert "role pgherd_shop_reads" in check(source, herd, "--database", "shop=store")
-    superuser_import(source, herd, *(word for name in gains for word in ("--accept", name)))
+    said = herd.ctl(*import_words(source, *(word for name in gains for word in ("--accept", name))))
+    assert "not imported: admin in pg_read_all_data, analyst in pgherd_shop_reads" in said
     groups = "select roleid::regrole::text from pg_auth_members where member = 'reader'::regrole order by 1"
     assert herd.sql(groups).split() == ["pgherd_shop_reads", "readers"]
     herd.ctl("import", "--cutover", "--force")
     assert herd.sql(groups).split() == ["auditors", "pg_write_all_data", "pgherd_shop_reads", "readers"]
+    grantor = "select grantor::regrole from pg_auth_members where member = 'analyst'::regrole and roleid = 'pgherd_shop_reads'::regrole"
+    assert wait_for("the analyst's membership", lambda: herd.sql(grantor)) == "pgherd_steward"
 
 
 def cancel_without_source(source, herd):

@@ -195,7 +195,8 @@ Async<void> open_without_source(Import& import) {
     PGHERD_CO_TRY(const Names lost, co_await import.servers->lost_databases());
     if (lost.size() < import.record().databases.size())
         co_return fail(ErrorCode::conflict,
-                       "the source answers, so both sides would accept writes; run an ordinary cut-over");
+                       fmt::format("the source answers, so both sides would accept writes; {}",
+                                   lost.empty() ? "run an ordinary cut-over" : "shut it down first"));
     std::vector<api::ImportFinding> findings = judge(import.record().differences, import.record().accepted);
     std::string obstacles;
     for (const api::ImportFinding& finding : findings)

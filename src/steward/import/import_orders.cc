@@ -229,7 +229,8 @@ Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource sour
     const Record running = ledger_.record();
     if (!running.keeps_databases_closed())
         co_return fail(
-            fmt::format("the import from {} is still cleaning up; if that source is gone, run `pgherd ctl "
+            fmt::format("the import from {} is still cleaning up; if that source or one of its databases is "
+                        "gone, run `pgherd ctl "
                         "import --forget`",
                         running.address));
     PGHERD_CO_TRY(auto parameters, source_parameters(source));

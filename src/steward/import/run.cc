@@ -134,10 +134,14 @@ Async<void> ImportRun::finish() {
             record.cutover.text = record.operation.text;
         }
         if (source) record.phase = Phase::ended;
+        const api::ImportFinding kept{false,
+                                      "the copy is not deleted before the source answers and has all its "
+                                      "databases, as it may be the only one",
+                                      std::string(kChoicesWithoutSource)};
         if (keeps_copy)
-            record.note({false,
-                         "the copy is not deleted before the source answers, as it may be the only one",
-                         std::string(kChoicesWithoutSource)});
+            record.note(kept);
+        else
+            std::erase(record.operation.findings, kept);
         if (source && !record.forgets_source) return;
         for (const Database& database : record.databases)
             if (database.published)

@@ -51,6 +51,10 @@ bool is_service_role(const std::string& name) {
                                [&](std::string_view pattern) { return matches(pattern, name); });
 }
 
+bool is_of_pgherd(const std::string& role) {
+    return role.starts_with("pgherd_");
+}
+
 bool is_md5(const std::string& stored) {
     return stored.starts_with("md5");
 }
@@ -173,10 +177,12 @@ class RolePlanner {
             plan_.statements.push_back(fmt::format("REVOKE {} FROM {}", privilege, quote_identifier(name)));
     }
 
+    // The other groups of pgherd stand for databases and rights that are not imported.
     bool may_join(const std::string& group) const {
-        if (!existed(group)) return plan_.created.contains(group);
         const auto role = facts_.source.find(group);
         const bool of_database = role != facts_.source.end() && role->second.group_of;
+        if (is_of_pgherd(group) && !of_database) return false;
+        if (!existed(group)) return plan_.created.contains(group);
         return !facts_.reserved.contains(group) && (of_database || !is_service_role(group)) &&
                !facts_.cluster.at(group).superuser;
     }
@@ -214,6 +220,12 @@ class RolePlanner {
             if (present != facts_.cluster.end() &&
                 (present->second.groups.contains(group) || present->second.groups_of_spec.contains(group)))
                 continue;
+            // The cluster spec could not revoke the former, and only the import has needed the latter.
+            if ((existed(name) && is_of_pgherd(group) && role.groups_of_spec.contains(group)) ||
+                (role.imports && group.starts_with("pg_") && reaches_further(group))) {
+                left_out_.push_back(fmt::format("{} in {}", name, group));
+                continue;
+            }
             plan_.at_cutover.push_back(grant_membership(name, group, options));
             if (reaches_further(group))
                 add_gain(fmt::format("membership of {} in {}", name, group), also("give access to", group));
@@ -245,7 +257,10 @@ class RolePlanner {
         for (const auto& [name, role] : facts_.cluster) {
             if (facts_.source.contains(name) || !existed(name) || role.superuser || is_service_role(name))
                 continue;
-            for (const std::string& group : role.groups)
+            std::set<std::string> groups = role.groups_of_spec;
+            std::erase_if(groups, is_of_pgherd);  // The spec names their databases.
+            groups.insert(role.groups.begin(), role.groups.end());
+            for (const std::string& group : groups)
                 if (facts_.source.contains(group) && may_join(group))
                     add_gain(fmt::format("membership of {} in {}", name, group),
                              "only the cluster has it, and it would give access to what is imported");
@@ -289,6 +304,8 @@ class RolePlanner {
         warn(kept_,
              "these roles exist in the cluster, and keep the attributes and passwords that they have there",
              "");
+        warn(left_out_, "these memberships are not imported",
+             "Give those that are needed in the cluster spec.");
         warn(demoted_,
              "these roles belong to the source's service, and are created without login or attributes", "");
     }
@@ -297,6 +314,7 @@ class RolePlanner {
     RolePlan plan_;
     std::vector<std::string> kept_;
     std::vector<std::string> demoted_;
+    std::vector<std::string> left_out_;  // memberships
 };
 
 }  // namespace

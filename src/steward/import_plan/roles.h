@@ -30,6 +30,7 @@ struct SourceRole {
     std::optional<std::string> password = {};        // as it is stored; none = it cannot be read
     std::string known_password = {};                 // a verifier, for the role that imports
     std::map<std::string, std::string> groups = {};  // with the options of each membership
+    std::set<std::string> groups_of_spec = {};       // those of them that another pgherd has granted
     std::vector<std::string> settings = {};
     std::vector<std::string> privileges = {};  // "SET ON PARAMETER work_mem"
     std::string comment = {};

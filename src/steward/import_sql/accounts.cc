@@ -25,7 +25,8 @@ FROM pg_roles WHERE rolname !~ '^pg_')";
 constexpr const char* kSourceMemberships = R"(
 SELECT pg_get_userbyid(member) AS member, pg_get_userbyid(roleid) AS role, concat_ws(', ',
   CASE WHEN bool_or(admin_option) THEN 'ADMIN OPTION' END, 'INHERIT ' || bool_or((columns->>'inherit_option')::boolean),
-  'SET ' || bool_or((columns->>'set_option')::boolean)) AS options
+  'SET ' || bool_or((columns->>'set_option')::boolean)) AS options,
+  bool_and(pg_get_userbyid(grantor) = 'pgherd_steward') AS by_spec
 FROM pg_auth_members m, to_json(m) columns GROUP BY 1, 2)";
 
 constexpr const char* kRoleSettings = R"(
@@ -53,7 +54,8 @@ access(role, name) AS (
 SELECT pg_get_userbyid(role) AS role, min(name::text) AS name FROM access GROUP BY 1)";
 
 constexpr std::string_view kDatabaseGroups = R"(
-SELECT DISTINCT rolname FROM pg_roles r JOIN pg_shdepend ON refobjid = r.oid JOIN pg_database d ON d.oid = dbid
+SELECT DISTINCT rolname FROM pg_roles r JOIN pg_shdepend ON refobjid = r.oid
+JOIN pg_database d ON d.oid = CASE classid WHEN 'pg_database'::regclass THEN objid ELSE dbid END
 WHERE rolname ~ '^pgherd_.*_(reads|writes|heirs)$' AND datname = {})";
 
 // The accounts duty sets these for each role that may create tables in one of the spec's databases.
@@ -139,8 +141,11 @@ Async<void> read_source_roles(Session& source, std::string password, RoleFacts& 
     }
     PGHERD_CO_TRY(const sql::Table memberships, co_await source.query(kSourceMemberships));
     for (std::size_t row = 0; row < memberships.rows.size(); ++row)
-        if (const auto role = facts.source.find(memberships.at(row, "member")); role != facts.source.end())
-            role->second.groups[memberships.at(row, "role")] = memberships.at(row, "options");
+        if (const auto role = facts.source.find(memberships.at(row, "member")); role != facts.source.end()) {
+            const std::string group = memberships.at(row, "role");
+            role->second.groups[group] = memberships.at(row, "options");
+            if (memberships.at(row, "by_spec") == "t") role->second.groups_of_spec.insert(group);
+        }
     PGHERD_CO_TRY(const bool readable, co_await can_read_passwords(source));
     if (!readable) co_return Status{};
     PGHERD_CO_TRY(const sql::Table stored,

@@ -116,15 +116,21 @@ TEST(Roles, OneThatBothSidesHaveChangesNowhereElseUnnoticed) {
 }
 
 TEST(Roles, TheGroupOfADatabaseKeepsItsMembersAndIsNamedIfTheDatabaseIsRenamed) {
-    const SourceRole member{.groups = {{"pgherd_blog_reads", ""}, {"pgherd_shop_reads", ""}}};
-    RoleFacts facts = with_cluster({{"alice", member},
-                                    {"report", member},
+    const SourceRole by_hand{.groups = {{"pgherd_blog_reads", ""}, {"pgherd_shop_reads", ""}}};
+    SourceRole by_spec = by_hand;
+    by_spec.groups_of_spec = {"pgherd_shop_reads"};
+    RoleFacts facts = with_cluster({{"alice", by_spec},
+                                    {"bob", by_hand},
+                                    {"report", by_spec},
                                     {"pgherd_blog_reads", {}},
                                     {"pgherd_shop_reads", {.group_of = Database{"shop", "shop"}}}});
-    facts.cluster["pgherd_blog_reads"] = facts.cluster["pgherd_shop_reads"] = {};
-    facts.cluster["report"] = {.groups_of_spec = {"pgherd_shop_reads"}};
-    EXPECT_EQ(join(plan_roles(facts).at_cutover, "; "), R"(GRANT "pgherd_shop_reads" TO "alice")");
-    EXPECT_EQ(gains(plan_roles(facts)), "");
+    facts.cluster["bob"] = facts.cluster["report"] = facts.cluster["pgherd_shop_reads"] = {};
+    const RolePlan plan = plan_roles(facts);
+    EXPECT_EQ(join(plan.at_cutover, "; "),
+              R"(GRANT "pgherd_shop_reads" TO "alice"; GRANT "pgherd_shop_reads" TO "bob")");
+    EXPECT_FALSE(script(plan).contains(R"(GRANT "pgherd_blog_reads")"));
+    EXPECT_EQ(plan.findings.back().text, "these memberships are not imported: report in pgherd_shop_reads");
+    EXPECT_EQ(gains(plan), "");
 
     facts.source["pgherd_shop_reads"].group_of = Database{"shop", "store"};
     EXPECT_EQ(gains(plan_roles(facts)), "role pgherd_shop_reads");
