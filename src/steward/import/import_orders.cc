@@ -230,8 +230,7 @@ Async<void> ImportOrders::adjust(const api::Order& order, api::ImportSource sour
     if (!running.keeps_databases_closed())
         co_return fail(
             fmt::format("the import from {} is still cleaning up; if that source or one of its databases is "
-                        "gone, run `pgherd ctl "
-                        "import --forget`",
+                        "gone, run `pgherd ctl import --forget`",
                         running.address));
     PGHERD_CO_TRY(auto parameters, source_parameters(source));
     PGHERD_CO_TRY(auto former, source_parameters(running.source));

@@ -8,14 +8,11 @@
 
 #include "lib/base/hash.h"
 #include "lib/base/text.h"
+#include "steward/import_plan/settings.h"
 #include "steward/import_plan/texts.h"
 
 namespace pgherd::importing {
 namespace {
-
-// The stored values of these are lists of identifiers, and each must become a literal of its own.
-constexpr auto kQuotedLists = std::to_array<std::string_view>(
-    {"search_path", "temp_tablespaces", "session_preload_libraries", "local_preload_libraries"});
 
 // The roles with which a managed service, or another pgherd, runs the source.
 constexpr auto kServiceRoles = std::to_array<std::string_view>({"rds_ad",
@@ -63,23 +60,6 @@ std::string digest_of(const std::string& text) {
     return text.empty() ? "" : fmt::format("{:016x}", hash_of(text));
 }
 
-std::vector<std::string> list_items(std::string_view list) {
-    std::vector<std::string> items(1);
-    bool quoted = false;
-    for (std::size_t at = 0; at < list.size(); ++at) {
-        const char c = list[at];
-        if (quoted && list.substr(at).starts_with("\"\""))
-            items.back() += list[at++];
-        else if (c == '"')
-            quoted = !quoted;
-        else if (!quoted && c == ',')
-            items.emplace_back();
-        else if (quoted || c != ' ')
-            items.back() += c;
-    }
-    return items;
-}
-
 std::string grant_membership(const std::string& member, const std::string& group,
                              const std::string& options) {
     return fmt::format("GRANT {} TO {}{}", quote_identifier(group), quote_identifier(member),
@@ -92,10 +72,6 @@ std::string grant_privilege(const std::string& role, const std::string& privileg
 
 std::string alter_setting(const std::string& role, const std::string& setting) {
     return fmt::format("ALTER ROLE {} {}", quote_identifier(role), set_clause(setting));
-}
-
-std::string name_of(const std::string& setting) {
-    return setting.substr(0, setting.find('='));
 }
 
 class RolePlanner {
@@ -220,9 +196,11 @@ class RolePlanner {
             if (present != facts_.cluster.end() &&
                 (present->second.groups.contains(group) || present->second.groups_of_spec.contains(group)))
                 continue;
-            // The cluster spec could not revoke the former, and only the import has needed the latter.
-            if ((existed(name) && is_of_pgherd(group) && role.groups_of_spec.contains(group)) ||
-                (role.imports && group.starts_with("pg_") && reaches_further(group))) {
+            // The cluster spec cannot revoke a membership that the superuser has granted.
+            const bool up_to_spec =
+                existed(name) && is_of_pgherd(group) && role.groups_of_spec.contains(group);
+            const bool only_for_import = role.imports && group.starts_with("pg_") && reaches_further(group);
+            if (up_to_spec || only_for_import) {
                 left_out_.push_back(fmt::format("{} in {}", name, group));
                 continue;
             }
@@ -244,10 +222,10 @@ class RolePlanner {
         for (const std::string& setting : role.settings) {
             if (std::ranges::count(present.settings, setting) > 0) continue;
             plan_.at_cutover.push_back(alter_setting(name, setting));
-            const std::string title = fmt::format("setting {} of role {}", name_of(setting), name);
+            const std::string title = fmt::format("setting {} of role {}", setting_name(setting), name);
             if (reaches_further(name))
                 add_gain(title, also("apply in", name));
-            else if (std::ranges::count(present.settings, name_of(setting), name_of) > 0)
+            else if (std::ranges::count(present.settings, setting_name(setting), setting_name) > 0)
                 add_gain(title, "it would replace the value that the cluster has");
         }
     }
@@ -318,31 +296,6 @@ class RolePlanner {
 };
 
 }  // namespace
-
-std::string set_clause(const std::string& entry) {
-    const std::size_t sign = entry.find('=');
-    const std::string name = entry.substr(0, sign);
-    const std::string value = entry.substr(sign + 1);
-    std::vector<std::string> values =
-        std::ranges::count(kQuotedLists, name) > 0 ? list_items(value) : std::vector{value};
-    for (std::string& one : values) one = quote_literal(one);
-    return fmt::format("SET {} = {}", quote_identifier(name), join(values, ", "));
-}
-
-std::string library_check(const std::string& entry) {
-    const std::size_t sign = entry.find('=');
-    if (!entry.substr(0, sign).ends_with("_preload_libraries")) return {};
-    std::string checks;
-    for (std::string library : list_items(entry.substr(sign + 1))) {
-        if (library.empty()) continue;
-        if (library.starts_with("$libdir/")) library.erase(0, library.find('/') + 1);
-        if (entry.starts_with("local") && !library.contains('/')) library.insert(0, "plugins/");
-        checks += fmt::format("SELECT pg_stat_file({} || {}) FROM pg_config WHERE name = 'PKGLIBDIR';",
-                              library.starts_with('/') ? "''" : "setting || '/'",
-                              quote_literal(library.ends_with(".so") ? library : library + ".so"));
-    }
-    return checks;
-}
 
 RolePlan plan_roles(const RoleFacts& facts) {
     return RolePlanner(facts).plan();

@@ -17,13 +17,6 @@
 
 namespace pgherd::importing {
 
-// `entry`: "name=value", as pg_db_role_setting has it. Gives the end of an ALTER ROLE or ALTER DATABASE.
-std::string set_clause(const std::string& entry);
-
-// A statement that fails if the entry names a library that the server lacks, since each login would fail
-// then. Empty for other entries.
-std::string library_check(const std::string& entry);
-
 struct SourceRole {
     std::string attributes;  // "LOGIN NOSUPERUSER …"
     bool login = false;

@@ -7,6 +7,7 @@
 #include "lib/base/text.h"
 #include "lib/base/utf8.h"
 #include "steward/import_plan/choice.h"
+#include "steward/import_plan/settings.h"
 #include "steward/import_plan/texts.h"
 #include "steward/import_sql/inventory.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/text.h"
-#include "steward/import_plan/roles.h"
+#include "steward/import_plan/settings.h"
 #include "steward/import_sql/catalog.h"
 
 namespace pgherd::importing {
@@ -140,7 +140,7 @@ Async<void> add_database(Session& source, const std::string& staging, Additions&
     for (std::size_t row = 0; row < settings.rows.size(); ++row) {
         const std::string role = settings.at(row, "rolname");
         const std::string entry = settings.at(row, "entry");
-        const std::string name = entry.substr(0, entry.find('='));
+        const std::string name = setting_name(entry);
         const std::string alter =
             role.empty() ? "ALTER DATABASE " + staging
                          : fmt::format("ALTER ROLE {} IN DATABASE {}", quote_identifier(role), staging);

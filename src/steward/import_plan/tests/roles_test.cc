@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/text.h"
+#include "steward/import_plan/settings.h"
 
 namespace pgherd::importing {
 namespace {
