@@ -27,7 +27,7 @@ def test_a_new_cluster_imports_its_database_and_cuts_over_when_the_spec_says_so(
         pg.change(**{"import": None})
         assert not source.slots()
 
-        pg.patch(users={"reader": {}}, **{"import": wish})
+        pg.patch(users={"reader": {"connections": 7}}, **{"import": wish})
         pg.wait_reason("ReadyForCutover", "Synced")
         assert pg.resource()["status"]["import"]["phase"] == "Following"
         source.sql("delete from notes where n > 10")
