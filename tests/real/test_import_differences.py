@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from herdtest import backed_up, imports, programs
+from herdtest import backed_up, imports, paths, programs
 from herdtest.imports import SMALL, Source, check, differences, import_words, refusal, staging, superuser_import
 from herdtest.waiting import wait_for
 
@@ -73,17 +73,19 @@ def test_owners_stay_owners_of_extensions_objects_and_event_triggers_survive_the
                     database="shop") == "app|watch"
 
 
-def test_the_configuration_of_an_extension_arrives_before_what_depends_on_it(both_sides):
-    source, herd = both_sides
+@pytest.mark.programs(postgres="oldest")  # Debian's, which has PostGIS
+def test_the_configuration_of_an_extension_arrives_before_what_depends_on_it():
     new_system = "insert into spatial_ref_sys select {}, 'own', 1, srtext, proj4text from spatial_ref_sys where srid = 4326".format
-    source.sql("create extension postgis", "create extension postgis_topology", "grant usage on schema topology to reader",
-               new_system(990001), "create table places (id int primary key, fixed geography(point, 990001), free geography)",
-               "insert into places values (1, 'SRID=990001;POINT(1 2)', null)")
-    superuser_import(source, herd)
-    source.sql(new_system(990002), "insert into places values (2, null, 'SRID=990002;POINT(3 4)')")
-    herd.ctl("import", "--cutover", "--force")
-    assert herd.sql("select st_srid(coalesce(fixed, free)) from places order by id", database="shop") == "990001\n990002"
-    assert herd.sql("select count(*) from pg_init_privs where initprivs::text ~ 'reader'", database="shop") == "0"
+    with contextlib.closing(Source(paths.postgres_bin())) as source, backed_up.cluster() as herd:
+        source.create(*SMALL)
+        source.sql("create extension postgis", "create extension postgis_topology", "grant usage on schema topology to reader",
+                   new_system(990001), "create table places (id int primary key, fixed geography(point, 990001), free geography)",
+                   "insert into places values (1, 'SRID=990001;POINT(1 2)', null)")
+        superuser_import(source, herd)
+        source.sql(new_system(990002), "insert into places values (2, null, 'SRID=990002;POINT(3 4)')")
+        herd.ctl("import", "--cutover", "--force")
+        assert herd.sql("select st_srid(coalesce(fixed, free)) from places order by id", database="shop") == "990001\n990002"
+        assert herd.sql("select count(*) from pg_init_privs where initprivs::text ~ 'reader'", database="shop") == "0"
 
 
 def test_the_check_refuses_a_configuration_that_names_an_excluded_table(both_sides):

@@ -25,6 +25,7 @@ def test_nobody_reaches_another_database_before_that_is_accepted(sides):
     source.sql("create role auditors role reader", "alter role auditors set search_path = public", "grant pg_write_all_data to reader",
                "create role pgherd_shop_reads role reader", "grant select on log to pgherd_shop_reads",
                "grant pg_read_all_data to admin", "create role pgherd_steward", "create role analyst login",
+               "grant pgherd_shop_reads to pgherd_steward with admin option",
                "grant pgherd_shop_reads to analyst granted by pgherd_steward")
     gains = {"membership of reader in auditors", "membership of reader in pg_write_all_data", "setting search_path of role auditors",
              "membership of intern in auditors"}
