@@ -54,7 +54,7 @@ struct CurrentImport {
     api::ImportStatus status;
     api::Operation operation;
 
-    // A steward of an earlier release does not report the first.
+    // A steward of an earlier release does not report `has_copy`.
     bool has_copy() const { return status.has_copy || operation.open(); }
 };
 Result<CurrentImport> current_import(LeaderWaiter& leader) {

@@ -104,7 +104,7 @@ class Rounds {
         PGHERD_CO_TRY(Servers::Rehearsal rehearsal, co_await import_.servers->rehearse());
         for (const Follower& follower : followers_)
             std::ranges::move(follower.differences(), std::back_inserter(rehearsal.differences));
-        // An opening without the source needs both.
+        // The statements and the differences are stored, because a lost source cannot be rehearsed again.
         std::vector<Difference> unaccepted = rehearsal.differences;
         std::erase_if(unaccepted,
                       [this](const Difference& one) { return is_accepted(one, import_.record().accepted); });

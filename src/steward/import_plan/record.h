@@ -42,8 +42,8 @@ struct Database {
 struct Role {
     std::string digest;            // of its definition on the source
     bool awaits_password = false;  // the source's could not be read, or is an MD5 hash
-    std::string password_digest =
-        {};  // of what the source stores; empty if there is none, or it is unreadable
+    // The digest of the password that the source stores. It is empty if there is none, or it cannot be read.
+    std::string password_digest = {};
     bool operator==(const Role&) const = default;
 };
 
@@ -76,14 +76,14 @@ struct Record {
     bool offline = false;
     bool forgets_source = false;
     bool holds_names = false;  // it was abandoned, and nobody has cancelled it since
-    bool keeps_copy =
-        false;  // it was abandoned with a complete copy, which is not deleted before the source answers
+    // The import was abandoned with a complete copy, which stays until the source has all databases again.
+    bool keeps_copy = false;
     bool without_source = false;  // the latest cut-over was ordered for a source that is lost
     Limits limits;
     Exclusions excluded;
     std::vector<std::string> accepted;    // patterns for the names of differences
     std::vector<std::string> opening;     // statements for roles and databases, from the last rehearsal
-    std::vector<Difference> differences;  // that it found, and that had not been accepted then
+    std::vector<Difference> differences;  // the unaccepted ones of the last rehearsal
     std::vector<Database> databases;
     std::map<std::string, Role> roles;
     api::Operation operation;

@@ -14,7 +14,7 @@ namespace {
 struct Probe {
     enum Kind : std::uint8_t { obstacle, warning };
     enum When : std::uint8_t { always, online };
-    // Those that concern the beginning of an import, or that its comparison covers, run only `once`.
+    // A probe runs `again` at the cut-over, unless it concerns only the start or the comparison covers it.
     enum Often : std::uint8_t { once, again };
 
     Kind kind;

@@ -71,8 +71,8 @@ Status note_refusal(Status done, const std::string& table, Failures& failures) {
     return {};
 }
 
-// This lock does not conflict with writes. An autovacuum gives way to it only after a longer wait. For that,
-// and after a refusal, each table gets a statement of its own.
+// The statement's lock does not conflict with writes, but an autovacuum gives way to it only after a while.
+// If a batch times out or is refused, each of its tables is tried alone and without a time limit.
 Async<void> alter_publication(Session& source, std::string statement, Names tables, Failures& failures) {
     std::erase_if(tables, [&](const std::string& table) { return failures.contains(table); });
     const auto for_tables = [&](std::span<const std::string> some) {
